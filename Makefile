@@ -29,6 +29,7 @@ help: ## this list
 # ---- environment --------------------------------------------------------------------------------------------------------------
 
 # The pinned packages, checked by hash. A new set of pins means a new environment.
+# The list is complete, so nothing is resolved: the pip of Python 3.11 takes `coverage[toml]` for a package without a pin.
 $(VENV)/.pins: constraints.txt
 	@python=; \
 	for name in $(or $(PYTHON),python3.14 python3.13 python3.12 python3.11 python3 python); do \
@@ -39,12 +40,13 @@ $(VENV)/.pins: constraints.txt
 	fi; \
 	echo "setting up $(VENV) with $$("$$python" --version)" >&2; \
 	"$$python" -m venv --clear $(VENV)
-	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes -r constraints.txt
+	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --require-hashes -r constraints.txt
 	@touch $@
 
 # Stowplan itself, editable: only its metadata and entry point are installed, nothing is fetched.
 $(VENV)/.installed: $(VENV)/.pins pyproject.toml
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation -e .
+	@missing=$$($(BIN)/python -m pip check --disable-pip-version-check) || { echo "$$missing" >&2; exit 1; }
 	@touch $@
 
 .PHONY: venv
@@ -56,7 +58,7 @@ IMAGE_LOCK := --constraint constraints.txt --universal --python-version 3.11 --f
 lock: ## write constraints.txt anew from pyproject.toml (needs uv)
 	uv pip compile pyproject.toml --all-extras --universal --python-version 3.11 --fork-strategy fewest --generate-hashes \
 	  --no-header --no-annotate --no-emit-index-url --quiet --output-file constraints.txt $(ARGS)
-	sed -i.old '1i # Written by "make lock" from pyproject.toml; used with pip install --require-hashes.' constraints.txt && rm constraints.txt.old
+	sed -i.old '1i # Written by "make lock" from pyproject.toml; used with pip install --no-deps --require-hashes.' constraints.txt && rm constraints.txt.old
 	@# The image's own lists: what Stowplan needs, and what builds it, in the versions of constraints.txt.
 	uv pip compile pyproject.toml $(IMAGE_LOCK) --output-file deploy/image/requirements.txt
 	echo hatchling | uv pip compile - $(IMAGE_LOCK) --output-file deploy/image/build-requirements.txt

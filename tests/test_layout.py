@@ -59,6 +59,14 @@ def test_pins_name_versions_and_hashes_but_no_address(repository: Path) -> None:
     assert "index" not in text
 
 
+def test_pins_are_installed_as_they_stand(repository: Path) -> None:
+    """pip 23 resolves ``coverage[toml]`` past the pin of ``coverage``, and fails on the day of its next release."""
+    for name in ("Makefile", "deploy/image/Dockerfile"):
+        installs = re.findall(r"pip install .*--require-hashes.*", (repository / name).read_text(encoding="utf-8"))
+        assert installs, name
+        assert [each for each in installs if "--no-deps" not in each] == []
+
+
 def test_the_installed_distribution_is_this_one(repository: Path) -> None:
     """The version has one home, and the command line one entry point."""
     assert version("stowplan") == stowplan_scheduler.__version__

@@ -13,9 +13,9 @@ ENV PIP_DISABLE_PIP_VERSION_CHECK=1 \
 WORKDIR /src
 COPY deploy/image/build-requirements.txt deploy/image/requirements.txt ./deploy/image/
 RUN python -m venv /build \
- && /build/bin/pip install --require-hashes -r deploy/image/build-requirements.txt \
+ && /build/bin/pip install --no-deps --require-hashes -r deploy/image/build-requirements.txt \
  && python -m venv /opt/stowplan \
- && /opt/stowplan/bin/pip install --require-hashes -r deploy/image/requirements.txt
+ && /opt/stowplan/bin/pip install --no-deps --require-hashes -r deploy/image/requirements.txt
 COPY pyproject.toml README.md LICENSE ./
 COPY scheduler ./scheduler
 COPY autoscaling ./autoscaling
