@@ -23,11 +23,15 @@ class Room:
         self._amounts: dict[int, Column] = {}
         self._left: dict[int, tuple[list[int], int]] = {}
 
+    def counts(self, demand: Demand) -> Column:
+        """How many pods that demand this each row has room for."""
+        return np.where(self._mask, self._table.counts(demand), 0)
+
     def holds(self, demand: Demand, gone: Iterable[int]) -> int:
         """How many pods that demand this the other rows have room for, if no other pod goes there."""
         known = self._holds.get(demand)
         if known is None:
-            counts = np.where(self._mask, self._table.counts(demand), 0)
+            counts = self.counts(demand)
             known = self._holds[demand] = counts.tolist(), int(counts.sum())
         count_of, total = known
         return total - sum([count_of[row] for row in gone])

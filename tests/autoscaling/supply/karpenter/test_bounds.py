@@ -103,7 +103,7 @@ def test_room_in_pieces_is_no_room(monkeypatch: pytest.MonkeyPatch) -> None:
         world.node(name, SMALL, *pods(name, 1, "1100m"))
     world.node("a", SMALL, *pods("a", 3, "600m"))
     a = candidates_of(world)[0]
-    assert world.scene.are_hopeless_alone([a], NOW) == [False]
+    assert world.scene.are_hopeless_alone([a], NOW) == [True]
     monkeypatch.setattr(simulation, "Scheduler", None)
     assert world.scene.without([a], NOW, consolidating=True) is None
 

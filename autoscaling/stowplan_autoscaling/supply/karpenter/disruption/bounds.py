@@ -9,10 +9,13 @@ makes it harder, so nothing that works is ever left out.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 
 import numpy as np
+from numpy.typing import NDArray
 
+from stowplan_autoscaling.supply.karpenter.amounts import Demand
 from stowplan_autoscaling.supply.karpenter.instance_types import Column, Mask
 from stowplan_autoscaling.supply.karpenter.scheduler import Catalogue
 from stowplan_autoscaling.supply.karpenter.snapshot import Snapshot
@@ -67,34 +70,60 @@ def _needed(
 def are_hopeless_alone(
     snapshot: Snapshot, catalogue: Catalogue, candidates: Selection, others: PodLoad, now: int
 ) -> list[bool]:
-    """Which of the candidates cannot go alone, as far as sums say so: all at once what `is_hopeless` says of one.
+    """Which of the candidates cannot go alone: all at once what `is_hopeless` says of one.
 
-    Each resource is looked at for itself, so some that are hopeless are not found.
+    Each resource of a machine is looked at for itself, so some that are hopeless are not found.
     """
     rows = snapshot.table.places.rows_of_number[candidates.numbers]
-    settled_room = snapshot.table.settled_room(now)
+    everywhere, settled = snapshot.table.room, snapshot.table.settled_room(now)
     needed = {}
     for column, own in candidates.totals.items():
-        everywhere, settled = (
-            amounts.sum() - amounts[rows]
-            for amounts in (snapshot.table.room.amounts(column), settled_room.amounts(column))
-        )
-        lacking = own - np.where(candidates.have_begun, settled, everywhere)
-        needed[column] = np.maximum(lacking, own + others.totals.get(column, 0) - everywhere).clip(min=0)
-    hopeless: Mask = np.zeros(len(rows), dtype=np.bool_)
+        room = everywhere.amounts(column), settled.amounts(column)
+        needed[column] = _lacking(own, others.totals.get(column, 0), room, rows, candidates.have_begun)
+    hopeless = _have_no_machine(catalogue, needed, candidates)
+    # A full cluster has much room in all, in pieces that no pod fits into: pods are counted where sums leave hope.
+    stranded = {column: np.zeros(len(rows), np.int64) for column in needed}
+    for demand, (which, own) in _by_demand(candidates, ~hopeless).items():
+        room = everywhere.counts(demand), settled.counts(demand)
+        pods = _lacking(own, others.counts.get(demand, 0), room, rows[which], candidates.have_begun[which])
+        for column, amount in demand:
+            stranded[column][which] += pods * amount
+    found: list[bool] = (hopeless | _have_no_machine(catalogue, stranded, candidates)).tolist()
+    return found
+
+
+def _lacking(own: Column, others: int, room: tuple[Column, Column], rows: NDArray[np.intp], have_begun: Mask) -> Column:
+    """What finds no place if each of `rows` goes alone. `room`, by row: on all nodes, and on the settled ones."""
+    everywhere, settled = (each.sum() - each[rows] for each in room)
+    found: Column = np.maximum(own - np.where(have_begun, settled, everywhere), own + others - everywhere).clip(min=0)
+    return found
+
+
+def _by_demand(candidates: Selection, chosen: Mask) -> dict[Demand, tuple[Column, Column]]:
+    """Which of the chosen candidates have pods that demand this, and how many."""
+    found: defaultdict[Demand, list[int]] = defaultdict(list)
+    loads = candidates.loads
+    for index in np.flatnonzero(chosen).tolist():
+        for demand, count in loads[index].counts.items():
+            found[demand] += index, count
+    return {demand: (np.array(pairs[::2]), np.array(pairs[1::2])) for demand, pairs in found.items()}
+
+
+def _have_no_machine(catalogue: Catalogue, needed: dict[int, Column], candidates: Selection) -> Mask:
+    """Which of the candidates need more than any machine has that is cheaper than they are."""
+    hopeless: Mask = np.zeros(len(candidates.prices), dtype=np.bool_)
     for amounts in needed.values():
         hopeless |= amounts > 0
-    for template in catalogue.templates:
+    for template in catalogue.templates if hopeless.any() else ():
         cheapest = template.table.cheapest(template.requirements)
         order = np.flatnonzero(template.mask)
         order = order[cheapest[order].argsort(kind="stable")]
         cheaper = cheapest[order].searchsorted(candidates.prices)
-        fits: Mask = np.ones(len(rows), dtype=np.bool_)
+        fits: Mask = np.ones(len(hopeless), dtype=np.bool_)
         for column, amounts in needed.items():
             fits &= amounts <= _most_of_first(template.free(column)[order])[cheaper]
         hopeless &= ~fits
-    found: list[bool] = hopeless.tolist()
-    return found
+    return hopeless
 
 
 def _most_of_first(amounts: Column) -> Column:

@@ -25,6 +25,7 @@ class Selection(NamedTuple):
     prices: NDArray[np.float64]
     have_begun: Mask
     totals: dict[int, Column]
+    loads: list[PodLoad]
 
 
 class CandidateColumns:
@@ -42,13 +43,14 @@ class CandidateColumns:
         numbers = [each.node.number for each in candidates]
         self._make_room(max(numbers, default=-1) + 1)
         known = self._known
-        for number, each in zip(numbers, candidates, strict=True):
-            if known[number] is not each.load:
+        loads = [each.load for each in candidates]
+        for number, load, each in zip(numbers, loads, candidates, strict=True):
+            if known[number] is not load:
                 self._read(number, each)
         lines = np.array(numbers, dtype=np.intp)
         chosen = {column: self._totals[column][lines] for column in sorted(self._totals)}
         totals = {column: amounts for column, amounts in chosen.items() if amounts.any()}
-        return Selection(lines, self._prices[lines], self._have_begun[lines], totals)
+        return Selection(lines, self._prices[lines], self._have_begun[lines], totals, loads)
 
     def _make_room(self, size: int) -> None:
         more = size - len(self._known)
