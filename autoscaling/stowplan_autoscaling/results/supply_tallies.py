@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -89,11 +90,13 @@ class PoolTally:
     def _churn(self, until: float) -> Iterator[str]:
         asked = sorted(self._asked)
         cycles: list[float] = []
+        following = 0
         for gone in sorted(self._gone):
-            after = next((time for time in asked if gone <= time <= gone + CHURN_WITHIN), None)
-            if after is not None:
-                asked.remove(after)
-                cycles.append(after)
+            # Each request answers one node that went: the first that no earlier node has taken.
+            following = bisect_left(asked, gone, following)
+            if following < len(asked) and asked[following] <= gone + CHURN_WITHIN:
+                cycles.append(asked[following])
+                following += 1
         if not _is_endless(cycles, until):
             return
         yield (
