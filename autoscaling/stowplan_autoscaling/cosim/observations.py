@@ -112,9 +112,9 @@ class Observations:
         # In the order of their numbers.
         for workload, (cores, held, short) in zip(self._book.workloads.values(), used, strict=True):
             self._sample_workload(workload, seconds, cores, held, short)
+        names = list(self._book.workloads)
         for number, amount in self._loads.throttled.items():
-            name = next(each.name for each in self._book.workloads.values() if each.number == number)
-            self._world.recorder.count("throttled_core_seconds", name, amount)
+            self._world.recorder.count("throttled_core_seconds", names[number], amount)
         self._loads.throttled.clear()
         for name, entry in self._loads.entries.items():
             self._sample_service(name, entry, seconds)

@@ -36,8 +36,8 @@ class PlainTotals:
         self._cells: Int64 = np.zeros(0, np.int64)
         """By row: one cell per workload and state. Rows without a workload, -1, come first."""
         self._size = 0
-        self._sums: list[tuple[int, int, int, int, int]] = []
-        """By workload: pods that count and what they request, those that wait and what they request, and bare ones."""
+        self._sums: list[list[int]] = []
+        """Columns by workload: pods that count and their requests, those that wait and theirs, and bare ones."""
 
     def of(self, samples: SampleColumns) -> list[Totals | None]:
         """By workload; None where a pod lacks its sample or is not ready for long. Empty if a sum might be inexact.
@@ -56,7 +56,7 @@ class PlainTotals:
         used = np.bincount(self._cells, values, self._size)[_KINDS + COUNTED :: _KINDS].astype(np.int64).tolist()
         found: list[Totals | None] = [
             Totals(counted, use, requested, waiting, waiting_requested, 0, 0, 0, bare)
-            for use, (counted, requested, waiting, waiting_requested, bare) in zip(used, self._sums, strict=True)
+            for use, counted, requested, waiting, waiting_requested, bare in zip(used, *self._sums, strict=True)
         ]
         if not np.logical_and.reduce(plain):
             for workload in set(columns.workload[~plain].tolist()):
@@ -81,8 +81,6 @@ class PlainTotals:
         sums[1] = np.bincount(cells, requests, size)
         if np.minimum.reduce(requests) < 0:
             sums[2] = np.bincount(cells, requests < 0, size)
-        numbers, requested, bare = sums.reshape(3, -1, _KINDS)[:, 1:].tolist()
-        self._sums = [
-            (count[COUNTED], request[COUNTED], count[WAITING], request[WAITING], sum(without))
-            for count, request, without in zip(numbers, requested, bare, strict=True)
-        ]
+        count, request, bare = sums.reshape(3, -1, _KINDS)[:, 1:]
+        found = count[:, COUNTED], request[:, COUNTED], count[:, WAITING], request[:, WAITING], bare.sum(axis=1)
+        self._sums = [column.tolist() for column in found]

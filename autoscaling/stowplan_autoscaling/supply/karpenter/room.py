@@ -2,52 +2,55 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
     from .amounts import Demand
     from .instance_types import Column, Mask
     from .node_table import NodeTable
 
 
+class Spare:
+    """How much of something each row has to spare."""
+
+    __slots__ = ("_by_row", "_total")
+
+    def __init__(self, by_row: Column) -> None:
+        self._by_row = by_row
+        self._total = int(by_row.sum())
+
+    def without(self, gone: NDArray[np.intp]) -> int:
+        """What the other rows have together."""
+        return self._total - int(np.add.reduce(self._by_row.take(gone)))
+
+    def without_each(self, rows: NDArray[np.intp]) -> Column:
+        """The same for each of these rows, if it goes alone."""
+        return self._total - self._by_row.take(rows)
+
+
 class Room:
-    """The rows of `mask`. Questions are about those of them that are not `gone`."""
+    """The rows of `mask`; the others have nothing to spare."""
 
     def __init__(self, table: NodeTable, mask: Mask) -> None:
         self._table = table
         self._mask = mask
-        self._holds: dict[Demand, tuple[list[int], int]] = {}
-        self._amounts: dict[int, Column] = {}
-        self._left: dict[int, tuple[list[int], int]] = {}
+        self._holds: dict[Demand, Spare] = {}
+        self._left: dict[int, Spare] = {}
 
-    def counts(self, demand: Demand) -> Column:
-        """How many pods that demand this each row has room for."""
-        return np.where(self._mask, self._table.counts(demand), 0)
-
-    def holds(self, demand: Demand, gone: Iterable[int]) -> int:
-        """How many pods that demand this the other rows have room for, if no other pod goes there."""
+    def holds(self, demand: Demand) -> Spare:
+        """How many pods that demand this there is room for, if no other pod goes there."""
         known = self._holds.get(demand)
         if known is None:
-            counts = self.counts(demand)
-            known = self._holds[demand] = counts.tolist(), int(counts.sum())
-        count_of, total = known
-        return total - sum([count_of[row] for row in gone])
-
-    def amounts(self, column: int) -> Column:
-        """What is left of a resource on each row; one that has less than nothing counts as nothing."""
-        known = self._amounts.get(column)
-        if known is None:
-            known = self._amounts[column] = np.where(self._mask, self._table.column(column), 0).clip(min=0)
+            known = self._holds[demand] = Spare(np.where(self._mask, self._table.counts(demand), 0))
         return known
 
-    def left(self, column: int, gone: Sequence[int]) -> int:
-        """What is left of a resource on the other rows together."""
+    def left(self, column: int) -> Spare:
+        """What is left of a resource; a row that has less than nothing counts as nothing."""
         known = self._left.get(column)
         if known is None:
-            amounts = self.amounts(column)
-            known = self._left[column] = amounts.tolist(), int(amounts.sum())
-        amounts_of, total = known
-        return total - sum([amounts_of[row] for row in gone])
+            known = self._left[column] = Spare(np.where(self._mask, np.maximum(self._table.column(column), 0), 0))
+        return known

@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 
 from stowplan_autoscaling.supply.karpenter.amounts import Demand
 from stowplan_autoscaling.supply.karpenter.instance_types import Column, Mask
+from stowplan_autoscaling.supply.karpenter.room import Spare
 from stowplan_autoscaling.supply.karpenter.scheduler import Catalogue
 from stowplan_autoscaling.supply.karpenter.snapshot import Snapshot
 
@@ -45,22 +46,22 @@ def _needed(
     snapshot: Snapshot, gone: Sequence[str], moving: PodLoad, others: PodLoad, now: int
 ) -> dict[int, int]:  # fmt: skip
     """By column, what the new machine must have at the least; nothing if it is not clear that one is needed."""
-    rows = [snapshot.rows[name] for name in gone]
+    rows = np.array([snapshot.rows[name] for name in gone], np.intp)
     everywhere = snapshot.table.room
     # Pods of candidates stay off nodes that have not settled; those that have not started yet may go there.
     settled = snapshot.table.settled_room(now) if moving.have_begun else everywhere
     needed: dict[int, int] = {}
     for demand, count in moving.counts.items():
-        stranded = count - settled.holds(demand, rows)
+        stranded = count - settled.holds(demand).without(rows)
         if demand in others.counts:
-            stranded = max(stranded, count + others.counts[demand] - everywhere.holds(demand, rows))
+            stranded = max(stranded, count + others.counts[demand] - everywhere.holds(demand).without(rows))
         if stranded > 0:
             for column, amount in demand:
                 needed[column] = needed.get(column, 0) + stranded * amount
     for column, amount in moving.totals.items():
         lacking = max(
-            amount - settled.left(column, rows),
-            amount + others.totals.get(column, 0) - everywhere.left(column, rows),
+            amount - settled.left(column).without(rows),
+            amount + others.totals.get(column, 0) - everywhere.left(column).without(rows),
         )
         if lacking > needed.get(column, 0):
             needed[column] = lacking
@@ -78,13 +79,13 @@ def are_hopeless_alone(
     everywhere, settled = snapshot.table.room, snapshot.table.settled_room(now)
     needed = {}
     for column, own in candidates.totals.items():
-        room = everywhere.amounts(column), settled.amounts(column)
+        room = everywhere.left(column), settled.left(column)
         needed[column] = _lacking(own, others.totals.get(column, 0), room, rows, candidates.have_begun)
     hopeless = _have_no_machine(catalogue, needed, candidates)
     # A full cluster has much room in all, in pieces that no pod fits into: pods are counted where sums leave hope.
     stranded = {column: np.zeros(len(rows), np.int64) for column in needed}
     for demand, (which, own) in _by_demand(candidates, ~hopeless).items():
-        room = everywhere.counts(demand), settled.counts(demand)
+        room = everywhere.holds(demand), settled.holds(demand)
         pods = _lacking(own, others.counts.get(demand, 0), room, rows[which], candidates.have_begun[which])
         for column, amount in demand:
             stranded[column][which] += pods * amount
@@ -92,9 +93,9 @@ def are_hopeless_alone(
     return found
 
 
-def _lacking(own: Column, others: int, room: tuple[Column, Column], rows: NDArray[np.intp], have_begun: Mask) -> Column:
-    """What finds no place if each of `rows` goes alone. `room`, by row: on all nodes, and on the settled ones."""
-    everywhere, settled = (each.sum() - each[rows] for each in room)
+def _lacking(own: Column, others: int, room: tuple[Spare, Spare], rows: NDArray[np.intp], have_begun: Mask) -> Column:
+    """What finds no place if each of `rows` goes alone. `room`: on all nodes, and on the settled ones."""
+    everywhere, settled = (each.without_each(rows) for each in room)
     found: Column = np.maximum(own - np.where(have_begun, settled, everywhere), own + others - everywhere).clip(min=0)
     return found
 
