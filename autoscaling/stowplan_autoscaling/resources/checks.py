@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.kernel import MILLISECOND, SECOND
 from stowplan_scheduler.timestamps import format_time, parse_time
 
 from .autoscaler_checks import check_autoscaler, check_scaled_object_of, rivals
@@ -60,11 +60,14 @@ def _check_clock(spec: SimulationSpec) -> None:
     if not 0 <= spec.start <= _LATEST - spec.duration:
         message = f"{shown(format_time(spec.start))}: the run must lie between 1970 and {format_time(_LATEST)}"
         raise FieldError("spec.start", message)
+    # Relists are computed, not played: however many a run has costs nothing, but kubelets round their period.
+    if spec.kubelet.pleg_relist < MILLISECOND:
+        message = f"{shown(format_duration(spec.kubelet.pleg_relist))}: must be at least 1ms"
+        raise FieldError("spec.kubelet.plegRelist", message)
     _check_often(spec.sampling.period, spec, "spec.sampling.period", "rows")
     for name, shape in (
         ("spec.metrics.housekeeping.interval", spec.metrics.housekeeping.interval),
         ("spec.metrics.prometheus.scrapeInterval", spec.metrics.prometheus.scrape_interval),
-        ("spec.kubelet.plegRelist", spec.kubelet.pleg_relist),
         ("spec.controllers.hpa.syncPeriod", spec.controllers.hpa.sync_period),
         ("spec.controllers.nodeLifecycle.monitorPeriod", spec.controllers.node_lifecycle.monitor_period),
     ):

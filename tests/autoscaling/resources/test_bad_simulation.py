@@ -316,7 +316,7 @@ CASES: dict[str, tuple[Change, str]] = {
     ),
     "kubelets that look all the time": (
         at("spec.kubelet", {"plegRelist": "1ns"}),
-        'spec.kubelet.plegRelist: "1ns": 600,000,000,000 times in the run: at most 10,000,000',
+        'spec.kubelet.plegRelist: "1ns": must be at least 1ms',
     ),
     "a threshold that is no amount": (
         at("spec.cluster.nodeGroups.0.reserved", {"evictionHard": {"memory.available": "abc"}}),
