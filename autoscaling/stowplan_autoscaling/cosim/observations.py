@@ -1,7 +1,4 @@
-"""Rows of the results: at every sampling period for workloads, services, nodes, cluster; one per pod.
-
-Also what objectives count: requests and their latency between looks, time with a queue that is too old.
-"""
+"""Rows of the results: at every sampling period for workloads, services, nodes, cluster; one per pod."""
 
 from __future__ import annotations
 
@@ -14,7 +11,6 @@ from stowplan_autoscaling.cluster.controllers.node_lifecycle.conditions import r
 from stowplan_autoscaling.cluster.pods import FAILED, SUCCEEDED, ClusterPod
 from stowplan_autoscaling.contention.memory import OOM_KILLED
 from stowplan_autoscaling.demand import Service
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.results import (
     ClusterSample,
     NodeSample,
@@ -26,6 +22,7 @@ from stowplan_scheduler.quantity import milli_value, parse_quantity, value
 
 from .metrics_engine import in_flight
 from .node_pools import NodePools, Room
+from .objectives import Objectives
 from .pods import PENDING, READY, STARTING, TERMINATING, PodBook, PodLife, Workload
 from .roster import Floats
 from .waiting import waiting_of
@@ -35,7 +32,6 @@ if TYPE_CHECKING:
 
     from stowplan_autoscaling.cluster.kubelet import Kubelets, PodTimeline
     from stowplan_autoscaling.cluster.objects.nodes import Node
-    from stowplan_autoscaling.resources.faults import Objective
 
     from .arrivals import JobStream
     from .groups import Entry
@@ -69,19 +65,13 @@ class Observations:
         self._ticks = 0
         self._totals: dict[str, tuple[float, float, float]] = {}
         self._last = 0.0
-        self._slo = [_Meter(world, objective, loads) for objective in world.spec.slo if objective.demand]
-        self._latency: dict[str, float] = {}
-        """By demand: the response time that its first objective of latency wants."""
-        for meter in self._slo:
-            if meter.latency:
-                self._latency.setdefault(meter.demand, meter.latency)
+        self._objectives = Objectives(world, loads)
         self._nodes: dict[str, tuple[str, Room]] = {}
         """Those that exist: their state, what their pods request, and what they have for them."""
         self._whole = [0] * len(Room._fields)
         """The rooms of all of them together."""
         self._ready_nodes = 0
         book.on_ended = self.pod_ended
-        loads.after_look.append(self._measure)
 
     def start(self) -> None:
         """The first sample is at the start."""
@@ -93,12 +83,6 @@ class Observations:
         self._ticks += 1
         kernel = self._world.kernel
         kernel.later(self._world.start + self._ticks * self._world.spec.sampling.period, self._tick)
-
-    def _measure(self) -> None:
-        if self._slo:
-            self._loads.measure()
-        for meter in self._slo:
-            meter.look()
 
     # ---- samples -----------------------------------------------------------------------------
 
@@ -166,7 +150,7 @@ class Observations:
             (rate, mean), waiting = model.traffic, model.waiting
             latency = None if math.isnan(mean) else mean
             flight = in_flight(rate, mean, waiting)
-            within = self._within(name, model)
+            within = self._objectives.within(name, model)
             row = ServiceSample(seconds, name, offered, served, failed, flight, latency, within, waiting, 0.0)
         else:
             offered, served, failed = self._rates(name, (model.arrived, model.served, 0.0))
@@ -186,12 +170,6 @@ class Observations:
             max(totals[1] - served, 0.0) / length,
             max(totals[2] - failed, 0.0) / length,
         )
-
-    def _within(self, name: str, model: Service) -> float:
-        """Share of the requests that meet the demand's latency objective."""
-        latency = self._latency.get(name)
-        late = math.nan if latency is None else model.response.share_above(latency)
-        return 1.0 if math.isnan(late) else 1 - late
 
     def _sample_jobs(self, name: str, stream: JobStream, seconds: float) -> None:
         offered, served, _ = self._rates(name, (float(stream.arrived), float(stream.finished), 0.0))
@@ -318,43 +296,3 @@ def _state_of(node: Node) -> Literal["Ready", "Cordoned", "NotReady"]:
     if ready_status(node) not in {None, "True"}:
         return "NotReady"
     return "Cordoned" if node.spec.unschedulable else "Ready"
-
-
-class _Meter:
-    """Counts what one objective is about, from look to look."""
-
-    def __init__(self, world: World, objective: Objective, loads: LoadEngine) -> None:
-        self._world = world
-        self._objective = objective
-        self._entry = loads.entries[objective.demand]
-        self.name = objective.name
-        self.demand = objective.demand
-        self.latency = None if objective.latency is None else objective.latency / SECOND
-        self._age = None if objective.queue_age is None else objective.queue_age / SECOND
-        self._before = (0.0, 0.0)
-        self._time = 0.0
-
-    def look(self) -> None:
-        """Add what went on since the last look, judged by how it is now."""
-        entry, seconds = self._entry, self._world.seconds
-        length = seconds - self._time
-        model = entry.model
-        if length <= 0 or model.now != seconds:
-            return
-        self._time = seconds
-        if self._age is not None:
-            late = length if not isinstance(model, Service) and model.age > self._age else 0.0
-            self._world.recorder.objective(self.name, total=length, missed=late, missed_seconds=late)
-        elif self.latency is not None and isinstance(model, Service):
-            self._count(model, self.latency, length)
-
-    def _count(self, model: Service, latency: float, length: float) -> None:
-        served, dropped = model.served - self._before[0], model.dropped - self._before[1]
-        self._before = (model.served, model.dropped)
-        late = model.response.share_above(latency)
-        missed = dropped + (0.0 if math.isnan(late) else late * served)
-        total = served + dropped
-        is_missed = total > 0 and missed > (1 - self._objective.share) * total
-        self._world.recorder.objective(
-            self.name, total=total, missed=missed, missed_seconds=length if is_missed else 0.0
-        )

@@ -382,6 +382,13 @@ class Fleet(FleetCapacity):
             self._measured = found
         return found
 
+    def shares_above(self, part: Part, seconds: Floats) -> Floats:
+        """By service: the share of the requests served now that take longer than its `seconds`; 0 if none is."""
+        self.refresh(part.numbers)
+        _, serving, response = self._response(part)
+        late = response.rate_above(seconds[part.of])
+        return _share(np.add.reduceat(late, part.starts), np.add.reduceat(serving, part.starts))
+
     def traffic(self, number: int) -> Traffic:
         """What a service does at this moment: of its `Response` the sum of the rates, and the mean."""
         found = self.measure(self.all())

@@ -54,16 +54,16 @@ class Response:
 
     def share_above(self, seconds: float) -> float:
         """Share of the requests served that take longer; NaN if none is served."""
-        busy = self.rate > 0
-        served = float(self.rate[busy].sum())
-        if not served:
-            return math.nan
-        late = seconds - self.fixed[busy]
-        waiting = self.waiting[busy]
-        above = np.where(late < 0, 1.0, 0.0)
-        waits = (waiting > 0) & (late >= 0)
-        above[waits] = np.exp(-late[waits] / waiting[waits])
-        return float((above * self.rate[busy]).sum()) / served
+        served = float(self.rate.sum())
+        return float(self.rate_above(seconds).sum()) / served if served else math.nan
+
+    def rate_above(self, seconds: float | Floats) -> Floats:
+        """Requests per second of each pod that take longer than `seconds`: one time for all, or one per pod."""
+        left = seconds - self.fixed
+        above = np.where(left < 0, 1.0, 0.0)
+        waits = (self.rate > 0) & (self.waiting > 0) & (left >= 0)
+        above[waits] = np.exp(-left[waits] / self.waiting[waits])
+        return above * self.rate
 
     def quantile(self, share: float) -> float:
         """The time within which that share of the requests served is answered, seconds; NaN if none is."""

@@ -45,6 +45,22 @@ def test_a_sample_judges_by_the_first_objective_of_its_demand(
     assert played.rows(ServiceSample)[-1].within == pytest.approx(within)
 
 
+def test_each_objective_counts_the_requests_of_its_own_demand(tmp_path: Path) -> None:
+    """A minute of 10 requests a second that take 10 ms, and of 20 that take a second; objectives in another order."""
+    demand = [
+        visits(steps(("0s", 5)), "other", "unwatched"),
+        visits(steps(("0s", 10)), "web", "quick"),
+        visits(steps(("0s", 20)), "search", "slow", waitPerRequest="1s"),
+    ]
+    wanted = [("slow", "500ms"), ("quick", "200ms"), ("slow", "2s"), ("quick", "5ms")]
+    slo = [{"name": f"{name}-{latency}", "demand": name, "latency": latency} for name, latency in wanted]
+    objects = map(deployment, ("other", "web", "search"))
+    found = play(tmp_path, scene(*objects, demand=demand, slo=slo, duration="1m", settle="1m")).report.objectives
+    assert [each.total for each in found] == pytest.approx([1200, 600, 1200, 600])
+    assert [each.missed for each in found] == pytest.approx([1200, 0, 0, 600])
+    assert [each.missed_seconds for each in found] == pytest.approx([60, 0, 0, 60])
+
+
 def test_a_leak_is_killed_at_its_limit_and_starts_again_after_the_back_off(tmp_path: Path) -> None:
     """100 MiB and 3600 MiB an hour: 1 MiB a second. Started at 1.001 s it passes 200 MiB after 101.001 s.
 

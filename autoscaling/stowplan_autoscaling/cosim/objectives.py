@@ -1,0 +1,108 @@
+"""What objectives about a demand count from look to look: requests that were too slow, time with a queue too old.
+
+What went on since the look before is judged by how it is now. Response times are worked out for all services that a
+look was about at once, and only for those that have an objective.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from stowplan_autoscaling.demand import Fleet, Service, WorkQueue
+from stowplan_autoscaling.kernel import SECOND
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.resources.faults import Objective
+    from stowplan_autoscaling.results import Recorder
+
+    from .load_engine import LoadEngine
+    from .world import World
+
+
+class Objectives:
+    """Those of spec.slo that name a demand. They count after each look of `loads`."""
+
+    def __init__(self, world: World, loads: LoadEngine) -> None:
+        self._world = world
+        self._meters: list[_QueueAge | _Latencies] = []
+        self._latency: dict[str, float] = {}
+        """By demand: the response time that its first objective of latency wants."""
+        # The first objectives of the services of a fleet go together, then the second ones, and so on.
+        together: dict[tuple[Fleet, int], dict[int, tuple[Objective, float]]] = {}
+        counts: Counter[str] = Counter()
+        for objective in world.spec.slo:
+            model = loads.entries[objective.demand].model if objective.demand else None
+            if objective.queue_age is not None and isinstance(model, WorkQueue):
+                self._meters.append(_QueueAge(objective.name, model, objective.queue_age / SECOND))
+            elif objective.latency is not None and isinstance(model, Service):
+                latency = objective.latency / SECOND
+                self._latency.setdefault(objective.demand, latency)
+                together.setdefault((model.fleet, counts[objective.demand]), {})[model.number] = objective, latency
+                counts[objective.demand] += 1
+        self._meters += [_Latencies(fleet, wanted) for (fleet, _), wanted in together.items()]
+        loads.after_look.append(self._look)
+
+    def within(self, demand: str, model: Service) -> float:
+        """Share of the requests that meet the demand's first objective of latency now; 1 without one."""
+        latency = self._latency.get(demand)
+        late = math.nan if latency is None else model.response.share_above(latency)
+        return 1.0 if math.isnan(late) else 1 - late
+
+    def _look(self) -> None:
+        for meter in self._meters:
+            meter.look(self._world.seconds, self._world.recorder)
+
+
+class _QueueAge:
+    """One objective: no message is older than `age` seconds."""
+
+    def __init__(self, name: str, queue: WorkQueue, age: float) -> None:
+        self._name = name
+        self._queue = queue
+        self._age = age
+        self._time = 0.0
+
+    def look(self, seconds: float, recorder: Recorder) -> None:
+        length = seconds - self._time
+        if length <= 0 or self._queue.now != seconds:
+            return
+        self._time = seconds
+        late = length if self._queue.age > self._age else 0.0
+        recorder.objective(self._name, total=length, missed=late, missed_seconds=late)
+
+
+class _Latencies:
+    """One objective each for some services of a fleet. `wanted`, by number of the service: it, and its seconds."""
+
+    def __init__(self, fleet: Fleet, wanted: dict[int, tuple[Objective, float]]) -> None:
+        numbers = sorted(wanted)
+        self._fleet = fleet
+        self._numbers = np.array(numbers, np.int64)
+        self._objectives = [wanted[number][0] for number in numbers]
+        self._latency = np.array([wanted[number][1] for number in numbers])
+        self._before = [(0.0, 0.0, 0.0)] * len(numbers)
+        """When each was counted last, and the requests that were served and dropped by then."""
+
+    def look(self, seconds: float, recorder: Recorder) -> None:
+        fleet = self._fleet
+        due = (fleet.now[self._numbers] == seconds).nonzero()[0]
+        if not due.size:
+            return
+        numbers = self._numbers[due]
+        shares = fleet.shares_above(fleet.part(numbers), self._latency[due])
+        columns = due, shares, fleet.served[numbers], fleet.dropped[numbers]
+        for index, late, all_served, all_dropped in zip(*[each.tolist() for each in columns], strict=True):
+            then, had_served, had_dropped = self._before[index]
+            if then >= seconds:
+                continue
+            self._before[index] = seconds, all_served, all_dropped
+            objective, served, dropped = self._objectives[index], all_served - had_served, all_dropped - had_dropped
+            total, missed = served + dropped, dropped + late * served
+            is_missed = total > 0 and missed > (1 - objective.share) * total
+            recorder.objective(
+                objective.name, total=total, missed=missed, missed_seconds=seconds - then if is_missed else 0.0
+            )
