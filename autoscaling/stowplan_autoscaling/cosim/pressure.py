@@ -89,15 +89,13 @@ def pressure_of(
     tolerance: float,
 ) -> Pressure:
     """The pressure on the target of an HPA. `request`: cores that a pod of it requests."""
-    amounts: list[Amount] = []
-    metrics = hpa.spec.metrics
-    cores = _cores(metrics[0], request) if group is not None and group.service and len(metrics) == 1 else None
-    if group is not None:
-        for metric in hpa.spec.metrics:
-            amount = _amount(metric, group, sources, request)
-            if amount is not None:
-                amounts.append(amount)
-    return Pressure(amounts, tolerance, cores)
+    if group is None:
+        return Pressure([], tolerance)
+    amounts = [(metric, _amount(metric, group, sources, request)) for metric in hpa.spec.metrics]
+    # Metrics of which nothing is known, memory beside cpu say, make no difference.
+    known = [(metric, amount) for metric, amount in amounts if amount is not None]
+    cores = _cores(known[0][0], request) if group.service and len(known) == 1 else None
+    return Pressure([amount for _, amount in known], tolerance, cores)
 
 
 def _cores(metric: MetricSpec, request: float) -> float | None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from autoscaling.cosim.scenes import Played, deployment, hpa, play, scene, steps, visits
@@ -38,6 +40,14 @@ def test_the_autoscaler_reacts_when_a_sync_meets_a_sample_that_shows_it(played: 
     assert (acting.current, acting.proposed, acting.desired, acting.value, acting.target) == (1, 2, 2, 96, 50)
     assert acting.age == pytest.approx(19)
     assert played.times("SuccessfulRescale")[0] == pytest.approx(150, abs=1e-6)
+
+
+def test_waiting_begins_with_the_demand_for_cpu_where_memory_is_a_metric_too(tmp_path: Path) -> None:
+    """Demand grew at 120 and the sample is of 131, as without it."""
+    memory = {"name": "memory", "target": {"type": "Utilization", "averageUtilization": 80}}
+    both = hpa(metrics=[{"type": "Resource", "resource": memory}, *hpa()["spec"]["metrics"]])
+    played = play(tmp_path, scene(deployment(), both, demand=[visits(steps(("0s", 30), ("2m", 150)))]))
+    assert played.pods(WEB)[1].waiting.metric == pytest.approx(11)
 
 
 def test_waiting_is_split_without_a_rest(played: Played) -> None:
