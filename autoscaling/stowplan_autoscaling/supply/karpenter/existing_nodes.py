@@ -172,8 +172,7 @@ class ExistingNodes:
         if not rules.others:
             return merged
         if merged not in seen:
-            narrowed = topology.narrowed(rules, shape, merged, is_machine=False)
-            seen[merged] = None if narrowed is None else self._algebra.shared(narrowed)
+            seen[merged] = topology.narrowed(rules, shape, merged, is_machine=False)
         return seen[merged]
 
     def _bury(self, shape: Shape, row: int) -> None:

@@ -124,6 +124,9 @@ class Requirements:
 
 EMPTY: Final = Requirements()
 
+Domains = tuple[tuple[str, frozenset[str]], ...]
+"""Labels, each with the values that it may have."""
+
 
 class Algebra:
     """Remembers unions and verdicts of pairs; equal requirements come back as one object.
@@ -136,6 +139,7 @@ class Algebra:
         self._known: dict[Requirements, Requirements] = {}
         self._machine: dict[tuple[Requirements, Requirements], Requirements | None] = {}
         self._node: dict[tuple[Requirements, Requirements], Requirements | None] = {}
+        self._within: dict[tuple[Requirements, Domains, bool], Requirements | None] = {}
 
     def shared(self, requirements: Requirements) -> Requirements:
         """The one object for these requirements."""
@@ -150,6 +154,19 @@ class Algebra:
     def on_node(self, node: Requirements, pod: Requirements) -> Requirements | None:
         """Both together, for a node that exists: it has no labels but its own; None where they do not agree."""
         return self._joined(self._node, node, pod, frozenset())
+
+    def within(self, base: Requirements, domains: Domains, *, is_machine: bool) -> Requirements | None:
+        """Those of a node, or of a machine still to be made, that stands in these domains; None where it cannot."""
+        memo, question = self._within, (base, domains, is_machine)
+        try:
+            return memo[question]
+        except KeyError:
+            if len(memo) > _MEMO_LIMIT:
+                memo.clear()
+            both = base.adding(one_of(key, *values) for key, values in domains)
+            agree = base.compatible(both, self.undefined if is_machine else frozenset())
+            result = memo[question] = self.shared(both) if agree else None
+            return result
 
     def _joined(
         self,

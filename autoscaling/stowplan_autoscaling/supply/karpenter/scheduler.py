@@ -170,7 +170,7 @@ class Scheduler:
         self._existing = ExistingNodes(snapshot, rows, engine.algebra, engine.taints, now if consolidating else None)
         self._claims = OpenClaims(engine.algebra, engine.taints, len(snapshot.active))
         self._topology = Topology(
-            engine.options.well_known, state, snapshot, catalogue.universe, frozenset(rows), moving, engine.terms
+            engine.algebra, state, snapshot, catalogue.universe, frozenset(rows), moving, engine.terms
         )  # fmt: skip
         self._cheaper_than: float | None = None
         self._is_hopeless = False
@@ -201,7 +201,7 @@ class Scheduler:
     def _place(self) -> dict[str, tuple[Pod, str]]:
         """Place the pods; returns those that found no place, with the reason."""
         for shape in dict.fromkeys(known.shape for known in self._pods if known.shape.has_terms):
-            self._topology.rules(shape)
+            self._topology.groups_of(shape)
         waiting = sorted(self._pods, key=_turn)
         queue: deque[KnownPod] = deque()
         last_length: dict[str, int] = {}

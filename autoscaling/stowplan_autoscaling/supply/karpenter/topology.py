@@ -22,7 +22,7 @@ from .cluster_state import ClusterState
 from .instance_types import Mask
 from .labels import HOSTNAME
 from .requirement import one_of
-from .requirements import Requirements
+from .requirements import Algebra, Requirements
 from .shapes import Shape
 from .snapshot import Snapshot
 from .state_nodes import KnownPod, StateNode
@@ -69,10 +69,10 @@ class Topology:
     """
 
     def __init__(
-        self, undefined: frozenset[str], state: ClusterState, snapshot: Snapshot, universe: DomainUniverse,
+        self, algebra: Algebra, state: ClusterState, snapshot: Snapshot, universe: DomainUniverse,
         gone: Collection[int], moving: Iterable[KnownPod], terms: TermMemo,
     ) -> None:  # fmt: skip
-        self._undefined = undefined
+        self._algebra = algebra
         self._state = state
         self._snapshot = snapshot
         self._universe = universe
@@ -84,6 +84,8 @@ class Topology:
         self._inverse: dict[GroupKey, Group] = {}
         self._group_index = GroupIndex()
         self._inverse_index = GroupIndex()
+        self._all_domains: dict[str, list[str]] = {}
+        """By key: where the nodes of the round are."""
         self._claim_rows: dict[str, int] = {}
         self._size = len(snapshot.table.places.hosts)
         self._counts: dict[Group, Counts] = {}
@@ -109,13 +111,7 @@ class Topology:
         known = self._rules.get(shape)
         if known is not None:
             return known
-        before = len(self._groups) + len(self._inverse)
-        holds = self._hold(shape, None)
-        terms = self._terms.of(shape, self._state.namespaces)
-        own = {id(group): group for group in (self._group(term, shape) for term in terms.own)}
-        if len(self._groups) + len(self._inverse) != before:
-            self._rules.clear()
-        restricting = list(own.values())
+        restricting, holds = self.groups_of(shape)
         restricting += self._inverse_index.selecting(shape.namespace, shape.labels)
         found = [Rule(g, g.selects(shape.namespace, shape.labels)) for g in restricting]
         rules = self._rules[shape] = ShapeRules(
@@ -125,6 +121,15 @@ class Topology:
             holds,
         )
         return rules
+
+    def groups_of(self, shape: Shape) -> tuple[list[Group], tuple[Group, ...]]:
+        """The groups of a shape's own terms, and those that it holds. New ones may change the rules of any shape."""
+        before = len(self._groups) + len(self._inverse)
+        holds = self._hold(shape, None)
+        own = [self._group(term, shape) for term in self._terms.of(shape, self._state.namespaces).own]
+        if len(self._groups) + len(self._inverse) != before:
+            self._rules.clear()
+        return list(dict.fromkeys(own)), holds
 
     def _group(self, term: Term, shape: Shape) -> Group:
         known = self._groups.get(term.identity)
@@ -161,15 +166,16 @@ class Topology:
         if not group.is_host:
             for domain in self._domains(group, counts):
                 group.register(domain)
-        moved: Counter[str] = Counter()
+        moved: dict[str, int] = {}
         for known in self._moved(group.term):
             node = self._state.node(known.pod.spec.node_name)
             there = None if node is None or known.pod.is_terminating else domain_of(group, node)
             if there is not None:
-                moved[there] += 1
+                moved[there] = moved.get(there, 0) + 1
         for domain, count in counts.pods(group).items():
-            if count > moved[domain]:
-                self._record(group, domain, count - moved[domain])
+            staying = count - moved.get(domain, 0)
+            if staying > 0:
+                self._record(group, domain, staying)
 
     def _domains(self, group: Group, counts: DomainCounts) -> Iterable[str]:
         """Where the nodes of the round are that a group looks at."""
@@ -180,10 +186,11 @@ class Topology:
                 for row, node in enumerate(active)
                 if row not in self._gone and node.node is not None and key in node.labels and takes_part(group, node)
             ]
-        gone = Counter(
-            active[row].labels[key] for row in self._gone if active[row].node is not None and key in active[row].labels
-        )
-        return [domain for domain, count in counts.nodes(key).items() if count > gone[domain]]
+        known = self._all_domains.get(key)
+        if known is None:
+            gone = Counter(active[row].labels.get(key) for row in self._gone if active[row].node is not None)
+            known = self._all_domains[key] = [each for each, count in counts.nodes(key).items() if count > gone[each]]
+        return known
 
     def _moved(self, term: Term) -> Iterable[KnownPod]:
         """The moving pods that a term counts where they are."""
@@ -216,11 +223,11 @@ class Topology:
                 return None
             choices.append((key, choice))
             common[key] = common[key] & choice.domains if key in common else choice.domains
-        both = requirements.adding(
-            one_of(key, min(common[key] or choice.domains)) if choice.one else one_of(key, *choice.domains)
+        domains = [
+            (key, frozenset([min(common[key] or choice.domains)]) if choice.one else choice.domains)
             for key, choice in choices
-        )
-        return both if requirements.compatible(both, self._undefined if is_machine else frozenset()) else None
+        ]
+        return self._algebra.within(requirements, tuple(domains), is_machine=is_machine)
 
     def record(self, shape: Shape, taints: tuple[Taint, ...], requirements: Requirements, host: str) -> None:
         """A pod of the shape was placed on a node with these taints and requirements."""

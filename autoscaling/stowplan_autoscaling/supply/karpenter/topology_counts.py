@@ -10,8 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Generic, TypeVar
 
-from stowplan_scheduler.objects import LabelSelector
-from stowplan_scheduler.selectors import EVERYTHING, NOTHING, LabelQuery, SelectorError
+from stowplan_scheduler.selectors import EVERYTHING, LabelQuery
 
 from .state_nodes import StateNode
 from .topology_groups import Group, Term
@@ -132,13 +131,4 @@ def takes_part(group: Group, node: StateNode) -> bool:
 
 def counted_by(term: Term) -> LabelQuery:
     """How pods on nodes are listed: without a selector, all of the namespaces."""
-    return _raw_query(term.raw)
-
-
-def _raw_query(selector: LabelSelector | None) -> LabelQuery:
-    if selector is None:
-        return EVERYTHING
-    try:
-        return LabelQuery.of(selector)
-    except SelectorError:
-        return NOTHING
+    return EVERYTHING if term.raw is None else term.query
