@@ -77,10 +77,12 @@ class EligibilityChecker:
                 continue
             info = self._snapshot.get(name)
             assert info is not None
-            verdict = known.get(name)
+            # Only lasting verdicts are kept: the pods of a node that has not changed need no look.
+            verdict, is_passing = known.get(name), False
             if verdict is None or verdict.seen is not seen or verdict.generation != info.generation:
                 verdict = _Verdict(seen, info.generation, *self._judge(seen, info, now))
-            if verdict.reason == reasons.BEING_DELETED or any(pod.terminating for pod in info.pods):
+                is_passing = verdict.reason == reasons.BEING_DELETED or any(pod.terminating for pod in info.pods)
+            if is_passing:
                 self.is_lasting = False
             else:
                 self._known[name] = verdict
