@@ -66,6 +66,14 @@ def test_one_request_follows_one_node_that_was_given_up() -> None:
     assert finding([100, 110, 120, 130, 140, 900], [200, 950]) == ""
 
 
+@pytest.mark.parametrize(("first", "counts"), [(99.0, False), (100.0, True), (700.0, True), (701.0, False)])
+def test_a_request_follows_a_node_from_the_moment_it_goes_for_ten_minutes(first: float, *, counts: bool) -> None:
+    """The node of 100 s makes the sixth time, or does not; a request that is too early for it is nobody's."""
+    later = [710.0, 720.0, 730.0, 740.0]
+    found = finding([10.0, 100.0, *later], [20.0, first, *(seconds + 200 for seconds in later)])
+    assert ("6 times" in found) == counts
+
+
 def test_nodes_that_expire_soon_after_they_were_asked_for_are_a_finding() -> None:
     """Those that never became nodes are counted, too; five times, or not until the end, or after an hour are none."""
     gone = [100.0 + 150 * number for number in range(6)]
