@@ -1,6 +1,6 @@
 """Speed and memory of whole simulations: a day of services behind autoscalers on machines that Karpenter rents.
 
-    python tests/benchmarks/run_rate.py [--size a|b]... [--short] [--hours H] [--keep FOLDER]
+    python tests/benchmarks/run_rate.py [--size a|b]... [--short] [--hours H] [--with FEATURE]... [--keep FOLDER]
 
 | size | services | pods at the peak | nodes at the peak | bindings | target |
 |---|---|---|---|---|---|
@@ -9,7 +9,7 @@
 
 Seconds are those of the processor, of the whole process: start, reading the file, run, results folder. `--short`
 simulates a twelfth of the day, `--hours` that many hours; targets shrink with them. `--keep` leaves the simulations and
-their results in a folder.
+their results in a folder. `--with` adds what many real clusters have (`run_features.py`); there are no targets then.
 
 Exit codes: 0 everything ran, 1 something could not run, 2 bad use.
 """
@@ -30,7 +30,10 @@ from typing import Any
 
 import yaml
 
-REPOSITORY = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))  # as a program it has only its own folder on the path
+
+from benchmarks.run_features import FEATURES
+
 PROGRAM = "import sys; from stowplan_operator.cli import main; sys.argv[0] = 'stowplan'; main()"
 
 DAY = 24.0
@@ -179,12 +182,13 @@ class Measured:
     pods: int
     nodes: int
 
-    def text(self, name: str, size: Size) -> str:
+    def text(self, name: str, size: Size, features: Sequence[str] = ()) -> str:
         """A line of the table."""
+        remark = f"with {', '.join(features)}" if features else self._verdict(size)
         return (
             f"{name}: {self.hours:g} h, {size.services} services, {self.pods:,} pods and {self.nodes:,} nodes at the "
             f"peak, {self.bindings:,} bindings of {self.attempts:,} attempts, {self.syncs:,} syncs: "
-            f"{self.seconds:.1f} s, {self.memory:.0f} MB ({self._verdict(size)})"
+            f"{self.seconds:.1f} s, {self.memory:.0f} MB ({remark})"
         )
 
     def _verdict(self, size: Size) -> str:
@@ -195,11 +199,14 @@ class Measured:
         return f"target {most:g} s{memory} {'reached' if reached else 'missed'}"
 
 
-def measure(size: Size, hours: float, folder: Path) -> Measured:
+def measure(size: Size, hours: float, folder: Path, features: Sequence[str] = ()) -> Measured:
     """Simulate in a process of its own. Raises CalledProcessError."""
     folder.mkdir(parents=True, exist_ok=True)
     source, results = folder / "simulation.yaml", folder / "results"
-    source.write_text(yaml.safe_dump(simulation(size), sort_keys=False))
+    document = simulation(size)
+    for feature in features:
+        FEATURES[feature](document["spec"])
+    source.write_text(yaml.safe_dump(document, sort_keys=False))
     arguments = ["simulate", "-f", str(source), "--results", str(results), "-o", "json", "-q"]
     command = [sys.executable, "-c", PROGRAM, *arguments, "--duration", f"{round(hours * 3600)}s"]
     environment = {**os.environ, "OPENBLAS_NUM_THREADS": "1", "OMP_NUM_THREADS": "1"}
@@ -235,16 +242,17 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--short", action="store_true", help=f"{SHORT:g} hours instead of a day")
     parser.add_argument("--hours", type=float, help="so many hours instead of a day")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="where to leave simulations and results")
+    parser.add_argument("--with", dest="features", action="append", default=[], choices=FEATURES, help="what to add")
     options = parser.parse_args(arguments)
     hours = options.hours if options.hours is not None else SHORT if options.short else DAY
     with tempfile.TemporaryDirectory() as scratch:
         for name in options.size or sorted(SIZES):
             try:
-                found = measure(SIZES[name], hours, (options.keep or Path(scratch)) / name)
+                found = measure(SIZES[name], hours, (options.keep or Path(scratch)) / name, options.features)
             except (OSError, subprocess.CalledProcessError) as failure:
                 print(f"run_rate: {failure}", file=sys.stderr)
                 return 1
-            print(found.text(name, SIZES[name]), flush=True)
+            print(found.text(name, SIZES[name], options.features), flush=True)
     return 0
 
 

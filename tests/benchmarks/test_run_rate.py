@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pytest
 
+from benchmarks.run_features import FEATURES
 from benchmarks.run_rate import SIZES, Measured, Size, measure, simulation
 from stowplan_autoscaling.resources.load import parse_simulation
 
@@ -33,6 +35,14 @@ def test_the_target_shrinks_with_the_hours_and_memory_counts_too() -> None:
     assert line(20.0, 2000).endswith("(target 20 s and 2000 MB reached)")
     assert line(20.1, 100).endswith("(target 20 s and 2000 MB missed)")
     assert line(20.0, 2001).endswith("(target 20 s and 2000 MB missed)")
+
+
+def test_a_small_cluster_runs_with_all_features_and_has_no_target_then(tmp_path: Path) -> None:
+    """Nothing of what they add is refused or passed over with a warning."""
+    found = measure(SMALL, 0.1, tmp_path, list(FEATURES))
+    summary = json.loads((tmp_path / "results/summary.json").read_text())
+    assert (summary["warnings"], len(summary["objectives"])) == ([], 2)
+    assert found.text("a", SMALL, ["limits", "spread"]).endswith("MB (with limits, spread)")
 
 
 def test_a_small_cluster_runs(tmp_path: Path) -> None:
