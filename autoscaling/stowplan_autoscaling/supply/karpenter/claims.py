@@ -237,7 +237,7 @@ class OpenClaims:
             narrowed = topology.narrowed(rules, shape, merged, is_machine=True)
             if narrowed is None:
                 return TOPOLOGY
-            merged = self._algebra.shared(narrowed)
+            merged = narrowed
         return merged
 
     def _bury(self, shape: Shape, slot: int) -> None:
