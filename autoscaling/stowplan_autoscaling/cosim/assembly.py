@@ -48,7 +48,7 @@ from .autoscalers import KIND as HPA
 from .autoscalers import Autoscalers
 from .containers import ContainerEvents
 from .faults import FaultPlayer
-from .initial import add_initial_nodes, create_objects, scaled_objects
+from .initial import add_initial_nodes, create_objects, scaled_objects, scaled_resources
 from .load_engine import LoadEngine
 from .memory_watch import MemoryWatch
 from .metrics_engine import MetricsEngine
@@ -202,7 +202,8 @@ class Assembly:
         index, server = SelectorIndex(informers), self.metrics.server
         if server is not None and not server.config.outages:
             # During an outage the API answers otherwise than the samples say.
-            self.metrics.scaled = ScaledPods(informers, index, server, self.book)
+            resources = scaled_resources(self.world)
+            self.metrics.scaled = [ScaledPods(informers, index, server, self.book, each) for each in resources]
         HorizontalPodAutoscalers(
             kernel,
             informers,
@@ -212,7 +213,8 @@ class Assembly:
             flags=hpa_flags(controllers),
             workers=controllers.hpa.concurrent_syncs,
             observe=self.autoscalers.synced,
-            columns=self.metrics.scaled,
+            columns=next(iter(self.metrics.scaled), None),
+            more_columns=self.metrics.scaled[1:],
         )
         DisruptionController(kernel, informers, client("disruption-controller"))
         quota = ResourceQuotaController(kernel, informers, client("resourcequota-controller"), usages=admission.usages)

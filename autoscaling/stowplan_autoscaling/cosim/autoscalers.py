@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from stowplan_autoscaling.cluster.controllers.horizontal import SCALABLE
 from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.cluster.objects.autoscaling import HorizontalPodAutoscaler
-from stowplan_autoscaling.hpa.batch import asks_only
+from stowplan_autoscaling.hpa.batch import asks_only_resources
 from stowplan_autoscaling.hpa.defaults import default_hpa
 from stowplan_autoscaling.hpa.metrics import MetricsClient, MetricsError, PodMetric
 from stowplan_autoscaling.hpa.objects import (
@@ -31,7 +31,6 @@ from stowplan_autoscaling.hpa.selector_text import parse_selector
 from stowplan_autoscaling.keda import ExternalTrigger, Keda, ScaledObject, TriggerReading, check_scaled_object
 from stowplan_autoscaling.keda.objects import NAME_LABEL
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.metrics.usage import CPU
 from stowplan_autoscaling.results import AutoscalerSample
 from stowplan_scheduler.objects import key_of
 from stowplan_scheduler.quantity import parse_quantity
@@ -117,7 +116,7 @@ class _Scaler:
     __slots__ = (
         "asks_since",
         "conditions",
-        "is_common",
+        "asks_resources",
         "key",
         "namespace",
         "number",
@@ -132,8 +131,8 @@ class _Scaler:
         self.key = key
         self.namespace = key.partition("/")[0]
         self.pressure = pressure
-        self.is_common = asks_only(hpa, CPU)
-        """Whether its only metric is the cpu of whole pods."""
+        self.asks_resources = asks_only_resources(hpa)
+        """Whether all its metrics are resources of whole pods: their samples are taken together."""
         self.utilization = _utilization_of(hpa)
         """Its name and target, if its only metric is the utilisation of a resource of whole pods."""
         self.asks_since: int | None = None
@@ -345,11 +344,13 @@ class Autoscalers:
     def _sample_of(self, scaler: _Scaler) -> int | None:
         if scaler.query is None:
             return None
-        scaled = self._metrics.scaled
-        if scaled is not None and scaler.is_common:
+        if self._metrics.scaled and scaler.asks_resources:
+            scaled = self._metrics.scaled[0]
             if scaler.number is None:
                 scaler.number = scaled.number(scaler.namespace, scaler.query)
-            return scaled.oldest(scaler.number)
+            oldest = scaled.oldest(scaler.number)
+            if oldest is not None:
+                return oldest
         return self.asked.oldest.get((scaler.namespace, scaler.query))
 
     # ---- syncs -------------------------------------------------------------------------------

@@ -13,6 +13,7 @@ from stowplan_autoscaling.cluster.pods import RUNNING, ClusterPod
 from stowplan_autoscaling.resources.autoscaler_checks import autoscaler_of, scaled_object_of
 from stowplan_autoscaling.resources.typed import OWN_READERS, typed_object
 from stowplan_scheduler.objects import Namespace, ObjectMeta, controller_of
+from stowplan_scheduler.resources import CPU
 from stowplan_scheduler.timestamps import parse_time
 
 from .autoscalers import KIND as HPA
@@ -59,6 +60,12 @@ def add_initial_nodes(pools: tuple[Pool, ...], provider: Provider) -> None:
 def scaled_objects(world: World) -> list[ScaledObject]:
     """Those of KEDA."""
     return [scaled_object_of(manifest) for manifest in world.simulation.of("ScaledObject")]
+
+
+def scaled_resources(world: World) -> list[str]:
+    """cpu, and the other resources of whole pods that the simulation's HPAs look at."""
+    metrics = [metric for manifest in world.simulation.of(HPA) for metric in autoscaler_of(manifest).spec.metrics]
+    return list(dict.fromkeys([CPU, *(metric.resource.name for metric in metrics if metric.resource is not None)]))
 
 
 def _rank(kind: str) -> int:

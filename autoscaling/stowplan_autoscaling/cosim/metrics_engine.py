@@ -81,8 +81,8 @@ class MetricsEngine:
             custom=self.adapter if any(each.type != "External" for each in self._sources) else None,
             externals=self.adapter if any(each.type == "External" for each in self._sources) else None,
         )
-        self.scaled: ScaledPods | None = None
-        """The same samples as columns, if somebody wants them."""
+        self.scaled: list[ScaledPods] = []
+        """The same samples as columns, of each resource for which somebody wants them; those of cpu first."""
         self._scrape_timer: Timer | None = None
         self._of_pods: dict[str, list[MetricSource]] = {}
         for source in self._sources:
@@ -127,8 +127,8 @@ class MetricsEngine:
     def _pod_ended(self, life: PodLife) -> None:
         if self.server is not None:
             self.server.pod_ended(life.uid)
-            if self.scaled is not None:
-                self.scaled.forget_sample(life.key)
+            for scaled in self.scaled:
+                scaled.forget_sample(life.key)
         if life.workload is not None and life.workload.name in self._of_pods:
             self.prometheus.remove_target(life.key)
 
@@ -137,8 +137,8 @@ class MetricsEngine:
         now = self._world.kernel.now
         if self.server is not None:
             self.server.pod_started(pod, now)
-            if self.scaled is not None:
-                self.scaled.pod_runs(life)
+            for scaled in self.scaled:
+                scaled.pod_runs(life)
         sources = None if life.workload is None else self._of_pods.get(life.workload.name)
         if sources:
             labels = {"namespace": pod.metadata.namespace, "pod": pod.metadata.name}
@@ -162,8 +162,9 @@ class MetricsEngine:
         if server is None:
             return
         self._loads.look()
-        if server.advance(self._world.kernel.now) and self.scaled is not None:
-            self.scaled.published()
+        if server.advance(self._world.kernel.now):
+            for scaled in self.scaled:
+                scaled.published()
         self._world.kernel.later(server.next_event(), self._round)
 
     def _plan_scrape(self) -> None:

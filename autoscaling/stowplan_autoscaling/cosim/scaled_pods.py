@@ -1,6 +1,6 @@
-"""The samples of cpu that metrics-server publishes, beside the pods of autoscaled workloads: columns for quick syncs.
+"""The samples of a resource that metrics-server publishes, beside the pods of autoscaled workloads, as columns.
 
-An autoscaler whose only metric is the cpu of whole pods is then synced by sums (`hpa.totals`). Everything else still
+An autoscaler whose metrics are resources of whole pods is then synced by sums (`hpa.totals`). Everything else still
 asks the API. Both say the same.
 """
 
@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from stowplan_autoscaling.cluster.workload_columns import WorkloadColumns
-from stowplan_autoscaling.metrics.usage import CPU
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.informers import Informers
@@ -27,8 +26,10 @@ _LATEST = np.iinfo(np.int64).max
 class ScaledPods(WorkloadColumns):
     """Columns that hold what a metrics server shows."""
 
-    def __init__(self, informers: Informers, index: SelectorIndex, server: MetricsServer, book: PodBook) -> None:
-        super().__init__(informers, index, CPU)
+    def __init__(
+        self, informers: Informers, index: SelectorIndex, server: MetricsServer, book: PodBook, resource: str
+    ) -> None:
+        super().__init__(informers, index, resource)
         self._server = server
         self._book = book
         self._row_of: Ints = np.zeros(0, np.int64)
@@ -82,7 +83,7 @@ class ScaledPods(WorkloadColumns):
     def published(self) -> None:
         """The server shows new samples."""
         self._samples_of = None
-        shown = self._server.shown(CPU)
+        shown = self._server.shown(self.columns.resource)
         self.publish_rows(self._row_of[shown.slots], shown.time, shown.window, shown.value)
 
     def forget_sample(self, key: str) -> None:
@@ -99,7 +100,7 @@ class ScaledPods(WorkloadColumns):
         if slot is None or slot >= len(self._row_of):
             return
         self._row_of[slot] = row
-        sample = self._server.sample(CPU, slot)
+        sample = self._server.sample(self.columns.resource, slot)
         if row >= 0 and sample is not None:
             self.samples.put(row, sample)
             self._touched.add(int(self.columns.workload[row]))

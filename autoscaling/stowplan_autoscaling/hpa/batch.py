@@ -59,12 +59,9 @@ class _Proposals(NamedTuple):
     average: Int64
 
 
-def asks_only(hpa: HorizontalPodAutoscaler, resource: str) -> bool:
-    """Whether the only metric of an autoscaler is this resource of whole pods."""
-    metrics = hpa.spec.metrics
-    if len(metrics) != 1 or metrics[0].type != RESOURCE or metrics[0].resource is None:
-        return False
-    return metrics[0].resource.name == resource
+def asks_only_resources(hpa: HorizontalPodAutoscaler) -> bool:
+    """Whether all metrics of an autoscaler are resources of whole pods."""
+    return all(metric.type == RESOURCE and metric.resource is not None for metric in hpa.spec.metrics)
 
 
 class BatchReconciler:
@@ -105,7 +102,10 @@ class BatchReconciler:
 
     def is_common(self, hpa: HorizontalPodAutoscaler) -> bool:
         """Whether its only metric is the columns' resource of whole pods."""
-        return asks_only(hpa, self.columns.resource)
+        metrics = hpa.spec.metrics
+        if len(metrics) != 1 or metrics[0].type != RESOURCE or metrics[0].resource is None:
+            return False
+        return metrics[0].resource.name == self.columns.resource
 
     def _compute(
         self,

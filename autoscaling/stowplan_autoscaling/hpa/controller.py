@@ -14,7 +14,9 @@ status write are the caller's affair.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import zip_longest
 from typing import Final
 
 from msgspec.structs import replace
@@ -185,16 +187,23 @@ class HorizontalController:
     # ---- metrics -----------------------------------------------------------------------------------------------------
 
     def compute(
-        self, sync: Sync, scale: Scale, selector: LabelQuery, pods: PodLister, metrics: MetricsClient, now: int
+        self,
+        sync: Sync,
+        scale: Scale,
+        selector: LabelQuery,
+        pods: PodLister,
+        metrics: MetricsClient,
+        now: int,
+        known: Sequence[tuple[int, MetricStatus] | None] = (),
     ) -> None:
-        """Ask all metrics, and decide if enough of them answer."""
+        """Ask all metrics, and decide if enough of them answer. `known`: by metric, what need not be asked."""
         namespace = sync.hpa.metadata.namespace
         question = Question(namespace, scale, selector, sync.plan.tolerances, pods, metrics, now)
         replicas, name, failures, first = 0, "", 0, _NO_FAILURE
         statuses: list[MetricStatus] = []
-        for plan in sync.plan.metrics:
+        for plan, answer in zip_longest(sync.plan.metrics, known):
             try:
-                wanted, status = propose(plan, question, self.calculator)
+                wanted, status = answer or propose(plan, question, self.calculator)
             except MetricFailedError as failure:
                 sync.warn(plan.failed_reason, str(failure))
                 statuses.append(_NO_STATUS)

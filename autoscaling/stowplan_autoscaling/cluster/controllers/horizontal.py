@@ -14,12 +14,12 @@ from stowplan_autoscaling.cluster.errors import ApiError, ConflictError
 from stowplan_autoscaling.cluster.objects.autoscaling import HorizontalPodAutoscaler
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
-from stowplan_autoscaling.hpa.batch import BatchReconciler, Due
+from stowplan_autoscaling.hpa.batch import BatchReconciler, Due, asks_only_resources
 from stowplan_autoscaling.hpa.controller import HorizontalController, HPAFlags
 from stowplan_autoscaling.hpa.metric_proposal import resource_status
 from stowplan_autoscaling.hpa.metrics import MetricsClient
-from stowplan_autoscaling.hpa.objects import Scale, ScaleError
-from stowplan_autoscaling.hpa.plan import HPAPlan
+from stowplan_autoscaling.hpa.objects import MetricStatus, Scale, ScaleError
+from stowplan_autoscaling.hpa.plan import HPAPlan, MetricPlan
 from stowplan_autoscaling.hpa.selector_text import parse_selector, selector_text
 from stowplan_autoscaling.hpa.sync import Outcome, Sync
 from stowplan_autoscaling.hpa.totals import propose, totals_of
@@ -63,8 +63,12 @@ class HorizontalPodAutoscalers:
         workers: int = 5,
         observe: Observer | None = None,
         columns: WorkloadColumns | None = None,
+        more_columns: Sequence[WorkloadColumns] = (),
     ) -> None:
-        """`columns`: where samples of one resource stand, too; autoscalers on that resource alone are then quick."""
+        """`columns`: where samples of one resource stand, too; autoscalers on that resource alone are then quick.
+
+        `more_columns`: the same of further resources, for autoscalers on one of these or on several.
+        """
         self._kernel = kernel
         self._informers = informers
         self._client = client
@@ -72,6 +76,7 @@ class HorizontalPodAutoscalers:
         self._metrics = metrics
         self._observe = observe
         self._columns = columns
+        self._by_resource = {each.columns.resource: each for each in (columns, *more_columns) if each is not None}
         self._users: dict[int, set[str]] = {}
         """Autoscalers by the number of their workload in the columns."""
         self._subjects: dict[str, _Subject] = {}
@@ -181,6 +186,8 @@ class HorizontalPodAutoscalers:
             users.add(subject.key)
         if len(users) == 1 and subject.is_common:
             return self._by_totals(subject, hpa, scale, columns)
+        if len(users) == 1 and subject.asks_resources:
+            return self._by_resources(subject, hpa, scale)
         return batch.begin((Due(hpa, scale, number),), columns.samples, self._pods, self._metrics, now)[0]
 
     def _by_totals(
@@ -190,25 +197,46 @@ class HorizontalPodAutoscalers:
         number, selector, plan = subject.number, subject.query, subject.plan
         if plan is None:
             plan = subject.plan = controller.plan(hpa, subject.key)
-        metric = plan.metrics[0]
         # No pod of the workload belongs to another one, and no other autoscaler has this workload: no rivals.
-        totals = columns.plain_totals(number)
-        if totals is None:
-            totals = totals_of(columns.columns, columns.samples, number, metric, controller.calculator.rules, now)
-        found = None if totals is None else propose(totals, metric, current, plan.tolerances)
-        status = None if found is None else resource_status(metric, found.utilization, found.average)
-        if found is not None and status is not None:
-            repeated = controller.repeat(subject.key, hpa, plan, current, found.replicas, status, now)
+        found = self._proposal(columns, number, plan.metrics[0], plan, current)
+        if found is not None:
+            repeated = controller.repeat(subject.key, hpa, plan, current, found[0], found[1], now)
             if repeated is not None:
                 return repeated
         sync = controller.start(hpa)
         if controller.needs_metrics(sync, scale, now):
             controller.selectors.update(hpa.metadata.namespace, hpa.metadata.name, selector)
-            if found is None or status is None:
+            if found is None:
                 controller.compute(sync, scale, selector, self._pods, self._metrics, now)
             else:
-                controller.accept(sync, found.replicas, status, now)
+                controller.accept(sync, found[0], found[1], now)
         return sync
+
+    def _by_resources(self, subject: _Subject, hpa: HorizontalPodAutoscaler, scale: Scale) -> Sync:
+        """The same for several resources; what has no columns, or of which sums say too little, is asked."""
+        controller, now, namespace = self.controller, self._kernel.now, hpa.metadata.namespace
+        sync = controller.start(hpa)
+        if controller.needs_metrics(sync, scale, now):
+            controller.selectors.update(namespace, hpa.metadata.name, subject.query)
+            known: list[tuple[int, MetricStatus] | None] = [None] * len(sync.plan.metrics)
+            for index, metric in enumerate(sync.plan.metrics):
+                columns = self._by_resource.get(metric.resource)
+                if columns is not None:
+                    number = columns.number(namespace, subject.query)
+                    known[index] = self._proposal(columns, number, metric, sync.plan, sync.current)
+            controller.compute(sync, scale, subject.query, self._pods, self._metrics, now, known)
+        return sync
+
+    def _proposal(
+        self, columns: WorkloadColumns, number: int, metric: MetricPlan, plan: HPAPlan, current: int
+    ) -> tuple[int, MetricStatus] | None:
+        """Replicas and status of a metric by the sums of a workload; None where the ordinary way has more to say."""
+        totals = columns.plain_totals(number)
+        if totals is None:
+            rules = self.controller.calculator.rules
+            totals = totals_of(columns.columns, columns.samples, number, metric, rules, self._kernel.now)
+        found = None if totals is None else propose(totals, metric, current, plan.tolerances)
+        return None if found is None else (found.replicas, resource_status(metric, found.utilization, found.average))
 
     def _write_scale(self, hpa: HorizontalPodAutoscaler, replicas: int) -> Any:
         """Returns the API server's error, "" if there is none."""
@@ -245,6 +273,7 @@ class _Subject:
     """What the syncs of an autoscaler know of its target, as long as the autoscaler's spec stays."""
 
     __slots__ = (
+        "asks_resources",
         "is_common",
         "key",
         "kind",
@@ -264,6 +293,7 @@ class _Subject:
         """`is_common`: whether its only metric is the one of the columns."""
         self.key = key
         self.is_common = is_common
+        self.asks_resources = asks_only_resources(hpa)
         self.spec = hpa.spec
         self.kind = hpa.spec.scale_target_ref.kind
         self.name = hpa.spec.scale_target_ref.name
