@@ -167,7 +167,7 @@ class CostTally:
         self._open: dict[str, Paid] = {}
         self._priced: Counter[float] = Counter()
         """Open nodes by price."""
-        self._closed: Counter[tuple[str, str, str, float]] = Counter()
+        self._closed: dict[tuple[str, str, str, float], float] = {}
         """Seconds by pool, type, capacity type and price."""
         self._rate = Held()
         self._curve = Curve(duration)
@@ -201,9 +201,9 @@ class CostTally:
         self._curve.set(seconds, rate)
 
     @staticmethod
-    def _add(sums: Counter[tuple[str, str, str, float]], paid: Paid, until: float) -> None:
+    def _add(sums: dict[tuple[str, str, str, float], float], paid: Paid, until: float) -> None:
         key = (paid.pool, paid.instance_type, paid.capacity_type, paid.price)
-        sums[key] += paid.seconds(until)  # type: ignore[assignment]  # Counter holds any number
+        sums[key] = sums.get(key, 0.0) + paid.seconds(until)
 
     def hours(self, until: float) -> dict[str, tuple[float, float]]:
         """By pool: hours of nodes, and what they cost."""
@@ -214,7 +214,7 @@ class CostTally:
         return found
 
     def _all(self, until: float) -> dict[tuple[str, str, str, float], float]:
-        sums = Counter(self._closed)
+        sums = dict(self._closed)
         for paid in self._open.values():
             self._add(sums, paid, until)
         return {key: sums[key] for key in sorted(sums)}
