@@ -25,6 +25,8 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
+from stowplan_scheduler.cache.flags import all_true, any_true, true_at
+
 from .qos import UNLIMITED, QosClass
 
 Ints = NDArray[np.int64]
@@ -240,7 +242,7 @@ class CpuTree:
         free = capacity if system is None else np.maximum(capacity - system, 0.0)
         whole = self._whole = np.rint(free * NANO).astype(np.int64)
         self.node, self._alone = node, whole[node]
-        self.limits = not bool((limit == UNLIMITED).all())
+        self.limits = not all_true(limit == UNLIMITED)
         """Whether a limit may refuse something to a pod."""
         self.quota = cpu_quota(limit)
         """By pod: its limit, in nano cores."""
@@ -277,7 +279,7 @@ class CpuTree:
         """What each pod gets that asks for so much within its limit, and what each node has left; in nano cores."""
         granted = asked
         used = np.bincount(self.node, weights=granted, minlength=self._nodes)
-        if (used > self._whole).any():
+        if any_true(used > self._whole):
             granted = self._filled(asked.astype(np.int64))
             used = np.bincount(self.node, weights=granted, minlength=self._nodes)
         return granted, np.maximum(self._whole - used, 0.0)
@@ -311,12 +313,12 @@ def water_fill(group: Ints, capacity: Ints, demand: Ints, weight: Ints) -> tuple
     """
     groups = len(capacity)
     level = np.full(groups, np.inf)
-    short = np.flatnonzero(_sums(demand, group, groups) > capacity)
+    short = true_at(_sums(demand, group, groups) > capacity)
     if not short.size:
         return demand.astype(np.float64), level
     renumbered = np.full(groups, -1, dtype=np.int64)
     renumbered[short] = np.arange(short.size)
-    members = np.flatnonzero(renumbered[group] >= 0)
+    members = true_at(renumbered[group] >= 0)
     level[short] = _levels(renumbered[group[members]], capacity[short], demand[members], weight[members])
     return _granted(demand, weight, level[group]), level
 
@@ -325,7 +327,7 @@ def _levels(group: Ints, capacity: Ints, demand: Ints, weight: Ints) -> Floats:
     """The levels of groups that are all short of capacity; `group` counts from 0 without holes."""
     order = np.lexsort((demand / weight, group))
     g, d, w = group[order], demand[order], weight[order]
-    starts = np.flatnonzero(np.append(True, np.diff(g) > 0))
+    starts = true_at(np.append(True, np.diff(g) > 0))
     # Before each entry, the demands below it are met in full and the weights from it on share the rest.
     met = np.cumsum(d) - d
     met -= met[starts][g]
@@ -334,7 +336,7 @@ def _levels(group: Ints, capacity: Ints, demand: Ints, weight: Ints) -> Floats:
     sharing = _sums(w, g, len(capacity))[g] - passed
     rest = capacity[g] - met
     # The first entry that its share of the rest does not satisfy sets the level. There is one: demand exceeds capacity.
-    unmet = np.flatnonzero(d / w > rest / sharing)
+    unmet = true_at(d / w > rest / sharing)
     first = unmet[np.append(True, np.diff(g[unmet]) > 0)]
     levels: Floats = np.zeros(len(capacity))
     levels[g[first]] = np.maximum(rest[first], 0) / sharing[first]

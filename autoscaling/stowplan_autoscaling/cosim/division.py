@@ -23,6 +23,7 @@ from numpy.typing import NDArray
 
 from stowplan_autoscaling.contention import NANO, CpuTree, Weights, in_nano
 from stowplan_autoscaling.contention.qos import UNLIMITED
+from stowplan_scheduler.cache.flags import all_true, any_true, true_at
 
 if TYPE_CHECKING:
     from .roster import Roster
@@ -192,7 +193,7 @@ class Division:
         node, quota, roster = self.node[rows], self._quota[rows], self._roster
         found: Floats = plan.granted[rows] + plan.idle[node]
         is_close = plan.idle < plan.top
-        if is_close.any():
+        if any_true(is_close):
             which = (is_close[node] & (quota > 0)).nonzero()[0]
             close, its = which if isinstance(rows, slice) else rows[which], node[which]
             entitled = plan.weights.entitled(plan.whole, its, roster.weight[close], roster.qos[close])
@@ -235,7 +236,7 @@ class Division:
         if self._version != nodes.version:
             self._version = nodes.version
             plan.whole = _whole(nodes.cpu)
-            plan.works, plan.all_work = nodes.works.copy(), bool(nodes.works.all())
+            plan.works, plan.all_work = nodes.works.copy(), all_true(nodes.works)
             if not np.array_equal(before.works, plan.works):
                 rows = None
             dirty |= plan.whole != before.whole
@@ -347,9 +348,9 @@ class Division:
         plan.idle = np.maximum(plan.whole - plan.together, 0.0)
         plan.granted = plan.asked
         is_short = plan.together > plan.whole
-        if not is_short.any():
+        if not any_true(is_short):
             return
-        roster, short = self._roster, np.flatnonzero(is_short)
+        roster, short = self._roster, true_at(is_short)
         rows = self._rows_on(is_short)
         tree = CpuTree(
             node=np.searchsorted(short, self.node[rows]),
@@ -374,7 +375,7 @@ class Division:
         else:
             close, wide = np.ones(len(plan.whole), np.bool_), _EMPTY
         found: Booleans = self._are_any[wide].any(axis=0)
-        if close.any():
+        if any_true(close):
             rows = self._rows_on(close, but=renewed)
             changed = rows[self._available(before, rows) != self._available(plan, rows)]
             found[self._roster.workload[changed]] = True

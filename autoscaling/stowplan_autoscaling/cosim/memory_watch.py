@@ -30,6 +30,7 @@ from stowplan_autoscaling.contention.memory import (
     PRESSURE_TRANSITION,
 )
 from stowplan_autoscaling.kernel import SECOND
+from stowplan_scheduler.cache.flags import any_true, true_at
 from stowplan_scheduler.objects import NodeCondition
 
 if TYPE_CHECKING:
@@ -89,14 +90,14 @@ class MemoryWatch:
         used = roster.memory[rows]
         if self._limits_as_of != roster.version:
             self._limits_as_of = roster.version
-            self._has_limits = bool((roster.memory_limit[rows] != UNLIMITED).any())
+            self._has_limits = any_true(roster.memory_limit[rows] != UNLIMITED)
         if self._has_limits:
             limit = roster.memory_limit[rows]
-            if bool(((limit != UNLIMITED) & (used > NEAR * limit)).any()):
+            if any_true((limit != UNLIMITED) & (used > NEAR * limit)):
                 return True
         nodes = self._loads.nodes
         together = np.bincount(roster.node[rows], weights=used, minlength=len(nodes.names))
-        return bool((together > NEAR * nodes.allocatable).any())
+        return any_true(together > NEAR * nodes.allocatable)
 
     # ---- kills -------------------------------------------------------------------------------
 
@@ -147,7 +148,7 @@ class MemoryWatch:
         short = under_pressure(available) & nodes.works
         self._report(short)
         short &= ~self._waits(len(nodes.names))
-        if not short.any():
+        if not any_true(short):
             return
         victims = eviction_victims(
             node=node,
@@ -163,7 +164,7 @@ class MemoryWatch:
     def _report(self, short: Booleans) -> None:
         """The node's condition, as its kubelet posts it: True while it is short, and for 5 min after."""
         now = self._world.kernel.now
-        for node in np.flatnonzero(short).tolist():
+        for node in true_at(short).tolist():
             if node not in self._short_at:
                 self._set_pressure(node, "True")
             self._short_at[node] = now

@@ -15,6 +15,7 @@ from stowplan_autoscaling.resources.node_groups import GROUP_LABEL
 from stowplan_autoscaling.results import NodeRecord, Paid, PoolSample
 from stowplan_autoscaling.supply.machines import FAILED, INITIAL, INTERRUPTED, LOST, RUNNING, Machine
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, ON_DEMAND, POOL_LABEL, ZONE_LABEL
+from stowplan_scheduler.cache.flags import any_true
 
 from .pods import DONE, PodBook
 
@@ -144,9 +145,9 @@ class NodePools:
         """What no typical pod can have because the other resource is short: milli cores and bytes."""
         cpu, memory = room.has_cpu - room.cpu, room.has_memory - room.memory
         has_cpu, has_memory = self._typical[:, 0] <= cpu, self._typical[:, 1] <= memory
-        if not len(self._typical) or (has_cpu & has_memory).any():
+        if not len(self._typical) or any_true(has_cpu & has_memory):
             return 0, 0
-        return cpu * bool(has_cpu.any()), memory * bool(has_memory.any())
+        return cpu * any_true(has_cpu), memory * any_true(has_memory)
 
     # ---- samples -----------------------------------------------------------------------------
 

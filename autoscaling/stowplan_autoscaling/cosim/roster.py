@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 
 from stowplan_autoscaling.contention import PodResources, cpu_quota, pod_resources, pod_weight
 from stowplan_autoscaling.demand import Ledger
+from stowplan_scheduler.cache.flags import true_at
 from stowplan_scheduler.quantity import parse_quantity, value
 from stowplan_scheduler.resources import CPU, MEMORY
 
@@ -134,7 +135,7 @@ class Roster:
     def rows(self) -> Ints:
         """The rows that count, ascending."""
         if self._rows is None:
-            self._rows = np.flatnonzero(self.alive)
+            self._rows = true_at(self.alive)
         return self._rows
 
     def add(self, pod: ClusterPod, workload: int) -> int:

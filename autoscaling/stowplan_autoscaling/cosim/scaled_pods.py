@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from stowplan_autoscaling.cluster.workload_columns import WorkloadColumns
+from stowplan_scheduler.cache.flags import true_at
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.informers import Informers
@@ -58,7 +59,7 @@ class ScaledPods(WorkloadColumns):
 
     def _oldest(self, number: int) -> int:
         if self._samples_of is None:
-            rows = np.flatnonzero(self.samples.present)
+            rows = true_at(self.samples.present)
             found = np.full(len(self._mappings), _LATEST)
             np.minimum.at(found, self.columns.workload[rows], self.samples.timestamp[rows])
             self._samples_of = found.tolist()

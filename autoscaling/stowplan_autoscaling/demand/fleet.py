@@ -22,6 +22,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
+from stowplan_scheduler.cache.flags import all_true, any_true
+
 from .ceilings import Ceiling, bound
 from .fleet_capacity import ROUNDING, FleetCapacity
 from .fleet_rows import IDLE, UNUSED, WORKING, Ints, Part
@@ -77,9 +79,7 @@ class Fleet(FleetCapacity):
     def advance(self, part: Part, now: float) -> None:
         """Settle what happened up to `now` with the pods and cores in force. Raises ValueError for a time gone by."""
         start = self.now[part.numbers]
-        if not start.size:
-            return
-        if float(start.max()) > now:
+        if any_true(start > now):
             raise ValueError(f"cannot go back from {start.max():g} to {now}")
         left = part.numbers[start < now]
         if not left.size:
@@ -101,7 +101,7 @@ class Fleet(FleetCapacity):
         taken = self.takers[numbers] > 0
         # No pod waits and none gets more than it can serve: all goes through.
         easy = self._is_easy(numbers, taken & self.calm[numbers], np.maximum(value, value + slope * seconds))
-        if easy.all():
+        if all_true(easy):
             self.served[numbers] += arrived
             self.through[numbers] += arrived
             return
@@ -110,14 +110,14 @@ class Fleet(FleetCapacity):
         self.served[numbers[easy]] += arrived[easy]
         self.through[numbers[easy]] += arrived[easy]
         busy = taken & ~easy
-        if busy.any():
+        if any_true(busy):
             self.refresh(numbers[busy])
             self._busy_piece(self.part(numbers[busy]), value[busy], slope[busy], seconds[busy])
 
     def _is_easy(self, numbers: Ints, calm: Booleans, load: Floats) -> Booleans:
         """Where no pod gets more than it can serve. What pods can do is found out no better than this needs."""
         easy: Booleans = calm & (load <= self.easy[numbers])
-        for find_out in (self._assess, self.refresh):
+        for find_out in () if all_true(easy) else (self._assess, self.refresh):
             unsure = numbers[calm & ~easy]
             if not unsure.size:
                 break
@@ -147,16 +147,16 @@ class Fleet(FleetCapacity):
         numbers = part.numbers
         since, now = self.settled[numbers], self.now[numbers]
         passed = since != now
-        if not passed.all():
+        if not all_true(passed):
             part = self.part(numbers[passed])
             numbers, since, now = part.numbers, since[passed], now[passed]
             if not numbers.size:
                 return
         even = self._alike[numbers] & self._ample[numbers] & ~self._flown[numbers] & (since >= self.quiet_from[numbers])
-        if even.all():
+        if all_true(even):
             self._settle_by_kind(part, now - since)
         else:
-            if even.any():
+            if any_true(even):
                 self._settle_by_kind(self.part(numbers[even]), (now - since)[even])
             self._settle_by_row(self.part(numbers[~even]))
         self.through[numbers] = 0.0
@@ -179,7 +179,7 @@ class Fleet(FleetCapacity):
         """The same where all pods of a kind did the same, and had the cores for it."""
         numbers, each = part.numbers, self.each
         idle = each.idle_cpu[numbers]
-        if idle.any():
+        if any_true(idle):
             self._use(part, idle * seconds, IDLE, WORKING)
         self._use(part, self.through[numbers] * self._portion[numbers] * each.cost[numbers], WORKING)
 
@@ -308,7 +308,7 @@ class Fleet(FleetCapacity):
         numbers = part.numbers
         self._owed[numbers], self._fresh[numbers] = True, False
         is_enough = self._alike[numbers] & self.calm[numbers] & (np.asarray(spare) > 0)
-        if not is_enough.all():
+        if not all_true(is_enough):
             others = self.part(numbers[~is_enough])
             self._bring(others.numbers)
             self.grant(others, self.cores[others.rows])
@@ -317,7 +317,7 @@ class Fleet(FleetCapacity):
         self._ample[numbers] = True
         least = self._least[numbers] = self._wants[numbers] + spare - ROUNDING
         lower = least < self._basis[numbers]
-        if lower.any():
+        if any_true(lower):
             # With something to spare, so that the next time need not look again.
             self._estimate(numbers[lower], _SLACK * least[lower])
 
@@ -331,7 +331,7 @@ class Fleet(FleetCapacity):
         """Requests that will not be answered in time with what the pods can do now."""
         backlog = self.backlog[part.rows]
         waits = backlog > 0
-        if not waits.any():
+        if not any_true(waits):
             self.calm[part.numbers] = True
             return
         over = np.maximum(backlog - self.limit[part.rows], 0.0)
@@ -346,7 +346,7 @@ class Fleet(FleetCapacity):
         end = self._lines.end
         # Services that have not come so far yet still have an older piece.
         late = end <= now
-        if late.any():
+        if any_true(late):
             for number in (late & (self._following <= now)).nonzero()[0].tolist():
                 self._following[number] = self.loads[number].next_change(now)
             end = np.where(late, self._following, end)
@@ -401,15 +401,9 @@ class Fleet(FleetCapacity):
         spent = np.zeros_like(rate)
         # Pods that serve nothing may have no finite response time.
         np.multiply(response.per_pod, rate, out=spent, where=busy)
-        found, total = [], np.add.reduce
         # Nobody is busy in the rows beyond the last pod.
-        count = np.add.reduceat(busy, self.first, dtype=np.int64) if len(self) else self.first
-        for first, pods, at_work in zip(self.first.tolist(), self.count.tolist(), count.tolist(), strict=True):
-            own = slice(first, first + pods)
-            served = float(total(rate[own])) if at_work else 0.0
-            together = spent[own] if at_work == pods else spent[own][busy[own]]
-            found.append(Traffic(served, float(total(together)) / served if served else math.nan))
-        return found
+        sums = zip(np.add.reduceat(rate, self.first).tolist(), np.add.reduceat(spent, self.first).tolist(), strict=True)
+        return [Traffic(served, seconds / served if served else math.nan) for served, seconds in sums]
 
     def moved_memory(self, part: Part) -> Part:
         """Those whose pods may hold other memory than when they were named here last."""

@@ -9,6 +9,8 @@ from typing import Final
 
 import numpy as np
 
+from stowplan_scheduler.cache.flags import all_true, true_at
+
 from .ceilings import level
 from .fleet_rows import IDLE, WORKING, FleetRows, Ints, Part, thread_rate
 from .fluid import CATCH_UP
@@ -27,7 +29,7 @@ class FleetCapacity(FleetRows):
 
     def _is_quiet(self, part: Part, times: Floats) -> bool:
         """Whether no container of these services does start-up work at its time or after."""
-        return bool((times >= self.quiet_from[part.numbers]).all())
+        return all_true(times >= self.quiet_from[part.numbers])
 
     def _fixed_cpu(self, part: Part) -> Floats:
         if self._is_quiet(part, self.now[part.numbers]):
@@ -41,7 +43,7 @@ class FleetCapacity(FleetRows):
 
     def _fixed_cpu_seconds(self, part: Part, since: Floats) -> Floats:
         begin = float(since[0])
-        start = begin if (since == begin).all() else since[part.of]
+        start = begin if all_true(since == begin) else since[part.of]
         if self._is_quiet(part, since):
             return np.minimum(self.idle[part.rows], self.cores[part.rows]) * (self._moment(part) - start)
         return fixed_cpu_seconds(
@@ -114,7 +116,7 @@ class FleetCapacity(FleetRows):
         result = rates
         if not self._has_ceilings:
             return result
-        for position in np.flatnonzero(np.isfinite(self.ceiling[part.numbers])).tolist():
+        for position in true_at(np.isfinite(self.ceiling[part.numbers])).tolist():
             number = part.numbers[position]
             start = part.starts[position]
             stretch = slice(start, start + self._size[number])
@@ -137,7 +139,7 @@ class FleetCapacity(FleetRows):
             return np.zeros(0)
         even = self._alike[numbers] & self.calm[numbers] & (self.now[numbers] >= self.quiet_from[numbers])
         result = self._want_by_kind(part)
-        if not even.all():
+        if not all_true(even):
             others = self.part(numbers[~even])
             result[~even[part.of]] = wanted = self._want_by_row(others)
             works = self.share[others.rows] > 0

@@ -15,6 +15,7 @@ import numpy.typing as npt
 
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.streams import Streams
+from stowplan_scheduler.cache.flags import true_at
 
 from .housekeeping import NEVER, Housekeeping, Rhythm
 from .points import Points
@@ -137,7 +138,7 @@ class ContainerTable:
         seen = moment != NEVER
         # What was counted but not answered is weighed again.
         is_new = (moment > self._counted_to.take(rows)) | (moment > self.points.time.take(rows))
-        new = np.flatnonzero(seen & is_new)
+        new = true_at(seen & is_new)
         if new.size:
             self._take_in(rows.take(new), moment.take(new))
         return seen, moment
@@ -155,7 +156,7 @@ class ContainerTable:
             self._epoch = self._usage.epoch
             self._handle[:] = UNKNOWN
         handles = self._handle.take(rows)
-        unknown = np.flatnonzero(handles == UNKNOWN)
+        unknown = true_at(handles == UNKNOWN)
         if unknown.size:
             found = self._usage.handles(self._uid[rows[unknown]].tolist())
             self._handle[rows[unknown]] = handles[unknown] = found

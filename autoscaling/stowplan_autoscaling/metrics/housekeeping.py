@@ -18,6 +18,7 @@ import numpy as np
 import numpy.typing as npt
 
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
+from stowplan_scheduler.cache.flags import true_at
 
 from .usage import Floats, Ints
 
@@ -74,7 +75,7 @@ class Rhythm:
     def advance(self, rows: Ints, until: Ints, rule: Housekeeping) -> None:
         """Let time pass for the rows: the latest moment up to until[i] becomes the moment of rows[i]."""
         following = self.following.take(rows)
-        while (due := np.flatnonzero(following <= until)).size:
+        while (due := true_at(following <= until)).size:
             rows, until, moment = rows.take(due), until.take(due), following.take(due)
             waits = self.waits.take(rows)
             wait = (rule.interval * (1 + rule.jitter * uniforms(self.seed.take(rows), waits))).astype(np.int64)

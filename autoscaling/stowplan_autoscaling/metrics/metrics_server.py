@@ -27,6 +27,7 @@ from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.hpa.metrics import MetricsError, PodMetric
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
 from stowplan_autoscaling.streams import Stem, Streams, uniforms
+from stowplan_scheduler.cache.flags import all_true, true_at
 from stowplan_scheduler.selectors import LabelQuery
 
 from .containers import NO_SLOT, ContainerTable, RunningPod
@@ -224,11 +225,11 @@ class MetricsServer:
 
     def _publish(self, done: _Round) -> None:
         table = self._table
-        rows = np.flatnonzero(table.alive)
+        rows = true_at(table.alive)
         node = np.minimum(table.node.take(rows), len(done.read_at) - 1)
         # cAdvisor goes on counting whether somebody reads the kubelet or not.
         seen, moment = table.measure(rows, done.read_at.take(node))
-        answered = np.flatnonzero(seen & done.answers.take(node))
+        answered = true_at(seen & done.answers.take(node))
         rows = rows.take(answered)
         table.points.store(
             rows,
@@ -250,14 +251,14 @@ class MetricsServer:
         visible = np.zeros(table.slots, np.bool_)
         visible[slot] = True
         whole = earlier_time != NEVER
-        if not whole.all():
+        if not all_true(whole):
             visible[slot[~whole]] = False
             rows, slot, time, earlier_time = rows[whole], slot[whole], time[whole], earlier_time[whole]
         window = window_of(time, earlier_time)
         earliest = np.full(table.slots, LONGEST)
         np.minimum.at(earliest, slot, time)
         windows = np.zeros(table.slots, np.int64)
-        first = np.flatnonzero(time == earliest.take(slot))[::-1]
+        first = true_at(time == earliest.take(slot))[::-1]
         windows[slot.take(first)] = window.take(first)
         self._rows, self._slots, self._windows = rows, slot, window
         self._amounts.clear()
@@ -294,7 +295,7 @@ class MetricsServer:
 
     def shown(self, resource: str) -> Shown:
         """The pods that have metrics."""
-        slots = np.flatnonzero(self._visible)
+        slots = true_at(self._visible)
         return Shown(slots, self._time[slots], self._window[slots], self._values_of(resource)[slots])
 
     def sample(self, resource: str, slot: int) -> PodMetric | None:
@@ -342,7 +343,7 @@ class MetricsServer:
         shown[known] = self._visible[slots[known]]
         if without:
             shown &= np.fromiter((name not in without for name in members.names), np.bool_, len(members.names))
-        positions = np.flatnonzero(shown)
+        positions = true_at(shown)
         return [members.names[i] for i in positions.tolist()], slots[positions]
 
     def _rows_of(self, namespace: str, selector: LabelQuery, container: str) -> dict[str, int]:

@@ -16,6 +16,7 @@ from typing import Final
 import numpy as np
 
 from stowplan_autoscaling.kernel import SECOND
+from stowplan_scheduler.cache.flags import any_true, true_at
 
 from .housekeeping import NEVER
 from .usage import Ints
@@ -71,7 +72,7 @@ class Points:
         moved = continued & (time > last)
         # Most points are newer than the last one, which is then the earlier one.
         earlier_time, earlier_cpu = last, self.cpu.take(rows)
-        rest = np.flatnonzero(~moved)
+        rest = true_at(~moved)
         if rest.size:
             before = self._before(rows[rest], pods)
             # An old point again: the earlier one stays, if it is earlier.
@@ -88,7 +89,7 @@ class Points:
         """The times of the earlier points of some rows, ZERO_TIME where only another container of the pod has one."""
         before = self.earlier_time[rows]
         without = before == NEVER
-        if without.any():
+        if any_true(without):
             has_earlier = np.zeros(int(pods.max(initial=-1)) + 1, np.bool_)
             has_earlier[pods[self.earlier_time != NEVER]] = True
             before[without & has_earlier[pods[rows]]] = ZERO_TIME

@@ -25,6 +25,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stowplan_autoscaling.kernel import SECOND
+from stowplan_scheduler.cache.flags import any_true, true_at
 
 from .usage import UNKNOWN, Floats, Ints
 
@@ -63,7 +64,7 @@ class _Marks(NamedTuple):
     def following(self, times: Ints, load: Ints, first: Ints, t: Ints) -> Ints:
         """Where in `times` the first look of load[i] after t[i] is; `first`: where its first one is."""
         found: Ints = first + self.looks.take(load * self.number + (t - self.origin >> self.distance))
-        while (earlier := times.take(found) <= t).any():
+        while any_true(earlier := times.take(found) <= t):
             found += earlier
         return found
 
@@ -164,7 +165,7 @@ class UsageHistory:
         self._had, self._told_cpu = np.pad(self._had, (0, more)), np.pad(self._told_cpu, (0, more))
         self._told = np.pad(self._told, (0, more), constant_values=_NEVER)
         self._forget(self._now - self._keep)
-        used, size, place = np.flatnonzero(~self._is_free()), _FIRST_SLOTS, np.zeros(len(self._cpu), np.int64)
+        used, size, place = true_at(~self._is_free()), _FIRST_SLOTS, np.zeros(len(self._cpu), np.int64)
         while size <= len(used):
             size *= 2
         for name in ("_cpu", "_memory"):
@@ -229,7 +230,7 @@ class UsageHistory:
         return found
 
     def _unused(self) -> list[int]:
-        found: list[int] = np.flatnonzero(self._is_free())[::-1].tolist()
+        found: list[int] = true_at(self._is_free())[::-1].tolist()
         return found
 
     def _add_slots(self) -> None:
@@ -292,20 +293,20 @@ class UsageHistory:
         if not len(self._last):
             return np.zeros(0, np.int64)
         load = self._load[handles]
-        return np.flatnonzero((handles != UNKNOWN) & (load != UNKNOWN) & (self._last[load] != _NEVER))
+        return true_at((handles != UNKNOWN) & (load != UNKNOWN) & (self._last[load] != _NEVER))
 
     def _use(self, rows: Ints, a: Ints, b: Ints, marks: _Marks) -> tuple[Floats, Ints]:
         end = self._moment(rows, b, marks)
         begin = self._told_cpu.take(rows)
         # Most questions begin where the last one ended.
-        others = np.flatnonzero(self._told.take(rows) != a)
+        others = true_at(self._told.take(rows) != a)
         if others.size:
             begin[others] = self._moment(rows.take(others), a.take(others), marks).cpu
         self._told[rows], self._told_cpu[rows] = np.where(end.is_final, b, _NEVER), end.cpu
         memory = self._memory.reshape(-1)
-        found = memory.take(np.where(end.is_late, end.high, end.low) if end.is_late.any() else end.low)
+        found = memory.take(np.where(end.is_late, end.high, end.low) if any_true(end.is_late) else end.low)
         # A pod that was not there at that look has the memory of the look after.
-        nothing = np.flatnonzero(found <= 0)
+        nothing = true_at(found <= 0)
         found[nothing] = memory.take(end.high.take(nothing))
         return end.cpu - begin, np.rint(found).astype(np.int64)
 

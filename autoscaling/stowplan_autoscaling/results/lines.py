@@ -15,6 +15,8 @@ from typing import Any, Final
 import msgspec
 import numpy as np
 
+from stowplan_scheduler.cache.flags import all_true, true_at
+
 from .records import EventRecord, Row, Waiting, shown
 
 _QUOTED: Final = (",", '"', "\n", "\r")
@@ -98,7 +100,7 @@ def _rounded(values: Sequence[float]) -> tuple[list[float], list[int]]:
         whole = np.rint(millionths)
         size = np.abs(whole)
         is_sure = (np.abs(millionths - whole) < 0.499) & (size < _LARGEST) & ((size >= _SMALLEST) | (size == 0))
-        return (whole / _PLACES + 0.0).tolist(), [] if is_sure.all() else np.flatnonzero(~is_sure).tolist()
+        return (whole / _PLACES + 0.0).tolist(), [] if all_true(is_sure) else true_at(~is_sure).tolist()
 
 
 def _split(numbers: bytes) -> list[str]:

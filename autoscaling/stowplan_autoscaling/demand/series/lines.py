@@ -11,6 +11,8 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from stowplan_scheduler.cache.flags import any_true
+
 from .base import Floats, Series
 
 Ints = NDArray[np.int64]
@@ -47,7 +49,7 @@ class Lines:
     def _turn(self, numbers: Ints, times: Floats) -> None:
         """Take up the pieces that hold at these times."""
         over = self.end[numbers] <= times
-        if not over.any():
+        if not any_true(over):
             return
         for number, time in zip(numbers[over].tolist(), times[over].tolist(), strict=True):
             piece = self._series[number].line(time)

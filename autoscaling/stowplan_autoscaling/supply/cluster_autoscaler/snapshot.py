@@ -20,6 +20,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from stowplan_scheduler.cache.flags import any_true
 from stowplan_scheduler.cache.node_info import JournalEntry, NodeInfo, pod_changes
 from stowplan_scheduler.cache.node_table import Bools, NodeTable
 from stowplan_scheduler.cache.snapshot import RowChange, SnapshotDelta
@@ -353,11 +354,11 @@ def _rows_named(table: NodeTable, names: Iterable[str]) -> Bools:
 
 def _first_passing(search: Search, allowed: Bools, start: int) -> int | None:
     """The first allowed row from `start` on, around the end, that passes every filter."""
-    if not allowed.any():
+    if not any_true(allowed):
         return None
     for rows in _pieces(start, len(allowed)):
         fits = allowed[rows]
-        if fits.any():
+        if any_true(fits):
             fits = fits & search.passing(rows)
             at = int(fits.argmax())
             if fits[at]:

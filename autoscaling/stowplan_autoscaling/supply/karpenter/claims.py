@@ -12,6 +12,7 @@ from collections.abc import Mapping
 
 import numpy as np
 
+from stowplan_scheduler.cache.flags import any_true, true_at
 from stowplan_scheduler.objects import Pod
 
 from .amounts import Demand, add
@@ -112,7 +113,7 @@ class Claim:
         """Add what the daemon sets take at the least, over the types that are left."""
         least: dict[str, int] = {}
         for group in self.template.groups:
-            if not (group.rows & self.mask).any():
+            if not any_true(group.rows & self.mask):
                 continue
             if not least:
                 least = dict(group.overhead)
@@ -187,7 +188,7 @@ class OpenClaims:
                 mask &= open_
         order = self._order.slots
         seen: dict[tuple[int, Requirements], Verdict | Requirements] = {}
-        for at in np.flatnonzero(mask[order]).tolist():
+        for at in true_at(mask[order]).tolist():
             claim = self.claims[order[at]]
             verdict = self.attempt(claim, pod, shape, topology, rules, seen)
             if verdict.requirements is not None and verdict.mask is not None:
@@ -220,12 +221,12 @@ class OpenClaims:
             mask &= ports
         if merged.has_min_values:
             table = claim.template.table
-            missing = unsatisfied([table.types[row] for row in np.flatnonzero(mask)], merged)
+            missing = unsatisfied([table.types[row] for row in true_at(mask)], merged)
             if missing and not relax_min_values:
                 return MIN_VALUES
             for label, found in missing.items():
                 merged = merged.replacing(merged.get(label)._replace(min_values=found))
-        return Verdict(merged, mask) if mask.any() else NO_TYPE
+        return Verdict(merged, mask) if any_true(mask) else NO_TYPE
 
     def _merged(self, claim: Claim, shape: Shape, topology: Topology, rules: ShapeRules) -> Verdict | Requirements:
         if not self._taint_memo.tolerated(claim.template.taints, shape.tolerations):

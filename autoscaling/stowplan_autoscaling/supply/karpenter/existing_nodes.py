@@ -13,6 +13,7 @@ from collections.abc import Iterable, Sequence
 
 import numpy as np
 
+from stowplan_scheduler.cache.flags import true_at
 from stowplan_scheduler.objects import Pod
 
 from .host_ports import PortUse
@@ -134,7 +135,7 @@ class ExistingNodes:
             if allowed is not None:
                 mask &= allowed
         seen: dict[Requirements, Requirements | None] = {}
-        for row in np.flatnonzero(mask).tolist():
+        for row in true_at(mask).tolist():
             found = self._fits(row, pod, shape, topology, rules, seen)
             if found is not None:
                 self._add(row, pod, shape, topology, found)

@@ -14,6 +14,8 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
+from stowplan_scheduler.cache.flags import any_true, true_at
+
 from .amounts import Axis, Demand, offered
 from .instance_types import Column, Mask
 from .node_rows import NodeRow
@@ -120,7 +122,7 @@ class NodeTable:
 
     def _begin(self) -> None:
         """Nothing is known of kinds of pods."""
-        self.settled: Times | None = self._settled if bool((self._settled != _NEVER).any()) else None
+        self.settled: Times | None = self._settled if any_true(self._settled != _NEVER) else None
         self._lists: dict[int, list[int]] = {}
         self._fitting: dict[Demand, Mask] = {}
         self._pod_counts: dict[Demand, Column] = {}
@@ -182,7 +184,7 @@ class NodeTable:
             joined, tolerated, nodes = self._algebra.on_node, self._taint_memo.tolerated, self.node_rows
             known = self._takers[footing] = [
                 row
-                for row in np.flatnonzero(self.fitting(footing.demand)).tolist()
+                for row in true_at(self.fitting(footing.demand)).tolist()
                 if joined(nodes[row].requirements, footing.requirements) is not None
                 and tolerated(nodes[row].taints, footing.tolerations)
             ]
@@ -203,7 +205,7 @@ class NodeTable:
 
     def none_settles_between(self, then: int, now: int) -> bool:
         """Whether the nodes that had settled by `then` are those that have by `now`, which is later."""
-        return self.settled is None or not bool(((self.settled > then) & (self.settled <= now)).any())
+        return self.settled is None or not any_true((self.settled > then) & (self.settled <= now))
 
     def settled_room(self, now: int) -> Room:
         """The room on the nodes that have settled. `now` never comes before that of an earlier question."""

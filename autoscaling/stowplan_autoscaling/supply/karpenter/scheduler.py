@@ -17,6 +17,7 @@ from itertools import islice
 from operator import attrgetter
 from typing import Final
 
+from stowplan_scheduler.cache.flags import any_true
 from stowplan_scheduler.objects import Pod, PodDisruptionBudget
 from stowplan_scheduler.tolerations import PREFER_NO_SCHEDULE
 
@@ -299,7 +300,7 @@ class Scheduler:
             return
         template = claims[0].template
         cheap = template.table.cheapest(template.requirements) < self._cheaper_than
-        self._is_hopeless = not bool((claims[0].mask & cheap).any())
+        self._is_hopeless = not any_true(claims[0].mask & cheap)
 
     def _open(self, pod: Pod, shape: Shape) -> str | None:
         """Place the pod on a new claim of the first pool that has one. Returns why not."""
@@ -335,7 +336,7 @@ class Scheduler:
             if left.get(NODES) == 0:
                 return None, "node limits have been exhausted for nodepool"
             mask = mask & template.table.within(left)
-            if not mask.any():
+            if not any_true(mask):
                 return None, "all available instance types exceed limits for nodepool"
         return Claim(template, mask, f"hostname-placeholder-{len(self._claims.claims):04d}"), ""
 

@@ -76,6 +76,8 @@ class Snapshot:
         found = Snapshot(state, self._node_rows, self.table, pending, limits)
         if not any(old.keeps_others_out or new.keeps_others_out for old, new in pairs):
             found._holders = self._holders
+        if all(old.standing == new.standing for old, new in pairs):
+            found._counts = self._counts
         found._deleting, found._deleting_names = self._deleting, self._deleting_names
         return found
 

@@ -20,6 +20,7 @@ from stowplan_autoscaling.supply.karpenter.instance_types import Column, Mask
 from stowplan_autoscaling.supply.karpenter.room import Spare
 from stowplan_autoscaling.supply.karpenter.scheduler import Catalogue
 from stowplan_autoscaling.supply.karpenter.snapshot import Snapshot
+from stowplan_scheduler.cache.flags import any_true, true_at
 
 from .candidate_columns import Selection
 from .loads import PodLoad
@@ -37,7 +38,7 @@ def is_hopeless(
         mask = template.mask & (template.table.cheapest(template.requirements) < price)
         for column, amount in needed.items():
             mask &= template.free(column) >= amount
-        if mask.any():
+        if any_true(mask):
             return False
     return True
 
@@ -104,7 +105,7 @@ def _by_demand(candidates: Selection, chosen: Mask) -> dict[Demand, tuple[Column
     """Which of the chosen candidates have pods that demand this, and how many."""
     found: defaultdict[Demand, list[int]] = defaultdict(list)
     loads = candidates.loads
-    for index in np.flatnonzero(chosen).tolist():
+    for index in true_at(chosen).tolist():
         for demand, count in loads[index].counts.items():
             found[demand] += index, count
     return {demand: (np.array(pairs[::2]), np.array(pairs[1::2])) for demand, pairs in found.items()}
@@ -115,9 +116,9 @@ def _have_no_machine(catalogue: Catalogue, needed: dict[int, Column], candidates
     hopeless: Mask = np.zeros(len(candidates.prices), dtype=np.bool_)
     for amounts in needed.values():
         hopeless |= amounts > 0
-    for template in catalogue.templates if hopeless.any() else ():
+    for template in catalogue.templates if any_true(hopeless) else ():
         cheapest = template.table.cheapest(template.requirements)
-        order = np.flatnonzero(template.mask)
+        order = true_at(template.mask)
         order = order[cheapest[order].argsort(kind="stable")]
         cheaper = cheapest[order].searchsorted(candidates.prices)
         fits: Mask = np.ones(len(hopeless), dtype=np.bool_)
