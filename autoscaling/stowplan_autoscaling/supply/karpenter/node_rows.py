@@ -25,12 +25,11 @@ from .templates import Daemon
 class NodeRow:
     """A node as it was between two changes. `remaining` in nano units; `is_sound`: nothing of it is below 0.
 
-    `settled_at`: see `consolidatable.settled_at`. `keeps_others_out`: a pod on it has required anti-affinity.
-    `standing`: see `pool_counts.standing`.
+    `settled_at`: see `consolidatable.settled_at`. `standing`: see `pool_counts.standing`.
     """
 
     __slots__ = (
-        "host", "is_deleting", "is_initialized", "is_sound", "keeps_others_out", "name", "node", "remaining",
+        "host", "is_deleting", "is_initialized", "is_sound", "name", "node", "remaining",
         "requirements", "settled_at", "standing", "taints",
     )  # fmt: skip
 
@@ -43,7 +42,6 @@ class NodeRow:
         self.taints = node.taints
         self.is_deleting = node.is_deleting
         self.is_initialized = node.is_initialized
-        self.keeps_others_out = node.keeps_others_out
         self.remaining = remaining
         self.is_sound = all(nanos >= 0 for nanos in remaining.values())
         self.requirements = requirements

@@ -57,7 +57,7 @@ class Places:
 class NodeTable:
     """Rows of nodes. `settled`: when each has settled, or long ago where that does not apply; None: for none.
 
-    `sound`: nothing on the row is below 0.
+    `sound`: nothing on the row is below 0. `room`: on all nodes; `initialized_room`: on those that are complete.
     """
 
     def __init__(
@@ -70,6 +70,7 @@ class NodeTable:
         self.node_rows = list(nodes)
         self.nodes = [node.node for node in nodes]
         self.places = Places(nodes)
+        self._initialized: Mask = np.array([node.is_initialized for node in nodes], dtype=np.bool_)
         self.sound: Mask
         self._columns: dict[int, Column] = {}
         self._settled: Times
@@ -129,7 +130,7 @@ class NodeTable:
         self._takers: dict[Footing, list[int]] = {}
         self._settled_takers: dict[Footing, list[int]] = {}
         self.room = Room(self, self.sound)
-        self._settled_room = self.room
+        self._settled_room = self.initialized_room = Room(self, self.sound & self._initialized)
         self._settled_until = _NEVER
         """Before this moment, no other node will have settled."""
 
@@ -208,7 +209,7 @@ class NodeTable:
         return self.settled is None or not any_true((self.settled > then) & (self.settled <= now))
 
     def settled_room(self, now: int) -> Room:
-        """The room on the nodes that have settled. `now` never comes before that of an earlier question."""
+        """The room on initialized nodes that have settled. `now` never comes before that of an earlier question."""
         self._see_settled(now)
         return self._settled_room
 
@@ -216,7 +217,7 @@ class NodeTable:
         if self.settled is None or now < self._settled_until:
             return
         has_settled = self.settled <= now
-        self._settled_room = Room(self, self.sound & has_settled)
+        self._settled_room = Room(self, self.sound & self._initialized & has_settled)
         self._settled_takers.clear()
         self._settled_until = int(self.settled[~has_settled].min(initial=_LAST))
 

@@ -23,6 +23,7 @@ from stowplan_scheduler.tolerations import PREFER_NO_SCHEDULE
 
 from .amounts import NODES, Axis, subtracted
 from .budget_limits import BudgetLimits
+from .census import Census, holders_of, residents_of
 from .claims import Claim, OpenClaims, amounts_left
 from .cluster_state import ClusterState
 from .existing_nodes import ExistingNodes
@@ -114,6 +115,7 @@ class Engine:
         self.algebra = Algebra(options.well_known)
         self.taints = TaintMemo()
         self.terms = TermMemo(ignore_preferences=options.ignore_preferences)
+        self._census = Census(residents_of), Census(holders_of)
         self._snapshot: tuple[Catalogue, Snapshot] | None = None
         self._limits: tuple[tuple[PodDisruptionBudget, ...], BudgetLimits] | None = None
 
@@ -135,7 +137,7 @@ class Engine:
             snapshot = before.successor(state, pairs, pending, limits)
         else:
             table = self._table_of(rows.rows, None if before is None else before.table)
-            snapshot = Snapshot(state, rows.rows, table, pending, limits)
+            snapshot = Snapshot(state, rows.rows, table, pending, limits, self._census)
         self._snapshot = catalogue, snapshot
         return snapshot
 

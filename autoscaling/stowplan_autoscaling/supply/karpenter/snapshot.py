@@ -7,26 +7,17 @@ time.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import NamedTuple
+from collections.abc import Sequence
 
 from .amounts import Amounts, add
 from .budget_limits import BudgetLimits
+from .census import ByShape, Census
 from .cluster_state import ClusterState
 from .node_rows import AllRows, NodeRow, RowPair
 from .node_table import NodeTable
 from .pool_counts import PoolCounts, count_nodes
-from .shapes import Shape
 from .state_nodes import KnownPod, StateNode
 from .topology_counts import DomainCounts
-
-
-class LabelClass(NamedTuple):
-    """Pods on nodes with the same namespace and labels, counted by state node."""
-
-    namespace: str
-    labels: Mapping[str, str]
-    pods: dict[str, tuple[StateNode, int]]
 
 
 class Snapshot:
@@ -34,12 +25,13 @@ class Snapshot:
 
     `nodes`: by name; `active`: those that are not on their way out, initialized ones first, then by name: the rows of
     `table`. `pending`: the pods that wait for capacity. `changes`: those of the cluster's nodes up to `moment`. Good
-    until the next one is made, which puts right what this one holds.
+    until the next one is made, which puts right what this one holds. `census`: of residents and of holders, handed on
+    from one snapshot to the next.
     """
 
     def __init__(
         self, state: ClusterState, rows: Sequence[NodeRow], table: NodeTable, pending: Sequence[KnownPod],
-        limits: BudgetLimits,
+        limits: BudgetLimits, census: tuple[Census, Census],
     ) -> None:  # fmt: skip
         self.version = state.version
         self.changes = state.changes
@@ -53,9 +45,8 @@ class Snapshot:
         self._node_rows = rows
         self._capacities: dict[str, dict[str, int]] = {}
         self._counts: PoolCounts | None = None
-        self._classes: list[LabelClass] | None = None
+        self._residents, self._holders = census
         self._domain_counts: DomainCounts | None = None
-        self._holders: list[tuple[StateNode, KnownPod]] | None = None
         self._deleting: list[StateNode] | None = None
         self._deleting_names: set[str] | None = None
 
@@ -73,9 +64,7 @@ class Snapshot:
     ) -> Snapshot:
         """The next snapshot, with what is known already: these rows have changed in their places since this one."""
         self.table.put_right([new for _, new in pairs if not new.is_deleting])
-        found = Snapshot(state, self._node_rows, self.table, pending, limits)
-        if not any(old.keeps_others_out or new.keeps_others_out for old, new in pairs):
-            found._holders = self._holders
+        found = Snapshot(state, self._node_rows, self.table, pending, limits, (self._residents, self._holders))
         if all(old.standing == new.standing for old, new in pairs):
             found._counts = self._counts
         found._deleting, found._deleting_names = self._deleting, self._deleting_names
@@ -111,11 +100,9 @@ class Snapshot:
             self._counts = count_nodes([row.standing for row in self._node_rows])
         return self._counts
 
-    def classes(self) -> list[LabelClass]:
-        """The pods on nodes that count in topology, by namespace and labels."""
-        if self._classes is None:
-            self._classes = _label_classes(self.nodes)
-        return self._classes
+    def residents(self) -> ByShape:
+        """The pods on nodes that count in topology."""
+        return self._residents.of(self.nodes, self.changes)
 
     def domain_counts(self) -> DomainCounts:
         """Nodes and pods by domain."""
@@ -123,34 +110,6 @@ class Snapshot:
             self._domain_counts = DomainCounts(self)
         return self._domain_counts
 
-    def holders(self) -> list[tuple[StateNode, KnownPod]]:
+    def holders(self) -> ByShape:
         """The pods on nodes with required anti-affinity, which keep others out of their domains."""
-        if self._holders is None:
-            self._holders = [
-                (row.node, known)
-                for row in self._node_rows
-                if row.keeps_others_out and row.node.node is not None
-                for known in row.node.bound.values()
-                if known.shape.keeps_others_out
-            ]
-        return self._holders
-
-
-def _label_classes(nodes: Sequence[StateNode]) -> list[LabelClass]:
-    found: dict[tuple[str, frozenset[tuple[str, str]]], LabelClass] = {}
-    by_shape: dict[Shape, LabelClass] = {}
-    for node in nodes:
-        for known in node.bound.values() if node.node is not None else ():
-            if known.pod.is_terminating:
-                continue
-            shape = known.shape
-            group = by_shape.get(shape)
-            if group is None:
-                key = (shape.namespace, frozenset(shape.labels.items()))
-                group = found.get(key)
-                if group is None:
-                    group = found[key] = LabelClass(shape.namespace, shape.labels, {})
-                by_shape[shape] = group
-            count = group.pods.get(node.name)
-            group.pods[node.name] = (node, 1 if count is None else count[1] + 1)
-    return list(found.values())
+        return self._holders.of(self.nodes, self.changes)

@@ -9,8 +9,10 @@ Follows pkg/controllers/provisioning/scheduling/topology.go of Karpenter core v1
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from itertools import chain
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -18,6 +20,7 @@ from numpy.typing import NDArray
 
 from stowplan_scheduler.objects import Taint
 
+from .census import ByShape
 from .cluster_state import ClusterState
 from .instance_types import Mask
 from .labels import HOSTNAME
@@ -27,7 +30,7 @@ from .shapes import Shape
 from .snapshot import Snapshot
 from .state_nodes import KnownPod, StateNode
 from .templates import DomainUniverse
-from .topology_counts import ByLabel, DomainCounts, GroupIndex, counted_by, domain_of, takes_part
+from .topology_counts import ByLabel, DomainCounts, GroupIndex, domain_of, takes_part
 from .topology_groups import ANTI_AFFINITY, SPREAD, Group, GroupKey, Term
 from .topology_terms import TermMemo
 
@@ -79,7 +82,7 @@ class Topology:
         self._gone = gone
         self._terms = terms
         self._moving = moving
-        self._moving_shapes: ByLabel[tuple[Shape, list[KnownPod]]] | None = None
+        self._moving_shapes: ByLabel[list[KnownPod]] | None = None
         self._groups: dict[GroupKey, Group] = {}
         self._inverse: dict[GroupKey, Group] = {}
         self._group_index = GroupIndex()
@@ -91,11 +94,24 @@ class Topology:
         self._counts: dict[Group, Counts] = {}
         self._rules: dict[Shape, ShapeRules] = {}
         self._passes: dict[tuple[Group, tuple[Taint, ...], Requirements], bool] = {}
-        holders = snapshot.holders()
-        moved = {known.key for known in moving} if holders else frozenset()
-        for node, known in holders:
-            if known.key not in moved:
-                self._hold(known.shape, node)
+        self._uncounted: dict[Group, list[Mapping[StateNode, int]]] = {}
+        """Where the pods stand that hold a group, until it restricts a pod of the round; most never do."""
+        holders = self._staying_holders()
+        # The tolerations of the first shape decide which domains a group knows; upstream leaves it to chance.
+        for shape in sorted(holders, key=attrgetter("key")):
+            for group in self._hold(shape):
+                self._uncounted.setdefault(group, []).append(holders[shape])
+
+    def _staying_holders(self) -> ByShape:
+        """The pods on nodes with required anti-affinity, but for those that move."""
+        holders = self._snapshot.holders()
+        moved: defaultdict[Shape, Counter[StateNode]] = defaultdict(Counter)
+        for known in self._moving if holders else ():
+            node = self._state.node(known.pod.spec.node_name)
+            if node is not None and known.shape in holders:
+                moved[known.shape][node] += 1
+        staying = {**holders, **{shape: Counter(holders[shape]) - gone for shape, gone in moved.items()}}
+        return {shape: pods for shape, pods in staying.items() if pods}
 
     @property
     def is_blank(self) -> bool:
@@ -112,7 +128,9 @@ class Topology:
         if known is not None:
             return known
         restricting, holds = self.groups_of(shape)
-        restricting += self._inverse_index.selecting(shape.namespace, shape.labels)
+        for group in self._inverse_index.selecting(shape.namespace, shape.labels):
+            self._count_holders(group)
+            restricting.append(group)
         found = [Rule(g, g.selects(shape.namespace, shape.labels)) for g in restricting]
         rules = self._rules[shape] = ShapeRules(
             tuple(rule for rule in found if rule.group.is_host),
@@ -125,7 +143,7 @@ class Topology:
     def groups_of(self, shape: Shape) -> tuple[list[Group], tuple[Group, ...]]:
         """The groups of a shape's own terms, and those that it holds. New ones may change the rules of any shape."""
         before = len(self._groups) + len(self._inverse)
-        holds = self._hold(shape, None)
+        holds = self._hold(shape)
         own = [self._group(term, shape) for term in self._terms.of(shape, self._state.namespaces).own]
         if len(self._groups) + len(self._inverse) != before:
             self._rules.clear()
@@ -145,20 +163,23 @@ class Topology:
             return Group(term, ())
         return Group(term, self._universe.of(key, term.node_filter.taint_policy, shape.tolerations))
 
-    def _hold(self, shape: Shape, node: StateNode | None) -> tuple[Group, ...]:
-        """The groups of a shape's required anti-affinity; with a node, a pod of the shape stands there."""
+    def _hold(self, shape: Shape) -> tuple[Group, ...]:
+        """The groups of a shape's required anti-affinity."""
         found = []
         for term in self._terms.of(shape, self._state.namespaces).held:
             group = self._inverse.get(term.identity)
             if group is None:
                 group = self._inverse[term.identity] = self._new(term, shape)
                 self._inverse_index.add(group)
-            if node is not None and node.node is not None:
-                domain = node.node.metadata.labels.get(group.key)
-                if domain is not None:
-                    self._record(group, domain)
             found.append(group)
         return tuple(found)
+
+    def _count_holders(self, group: Group) -> None:
+        for pods in self._uncounted.pop(group, ()):
+            for node, count in pods.items():
+                domain = None if node.node is None else node.node.metadata.labels.get(group.key)
+                if domain is not None:
+                    self._record(group, domain, count)
 
     def _count(self, group: Group) -> None:
         """Count the pods on nodes; domains of the nodes of the round are known even if they are empty."""
@@ -180,7 +201,7 @@ class Topology:
     def _domains(self, group: Group, counts: DomainCounts) -> Iterable[str]:
         """Where the nodes of the round are that a group looks at."""
         active, key = self._snapshot.active, group.key
-        if not group.term.node_filter.is_open:
+        if not group.is_open:
             return [
                 node.labels[key]
                 for row, node in enumerate(active)
@@ -198,11 +219,8 @@ class Topology:
             by_shape: dict[Shape, list[KnownPod]] = {}
             for known in self._moving:
                 by_shape.setdefault(known.shape, []).append(known)
-            self._moving_shapes = ByLabel(by_shape.items(), _labels)
-        query = counted_by(term)
-        for shape, pods in self._moving_shapes.wanted_by(query):
-            if shape.namespace in term.identity.namespaces and query.matches(shape.labels):
-                yield from pods
+            self._moving_shapes = ByLabel(by_shape)
+        return chain.from_iterable(self._moving_shapes.counted_by(term))
 
     # ---- placing ---------------------------------------------------------------------------------------------------
 
@@ -254,7 +272,7 @@ class Topology:
 
     def _counts_there(self, group: Group, taints: tuple[Taint, ...], requirements: Requirements, host: str) -> bool:
         node_filter = group.term.node_filter
-        if node_filter.is_open:
+        if group.is_open:
             return True
         if node_filter.mentions_host:
             return node_filter.passes(taints, requirements.adding([one_of(HOSTNAME, host)]))
@@ -316,7 +334,3 @@ class Topology:
     def host_is_open(self, rules: ShapeRules, shape: Shape, host: str) -> bool:
         """Whether the rules leave a host open that has no row yet."""
         return all(group.host_allowed(host, shape.strict_host, selected=selected) for group, selected in rules.hosts)
-
-
-def _labels(moving: tuple[Shape, list[KnownPod]]) -> Mapping[str, str]:
-    return moving[0].labels

@@ -7,34 +7,36 @@ Follows countDomains of pkg/controllers/provisioning/scheduling/topology.go, Kar
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Generic, TypeVar
 
-from stowplan_scheduler.selectors import EVERYTHING, LabelQuery
+from stowplan_scheduler.selectors import EVERYTHING
 
 from .state_nodes import StateNode
 from .topology_groups import Group, Term
 
 if TYPE_CHECKING:
-    from .snapshot import LabelClass, Snapshot
+    from .shapes import Shape
+    from .snapshot import Snapshot
 
 Item = TypeVar("Item")
 
 
 class ByLabel(Generic[Item]):
-    """Things that have labels, to be found by those that a selector wants."""
+    """Something for each of some shapes, to be found by the labels that a selector wants."""
 
-    def __init__(self, items: Iterable[Item], labels_of: Callable[[Item], Mapping[str, str]]) -> None:
-        self._all = list(items)
-        self._by_label: dict[tuple[str, str], list[Item]] = {}
-        for item in self._all:
-            for label in labels_of(item).items():
-                self._by_label.setdefault(label, []).append(item)
+    def __init__(self, items: Mapping[Shape, Item]) -> None:
+        self._items = items
+        self._by_label: dict[tuple[str, str], list[Shape]] = {}
+        for shape in items:
+            for label in shape.labels.items():
+                self._by_label.setdefault(label, []).append(shape)
 
-    def wanted_by(self, query: LabelQuery) -> Sequence[Item]:
-        """Those that a query may match; it is still to be asked."""
-        wanted = query.wanted
-        return self._by_label.get(wanted[0], ()) if wanted else self._all
+    def counted_by(self, term: Term) -> list[Item]:
+        """Of the shapes that a term counts on nodes: without a selector, all of its namespaces."""
+        query, namespaces = EVERYTHING if term.raw is None else term.query, term.identity.namespaces
+        shapes = self._by_label.get(query.wanted[0], ()) if query.wanted else self._items
+        return [self._items[shape] for shape in shapes if shape.namespace in namespaces and query.matches(shape.labels)]
 
 
 class GroupIndex:
@@ -71,7 +73,7 @@ class DomainCounts:
         self._snapshot = snapshot
         self._nodes: dict[str, dict[str, int]] = {}
         self._pods: dict[int, tuple[Term, dict[str, int]]] = {}
-        self._classes: ByLabel[LabelClass] | None = None
+        self._residents: ByLabel[Mapping[StateNode, int]] | None = None
 
     def nodes(self, key: str) -> Mapping[str, int]:
         """How many active nodes have each value of a label; not to be changed."""
@@ -93,22 +95,15 @@ class DomainCounts:
         return known[1]
 
     def _count(self, group: Group) -> dict[str, int]:
-        if self._classes is None:
-            self._classes = ByLabel(self._snapshot.classes(), _labels)
-        namespaces, query = group.term.identity.namespaces, counted_by(group.term)
+        if self._residents is None:
+            self._residents = ByLabel(self._snapshot.residents())
         found: dict[str, int] = {}
-        for each in self._classes.wanted_by(query):
-            if each.namespace not in namespaces or not query.matches(each.labels):
-                continue
-            for node, count in each.pods.values():
+        for pods in self._residents.counted_by(group.term):
+            for node, count in pods.items():
                 domain = domain_of(group, node)
                 if domain is not None:
                     found[domain] = found.get(domain, 0) + count
         return found
-
-
-def _labels(each: LabelClass) -> Mapping[str, str]:
-    return each.labels
 
 
 def domain_of(group: Group, node: StateNode) -> str | None:
@@ -123,12 +118,6 @@ def domain_of(group: Group, node: StateNode) -> str | None:
 
 def takes_part(group: Group, node: StateNode) -> bool:
     """Whether a group looks at a node."""
-    node_filter = group.term.node_filter
-    if node_filter.is_open or node.node is None:
+    if group.is_open or node.node is None:
         return True
-    return node_filter.passes(node.node.spec.taints, node.node_requirements())
-
-
-def counted_by(term: Term) -> LabelQuery:
-    """How pods on nodes are listed: without a selector, all of the namespaces."""
-    return EVERYTHING if term.raw is None else term.query
+    return group.term.node_filter.passes(node.node.spec.taints, node.node_requirements())

@@ -163,7 +163,7 @@ class Group:
     For host names only those with pods are kept: a new host can always be had, and counts 0.
     """
 
-    __slots__ = ("domains", "is_host", "key", "max_skew", "term", "type")
+    __slots__ = ("domains", "is_host", "is_open", "key", "max_skew", "term", "type")
 
     def __init__(self, term: Term, domains: Iterable[str]) -> None:
         self.term = term
@@ -171,6 +171,7 @@ class Group:
         self.key = term.identity.key
         self.max_skew = term.identity.max_skew
         self.is_host = self.key == HOSTNAME
+        self.is_open = term.node_filter.is_open
         self.domains: dict[str, int] = dict.fromkeys(domains, 0)
 
     def record(self, domain: str, count: int = 1) -> None:
@@ -206,10 +207,10 @@ class Group:
         `pod` and `node` say which domains the pod itself and the node may have; None: any. `selected`: the pod counts
         itself.
         """
-        pod = pod or exists(self.key)
         node = node or exists(self.key)
         if self.type == SPREAD:
             return Choice(self._spread(pod, node, selected=selected), True)
+        pod = pod or exists(self.key)
         if self.type == ANTI_AFFINITY:
             return Choice(frozenset(d for d, count in self._among(node) if not count and pod.has(d)), False)
         found = frozenset(d for d, count in self._among(node) if count and pod.has(d))
@@ -224,14 +225,14 @@ class Group:
             return [(d, domains[d]) for d in node.values if d in domains]
         return [(d, count) for d, count in domains.items() if node.has(d)]
 
-    def _spread(self, pod: Requirement, node: Requirement, *, selected: bool) -> frozenset[str]:
+    def _spread(self, pod: Requirement | None, node: Requirement, *, selected: bool) -> frozenset[str]:
         least = self._least(pod)
         counts = [(d, count) for d, count in self._among(node) if count + selected - least <= self.max_skew]
         lowest = min((count for _, count in counts), default=0)
         return frozenset(domain for domain, count in counts if count == lowest)
 
-    def _least(self, pod: Requirement) -> int:
-        counts = [count for domain, count in self.domains.items() if pod.has(domain)]
+    def _least(self, pod: Requirement | None) -> int:
+        counts = [count for domain, count in self.domains.items() if pod is None or pod.has(domain)]
         if self.term.min_domains is not None and len(counts) < self.term.min_domains:
             return 0
         return min(counts, default=_UNBOUNDED)

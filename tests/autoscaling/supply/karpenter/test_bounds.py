@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 import pytest
 
+from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.supply.karpenter import Disruption
 from stowplan_autoscaling.supply.karpenter.disruption import DisruptionController, DisruptionQueue, simulation
 from stowplan_autoscaling.supply.karpenter.disruption.candidate_columns import CandidateColumns
@@ -106,6 +107,31 @@ def test_room_in_pieces_is_no_room(monkeypatch: pytest.MonkeyPatch) -> None:
     assert world.scene.are_hopeless_alone([a], NOW) == [True]
     monkeypatch.setattr(simulation, "Scheduler", None)
     assert world.scene.without([a], NOW, consolidating=True) is None
+
+
+@pytest.mark.parametrize("phase", ["Pending", "Running"])
+@pytest.mark.parametrize("after", [0, MINUTE])
+def test_room_on_a_node_that_is_not_initialized_is_no_room(
+    phase: str, after: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The round would put the pod there and then count it as not placed."""
+    world = World(pool("default", disruption=Disruption(consolidate_after=after)), types=TYPES)
+    world.node("a", SMALL)
+    world.state.update_pod(pods("a", 1, "500m")[0].on("a").phase(phase).build(), NOW)
+    world.node("new", SMALL, initialized=False)
+    (a,) = candidates_of(world)
+    assert world.scene.are_hopeless_alone([a], NOW) == [True]
+    assert world.scene.without([a], NOW, consolidating=True) is None
+    monkeypatch.setattr(simulation, "is_hopeless", lambda *_: False)
+    assert not works(world, a)
+
+
+def test_a_pod_that_waits_may_have_the_room_of_a_node_that_is_not_initialized() -> None:
+    world = two_small_nodes(*pods("w", 1, "1900m"))
+    world.node("new", SMALL, initialized=False)
+    a, _ = candidates_of(world)
+    assert world.scene.are_hopeless_alone([a], NOW) == [False]
+    assert works(world, a)
 
 
 def test_what_does_not_fit_may_go_to_a_cheaper_machine() -> None:

@@ -33,10 +33,13 @@ def table_of(made: World) -> NodeTable:
 
 def facts(snapshot: Snapshot) -> tuple[object, ...]:
     """Everything that a snapshot and its table say; columns of cpu, memory and pods."""
-    holders = [(node.name, known.key) for node, known in snapshot.holders()]
+    census = [
+        {shape.key: {node.name: count for node, count in pods.items()} for shape, pods in each.items()}
+        for each in (snapshot.holders(), snapshot.residents())
+    ]
     deleting = [node.name for node in snapshot.deleting], snapshot.deleting_names
     nodes = [node.name for node in snapshot.nodes], [node.name for node in snapshot.active], snapshot.rows
-    return snapshot.pool_counts(), holders, deleting, nodes, table_facts(snapshot.table)
+    return snapshot.pool_counts(), census, deleting, nodes, table_facts(snapshot.table)
 
 
 def table_facts(table: NodeTable) -> tuple[object, ...]:

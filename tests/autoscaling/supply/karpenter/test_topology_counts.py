@@ -51,12 +51,15 @@ def test_groups_are_found_that_count_a_pod_in_the_order_in_which_they_came() -> 
 
 def test_things_are_found_that_a_selector_matches() -> None:
     drawn = np.random.default_rng(2)
-    items = [drawn_labels(drawn) for _ in range(80)]
-    by_label = ByLabel(items, lambda labels: labels)
+    shapes = World(pool()).engine.shapes
+    pods = [PodBuilder("p", f"ns{drawn.integers(2)}").labels(**drawn_labels(drawn)).build() for _ in range(80)]
+    items = {shapes.of(pod): pod.metadata for pod in pods}
+    by_label = ByLabel(items)
     for _ in range(60):
-        query = LabelQuery.of(drawn_selector(drawn))
-        assert [each for each in by_label.wanted_by(query) if query.matches(each)] == [
-            each for each in items if query.matches(each)
+        wanted = drawn_selector(drawn)
+        query = LabelQuery.of(wanted or LabelSelector())
+        assert by_label.counted_by(Term.of_affinity(SPREAD, "zone", frozenset({"ns0"}), wanted)) == [
+            each for each in items.values() if each.namespace == "ns0" and query.matches(each.labels)
         ]
 
 

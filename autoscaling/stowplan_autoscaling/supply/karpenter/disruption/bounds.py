@@ -49,8 +49,9 @@ def _needed(
     """By column, what the new machine must have at the least; nothing if it is not clear that one is needed."""
     rows = np.array([snapshot.rows[name] for name in gone], np.intp)
     everywhere = snapshot.table.room
-    # Pods of candidates stay off nodes that have not settled; those that have not started yet may go there.
-    settled = snapshot.table.settled_room(now) if moving.have_begun else everywhere
+    # Pods of candidates stay off nodes that have not settled; those that have not started yet may go there. One that
+    # goes to a node which is not initialized counts as not placed.
+    settled = snapshot.table.settled_room(now) if moving.have_begun else snapshot.table.initialized_room
     needed: dict[int, int] = {}
     for demand, count in moving.counts.items():
         stranded = count - settled.holds(demand).without(rows)
@@ -77,16 +78,16 @@ def are_hopeless_alone(
     Each resource of a machine is looked at for itself, so some that are hopeless are not found.
     """
     rows = snapshot.table.places.rows_of_number[candidates.numbers]
-    everywhere, settled = snapshot.table.room, snapshot.table.settled_room(now)
+    rooms = snapshot.table.room, snapshot.table.initialized_room, snapshot.table.settled_room(now)
     needed = {}
     for column, own in candidates.totals.items():
-        room = everywhere.left(column), settled.left(column)
+        room = [each.left(column) for each in rooms]
         needed[column] = _lacking(own, others.totals.get(column, 0), room, rows, candidates.have_begun)
     hopeless = _have_no_machine(catalogue, needed, candidates)
     # A full cluster has much room in all, in pieces that no pod fits into: pods are counted where sums leave hope.
     stranded = {column: np.zeros(len(rows), np.int64) for column in needed}
     for demand, (which, own) in _by_demand(candidates, ~hopeless).items():
-        room = everywhere.holds(demand), settled.holds(demand)
+        room = [each.holds(demand) for each in rooms]
         pods = _lacking(own, others.counts.get(demand, 0), room, rows[which], candidates.have_begun[which])
         for column, amount in demand:
             stranded[column][which] += pods * amount
@@ -94,10 +95,10 @@ def are_hopeless_alone(
     return found
 
 
-def _lacking(own: Column, others: int, room: tuple[Spare, Spare], rows: NDArray[np.intp], have_begun: Mask) -> Column:
-    """What finds no place if each of `rows` goes alone. `room`: on all nodes, and on the settled ones."""
-    everywhere, settled = (each.without_each(rows) for each in room)
-    found: Column = np.maximum(own - np.where(have_begun, settled, everywhere), own + others - everywhere).clip(min=0)
+def _lacking(own: Column, others: int, room: Sequence[Spare], rows: NDArray[np.intp], have_begun: Mask) -> Column:
+    """What finds no place if each of `rows` goes alone. `room`: on all nodes, initialized and settled ones."""
+    everywhere, initialized, settled = (each.without_each(rows) for each in room)
+    found: Column = np.maximum(own - np.where(have_begun, settled, initialized), own + others - everywhere).clip(min=0)
     return found
 
 
