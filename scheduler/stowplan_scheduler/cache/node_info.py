@@ -340,6 +340,8 @@ def pod_changes(before: list[PodInfo], after: list[PodInfo]) -> list[JournalEntr
     """What turns one list of pods into the other: went, then came; a pod counts as changed if a rule can tell."""
     if not before:
         return [(pod, 1) for pod in after]
+    if before[: len(after)] == after:
+        return [(pod, -1) for pod in before[len(after) :]]
     left = {pod.uid: pod for pod in before}
     came: list[JournalEntry] = []
     for pod in after:

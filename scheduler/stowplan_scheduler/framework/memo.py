@@ -195,6 +195,11 @@ class RowBundle:
         """Verdict and score of nodes with these amounts, where nothing else is read: nodes that fill up alike pass
         through the same few states, and one row costs as many array operations as a thousand."""
 
+    @property
+    def is_by_amounts(self) -> bool:
+        """Whether its rules read nothing of a row but `NodeInfo.amounts`."""
+        return self._known is not None
+
     def refresh(self, table: NodeTable) -> None:
         """Follow the rows that changed since the last time."""
         log = table.rows

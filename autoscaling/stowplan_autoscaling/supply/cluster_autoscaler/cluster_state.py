@@ -188,7 +188,9 @@ class ClusterStateRegistry:
             if group is not None:
                 # A node of no group is judged by the time of the group before it, as upstream judges it.
                 startup = self._config.startup_time(group)
-                _sort_in(per_group.setdefault(group.id, Readiness()), seen, startup, now)
+                if group.id not in per_group:
+                    per_group[group.id] = Readiness()
+                _sort_in(per_group[group.id], seen, startup, now)
             _sort_in(total, seen, startup, now)
         for name, (group_id, since) in self._unregistered.items():
             late = since + self._config.provision_time(groups[group_id]) < now

@@ -9,6 +9,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
+import msgspec
+
 from stowplan_scheduler.objects import Taint
 
 if TYPE_CHECKING:
@@ -139,8 +141,7 @@ class ScaleUpStatus:
     """What made the plan smaller than the chosen option: "max-nodes-total", "cpu", "memory", "max-size"."""
 
 
-@dataclass(frozen=True, slots=True)
-class Unremovable:
+class Unremovable(msgspec.Struct, frozen=True):
     """A node that stays. `pod` and `pod_reason`: what blocks it; `utilization`: None where it was not worked out."""
 
     reason: str

@@ -34,8 +34,10 @@ from stowplan_scheduler.framework.status import SUCCESS, Code, Status, error
 from stowplan_scheduler.objects import Node, NodeSpec, ObjectMeta
 
 from .filters import NoNominations
+from .known_fits import KnownFits
 
 _SMALLEST_PIECE = 32
+_MOST_UNTOLD = 20_000
 
 
 class Saved(NamedTuple):
@@ -83,6 +85,7 @@ class ClusterSnapshot:
         """An empty cluster, filtered by `profile`."""
         self.profile = profile
         self.cluster = Cluster(stores)
+        self.known = KnownFits(self.cluster.stores)
         self.last_match = 0
         """Position of the last match of a search for any node."""
         self.matches = 0
@@ -124,6 +127,9 @@ class ClusterSnapshot:
 
     def fork(self) -> None:
         """From now on, changes can be taken back."""
+        if not self._forks and sum(len(change.entries) for change in self._changes.values()) > _MOST_UNTOLD:
+            # Loops that get by with known answers never ask the table: what it has not heard of must not pile up.
+            self._flush()
         self._forks.append({})
 
     def commit(self) -> None:
@@ -158,6 +164,7 @@ class ClusterSnapshot:
         change.entries.extend(pod_changes(info.pods, before.pods))
         change.node_changed = change.node_changed or info.node is not before.node
         before.copy_into(info)
+        self.known.node_changed(info)
 
     def _save(self, name: str, info: NodeInfo | None, *, changes: bool) -> None:
         if self._forks:
@@ -241,6 +248,7 @@ class ClusterSnapshot:
     def _change(self, info: NodeInfo) -> _Change:
         self._stamp += 1
         info.generation = self._stamp
+        self.known.node_changed(info)
         change = self._changes.get(id(info))
         if change is None:
             change = self._changes[id(info)] = _Change(info)
@@ -280,6 +288,9 @@ class ClusterSnapshot:
 
     def check(self, pod: PodInfo, name: str) -> Status:
         """Whether a pod fits on a node; otherwise the first objection."""
+        info = self._infos[name]
+        if self.known.fits(pod, info):
+            return SUCCESS
         try:
             search, outcome = self.search(pod)
         except SchedulingError as failure:
@@ -290,7 +301,10 @@ class ClusterSnapshot:
             return Status(Code.UNSCHEDULABLE_AND_UNRESOLVABLE, (), ", ".join(sorted(outcome.plugins)))
         row = self.cluster.table.row_of[name]
         verdict = int(search.verdicts(np.array([row], np.intp))[0])
-        return self.profile.status(verdict) if verdict else SUCCESS
+        if verdict:
+            return self.profile.status(verdict)
+        self.known.passed(search, info)
+        return SUCCESS
 
     def schedule(self, pod: PodInfo, name: str) -> Status:
         """Put a pod on a node if it fits there."""

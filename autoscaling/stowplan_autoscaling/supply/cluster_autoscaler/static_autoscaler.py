@@ -373,6 +373,7 @@ class StaticAutoscaler:
     def forget_findings(self) -> None:
         """Drop what is remembered for no other reason than to save work: the next loop finds the same without it."""
         self._templates.forget_findings()
+        self.snapshot.known.forget()
         self.cluster_state.forget_findings()
         self.scale_down.forget_findings()
 

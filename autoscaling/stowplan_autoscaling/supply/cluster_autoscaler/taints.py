@@ -81,7 +81,8 @@ def candidate_taint(now: int) -> Taint:
 
 def has_taint(node: Node, key: str) -> bool:
     """Whether a node has a taint of that key."""
-    return any(taint.key == key for taint in node.spec.taints)
+    taints = node.spec.taints
+    return bool(taints) and any(taint.key == key for taint in taints)
 
 
 def is_being_deleted(node: Node, now: int) -> bool:

@@ -119,7 +119,8 @@ class TemplateProvider:
         until = _NEVER
         for seen in nodes:
             if seen.group in groups:
-                (good if _is_good(seen, now) else bad).setdefault(seen.group or "", seen)
+                if seen.group not in good:
+                    (good if _is_good(seen, now) else bad).setdefault(seen.group or "", seen)
                 if seen.ready and seen.since + STABILIZATION >= now:
                     until = min(until, seen.since + STABILIZATION + 1)
         found: dict[str, TemplateNode] = {}

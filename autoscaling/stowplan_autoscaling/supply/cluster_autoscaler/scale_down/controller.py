@@ -6,8 +6,9 @@ Follows scaleDown of pkg/core/static_autoscaler.go of kubernetes-sigs/cluster-au
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 from typing import Final, NamedTuple
+
+from msgspec.structs import replace
 
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import (
     DELETE_STARTED,
