@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
+from operator import attrgetter
 from typing import Final
 
 import numpy as np
@@ -47,6 +48,7 @@ class Members:
         self._takes_dead = takes_dead
         self._by_key: dict[str, Member] = {}
         self._changed: list[Member] = []
+        self._starting: dict[str, Member] = {}
         self._came = False
         self._left: list[int] = []
         """Numbers of those that have left and still have a position in the columns."""
@@ -88,12 +90,21 @@ class Members:
     def remove(self, member: Member) -> None:
         """It runs no more."""
         del self._by_key[member.key]
+        self._starting.pop(member.key, None)
         self._left.append(member.number)
         member.number = -1
 
     def note(self, member: Member) -> None:
         """It has changed."""
         self._changed.append(member)
+        if member.is_ready or math.isnan(member.started):
+            self._starting.pop(member.key, None)
+        else:
+            self._starting[member.key] = member
+
+    def starting(self) -> list[Member]:
+        """Those that run and are not ready, in the order in which they came."""
+        return sorted(self._starting.values(), key=attrgetter("number")) if self._starting else []
 
     def columns(self) -> PodColumns:
         """As they are now."""

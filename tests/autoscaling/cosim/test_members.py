@@ -63,3 +63,18 @@ def test_columns_that_are_kept_are_those_that_are_made_anew(seed: int, takes_dea
             before, copy = found, anew(expected, takes_dead=takes_dead)
     assert list(members) == expected
     assert [members.get(member.key) for member in expected] == expected
+
+
+def test_those_are_starting_that_run_and_are_not_ready_in_the_order_in_which_they_came() -> None:
+    members = Members(takes_dead=False)
+    again, young, crashed, gone = all_four = [Member(f"p{row}", f"u{row}", row, 0.0) for row in range(4)]
+    for member in all_four:
+        members.add(member)
+    again.is_ready, crashed.started = True, math.nan
+    members.note(again)
+    members.note(crashed)
+    members.remove(gone)
+    assert members.starting() == [young]
+    again.is_ready = False
+    members.note(again)
+    assert members.starting() == [again, young]
