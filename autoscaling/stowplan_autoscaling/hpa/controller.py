@@ -337,7 +337,7 @@ class HorizontalController:
         stored = left if outcome.changed else found
         known = sync.history.recommendations
         self._quiet[sync.hpa.key] = Quiet(
-            sync.plan, stored, sync.current, sync.proposal, sync.stable, sync.metric, known
+            sync.plan, stored, sync.current, max(sync.proposal, 0), sync.stable, sync.metric, known
         )
 
     def repeat(
@@ -356,13 +356,12 @@ class HorizontalController:
         nothing to write to the target.
         """
         quiet = self._quiet.get(key)
-        if quiet is None or not quiet.is_repeated_by(hpa, plan, current, proposal):
+        if quiet is None or proposal < 0 or not quiet.is_repeated_by(hpa, plan, current, proposal):
             return None
-        desired = max(proposal, 0)
-        stable, slot = largest_within(quiet.known, desired, self.flags.downscale_stabilization, now)
+        stable, slot = largest_within(quiet.known, proposal, self.flags.downscale_stabilization, now)
         if stable != quiet.stable:
             return None
-        quiet.known.put(slot, desired, now)
+        quiet.known.put(slot, proposal, now)
         old = hpa.status
         new = HorizontalPodAutoscalerStatus(
             observed_generation=hpa.metadata.generation,

@@ -6,10 +6,13 @@ a pod has changed, and only the samples are each time. Rules and sums of one wor
 
 from __future__ import annotations
 
+from itertools import repeat
 from typing import Final
 
 import numpy as np
 from numpy.typing import NDArray
+
+from stowplan_scheduler.cache.flags import all_true
 
 from .pod_columns import COUNTED, IS_READY, NEVER, WAITING, Int64, PodColumns, SampleColumns
 from .pod_groups import CPU
@@ -54,11 +57,12 @@ class PlainTotals:
             plain &= samples.timestamp >= columns.ready_since + samples.window
         plain |= self._uncounted
         used = np.bincount(self._cells, values, self._size)[_KINDS + COUNTED :: _KINDS].astype(np.int64).tolist()
+        counted, requested, waiting, waiting_requested, bare = self._sums
+        none = repeat(0)
         found: list[Totals | None] = [
-            Totals(counted, use, requested, waiting, waiting_requested, 0, 0, 0, bare)
-            for use, counted, requested, waiting, waiting_requested, bare in zip(used, *self._sums, strict=True)
+            *map(Totals, counted, used, requested, waiting, waiting_requested, none, none, none, bare)
         ]
-        if not np.logical_and.reduce(plain):
+        if not all_true(plain):
             for workload in set(columns.workload[~plain].tolist()):
                 found[workload] = None
         return found

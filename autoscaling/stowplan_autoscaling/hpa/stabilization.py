@@ -26,7 +26,8 @@ def largest_within(recommendations: Recommendations, proposal: int, window: int,
     """The same, and the slot that the proposal is to be put into."""
     cutoff, known = now - window, recommendations.replicas
     slot = recommendations.last_before(cutoff)
-    largest = max(known) if known else proposal
+    # At rest they are all the same, and counting is several times quicker than comparing.
+    largest = proposal if known.count(proposal) == len(known) else max(known)
     if largest <= proposal:
         return proposal, slot
     if slot >= 0 and recommendations.times[known.index(largest)] < cutoff:

@@ -15,6 +15,8 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
+from stowplan_scheduler.cache.flags import any_true
+
 from .plan import MetricPlan
 from .pod_columns import COUNTED, IS_READY, IS_UNREADY, NEVER, NO_CONDITION, WAITING, Int64, PodColumns, SampleColumns
 from .pod_groups import CPU, ReadinessRules
@@ -89,7 +91,7 @@ def totals_of(
 
 def largest(values: Int64) -> int:
     """The largest of some amounts, whatever their sign; at least 1."""
-    return max(int(np.maximum.reduce(values)), -int(np.minimum.reduce(values)), 1) if len(values) else 1
+    return max(values.item(values.argmax()), -values.item(values.argmin()), 1) if len(values) else 1
 
 
 def _excluded(
@@ -106,7 +108,7 @@ def _excluded(
     has_not_started = started == NEVER
     odd = (ready != IS_READY) | too_early | has_not_started
     odd &= counted
-    if not np.logical_or.reduce(odd):
+    if not any_true(odd):
         return None
     is_unready = ready == IS_UNREADY
     young = started + rules.cpu_initialization_period > now
