@@ -49,7 +49,11 @@ class Verdicts:
         """Each distinct status with the number of rows that have it, in order of verdict."""
         if self._counts is None:
             kinds = distinct(self.verdicts)
-            sizes = [len(self.verdicts)] if len(kinds) == 1 else [int((self.verdicts == each).sum()) for each in kinds]
+            sizes = (
+                [len(self.verdicts)]
+                if len(kinds) == 1
+                else [int(np.count_nonzero(self.verdicts == each)) for each in kinds]
+            )
             self._counts = tuple([(self.statuses[each], size) for each, size in zip(kinds, sizes, strict=True)])
         return self._counts
 
@@ -89,7 +93,7 @@ class Verdicts:
             hopeful = [each for each, status in self.statuses.items() if status.code is Code.UNSCHEDULABLE]
             rows = self.rows
             if len(hopeful) < len(self.statuses):
-                rows = rows[np.isin(self.verdicts, hopeful)]
+                rows = rows[np.logical_or.reduce(np.equal.outer(hopeful, self.verdicts))]
             self._unresolved = np.sort(rows)
         return self._unresolved
 
@@ -184,7 +188,10 @@ def distinct(verdicts: Int32s) -> list[int]:
     if not len(verdicts):
         return []
     first = int(verdicts[0])
-    return [first] if all_true(verdicts == first) else np.unique(verdicts).tolist()
+    if all_true(verdicts == first):
+        return [first]
+    ordered = np.sort(verdicts)
+    return [ordered.item(0), *ordered[1:][ordered[1:] != ordered[:-1]].tolist()]
 
 
 def verdict_status(verdict: int, tables: Sequence[ReasonTable]) -> Status:

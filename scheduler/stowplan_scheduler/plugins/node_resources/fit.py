@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, ClassVar, cast
 
 import numpy as np
 
-from stowplan_scheduler.cache.flags import any_true
+from stowplan_scheduler.cache.flags import all_true, any_true
 from stowplan_scheduler.config.plugin_args import ScoringStrategy
 from stowplan_scheduler.framework.cluster_event import EventRegistration
 from stowplan_scheduler.framework.interface import (
@@ -135,8 +135,8 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
         for index in range(len(fit.names)):
             patterns |= short[index].astype(np.int64) << (2 * index + 1)
             patterns |= hopeless[index].astype(np.int64) << (2 * index + 2)
-        if len(patterns) == 1:  # preemption asks node by node
-            return np.array([self._reason(int(patterns[0]), fit.names)], np.int16)
+        if all_true(patterns == patterns[0]):  # preemption asks node by node, and full nodes mostly lack the same
+            return np.full(len(patterns), self._reason(int(patterns[0]), fit.names), np.int16)
         distinct, inverse = np.unique(patterns, return_inverse=True)
         ids = np.array([self._reason(int(pattern), fit.names) for pattern in distinct], np.int16)
         found: ReasonIds = ids[inverse]
