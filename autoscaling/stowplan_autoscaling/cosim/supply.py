@@ -103,11 +103,10 @@ def make_loop(
     pools: NodePools,
 ) -> SupplyLoop | None:
     """The loop that decides about the pools; None where they keep their initial nodes."""
-    from stowplan_autoscaling.supply.loops.autoscaler_loop import AutoscalerLoop
-    from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
-
     spec, journal = world.spec.supply, SupplyJournal(world, pools)
     if spec.cluster_autoscaler is not None:
+        from stowplan_autoscaling.supply.loops.autoscaler_loop import AutoscalerLoop
+
         return AutoscalerLoop(
             world.kernel,
             world.server,
@@ -122,6 +121,8 @@ def make_loop(
             local_volumes=LocalVolumes(world.simulation, book).of,
         )
     if spec.karpenter is not None:
+        from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
+
         return KarpenterLoop(
             world.kernel,
             world.server,

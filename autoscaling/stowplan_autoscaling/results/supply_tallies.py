@@ -262,11 +262,11 @@ class LoopTally:
     def take_syncs(self, rows: Sequence[AutoscalerSample]) -> None:
         """Syncs of an autoscaler: it acts, is stopped for a reason, or there is nothing to do."""
         self.runs += len(rows)
-        for _, _, current, proposed, desired, *_, reason in rows:
-            if desired != current:
+        for row in rows:
+            if row.desired != row.current:
                 self._decisions += 1
-            elif reason and (proposed is None or proposed != current):
-                self._stopped[reason] += 1
+            elif row.reason and row.proposed != row.current:
+                self._stopped[row.reason] += 1
 
     def report(self) -> LoopReport:
         """What it comes to."""

@@ -51,7 +51,9 @@ class Lines:
         over = self.end[numbers] <= times
         if not any_true(over):
             return
-        for number, time in zip(numbers[over].tolist(), times[over].tolist(), strict=True):
-            piece = self._series[number].line(time)
-            self._start[number], self.end[number] = piece.start, piece.end
-            self._value[number], self._slope[number] = piece.value, piece.slope
+        turning = numbers[over]
+        series = self._series
+        pieces = [
+            series[number].line(time) for number, time in zip(turning.tolist(), times[over].tolist(), strict=True)
+        ]
+        self._start[turning], self.end[turning], self._value[turning], self._slope[turning] = zip(*pieces, strict=True)
