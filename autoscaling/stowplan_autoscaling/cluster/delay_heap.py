@@ -7,6 +7,8 @@ v1.37.2).
 
 from __future__ import annotations
 
+from heapq import heappop
+
 _Entry = tuple[int, str]
 """When, and the key."""
 
@@ -14,11 +16,13 @@ _Entry = tuple[int, str]
 class DelayHeap:
     """A binary heap of keys by time; each key is in once, with its earliest time."""
 
-    __slots__ = ("_entries", "_known", "next_at")
+    __slots__ = ("_entries", "_known", "_times", "next_at")
 
     def __init__(self) -> None:
         self._entries: list[_Entry] = []
         self._known: dict[str, _Entry] = {}
+        self._times: set[int] = set()
+        """Times of keys, perhaps not all: if there are as many as keys, no two keys are due together."""
         self.next_at: int | None = None
         """When the first key is due."""
 
@@ -35,6 +39,8 @@ class DelayHeap:
             return False
         else:
             place = entries.index(known)
+            self._times.discard(known[0])
+        self._times.add(when)
         self._known[key] = entry = (when, key)
         while place > 0:
             above = (place - 1) // 2
@@ -51,12 +57,14 @@ class DelayHeap:
     def pop(self) -> str:
         """Take the first key out. Raises IndexError if there is none."""
         entries = self._entries
-        (_, key), last = entries[0], entries.pop()
-        if entries:
-            self._sink(last)
-            self.next_at = entries[0][0]
+        when, key = entries[0]
+        if len(self._times) == len(entries) or len(entries) == 1:
+            # Without equals, Python's heap ends up as Go's does.
+            heappop(entries)
         else:
-            self.next_at = None
+            self._sink(entries.pop())
+        self._times.discard(when)
+        self.next_at = entries[0][0] if entries else None
         del self._known[key]
         return key
 

@@ -137,7 +137,7 @@ class Division:
         self._renewed.add(row)
         sign = 1 if is_new else -1
         columns = roster.node, roster.workload, roster.request, roster.weight, roster.qos
-        self._moves.append(_Move(sign, *(column.item(row) for column in columns)))
+        self._moves.append(_Move(sign, *[column.item(row) for column in columns]))
         self._limited += sign * (roster.limit.item(row) != UNLIMITED)
         if is_new:
             if row < len(self._quota):

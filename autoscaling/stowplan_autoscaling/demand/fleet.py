@@ -85,7 +85,8 @@ class Fleet(FleetCapacity):
         if not left.size:
             return
         self._measured = None
-        self.refresh(left[~self._alike[left]])
+        if not all_true(self._alike):
+            self.refresh(left[~self._alike[left]])
         while left.size:
             start = self.now[left]
             value, slope, end = self._lines.pieces(left, start)
@@ -117,7 +118,9 @@ class Fleet(FleetCapacity):
     def _is_easy(self, numbers: Ints, calm: Booleans, load: Floats) -> Booleans:
         """Where no pod gets more than it can serve. What pods can do is found out no better than this needs."""
         easy: Booleans = calm & (load <= self.easy[numbers])
-        for find_out in () if all_true(easy) else (self._assess, self.refresh):
+        if all_true(easy):
+            return easy
+        for find_out in (self._assess, self.refresh):
             unsure = numbers[calm & ~easy]
             if not unsure.size:
                 break
@@ -408,7 +411,8 @@ class Fleet(FleetCapacity):
     def moved_memory(self, part: Part) -> Part:
         """Those whose pods may hold other memory than when they were named here last."""
         moved = part.numbers[~self._still[part.numbers]]
-        self._still[moved] = self._keeps[moved] & (self.now[moved] >= self.quiet_from[moved])
+        if moved.size:
+            self._still[moved] = self._keeps[moved] & (self.now[moved] >= self.quiet_from[moved])
         return self.part(moved)
 
     def memory(self, part: Part) -> Floats:
@@ -439,6 +443,6 @@ class Fleet(FleetCapacity):
 
 def _share(amount: Floats, capacity: Floats) -> Floats:
     """amount / capacity; 0 where there is no capacity, or endless."""
-    result = np.zeros_like(amount)
+    result = np.zeros(len(amount))
     np.divide(amount, capacity, out=result, where=(capacity > 0) & np.isfinite(capacity))
     return result

@@ -9,7 +9,7 @@ import numpy as np
 from stowplan_autoscaling.demand import Fleet, PodColumns, Service, ServiceModel, constant
 
 
-def test_the_traffic_of_all_services_is_that_of_each_to_the_last_bit() -> None:
+def test_the_traffic_of_all_services_is_that_of_each_but_for_the_order_of_sums() -> None:
     drawn = np.random.default_rng(3)
     fleet = Fleet()
     services = [
@@ -29,8 +29,8 @@ def test_the_traffic_of_all_services_is_that_of_each_to_the_last_bit() -> None:
         fleet.advance(fleet.all(), 10.0 * (turn + 1))
         for service in services:
             response = service.response
-            assert service.traffic.rate == float(response.rate.sum())
-            assert service.traffic.mean == response.mean or math.isnan(response.mean)
+            assert math.isclose(service.traffic.rate, response.rate.sum(), rel_tol=1e-13)
+            assert math.isclose(service.traffic.mean, response.mean, rel_tol=1e-13) or math.isnan(response.mean)
             assert math.isnan(service.traffic.mean) == math.isnan(response.mean)
             seen += service.traffic.rate > 0
     assert seen > 20
