@@ -32,6 +32,21 @@ def spread(spec: Spec) -> None:
         each["spec"]["template"]["spec"]["topologySpreadConstraints"] = [constraint]
 
 
+def anti_affinity(spec: Spec) -> None:
+    """No two pods of a service share a node."""
+    for each in _objects(spec, "Deployment"):
+        term = {"topologyKey": "kubernetes.io/hostname", "labelSelector": deepcopy(each["spec"]["selector"])}
+        rule = {"requiredDuringSchedulingIgnoredDuringExecution": [term]}
+        each["spec"]["template"]["spec"]["affinity"] = {"podAntiAffinity": rule}
+
+
+def start_up(spec: Spec) -> None:
+    """Applications compute for some twelve seconds before they are ready."""
+    for each in spec["demand"]:
+        each["web"]["startup"] = {"cpu": "400m"}
+    spec["kubelet"] = {"startups": [{"target": dict(each["target"]), "median": "12s"} for each in spec["demand"]]}
+
+
 def memory_metric(spec: Spec) -> None:
     """Autoscalers look at memory beside cpu."""
     for each in _objects(spec, "HorizontalPodAutoscaler"):
@@ -51,6 +66,8 @@ FEATURES: dict[str, Callable[[Spec], None]] = {
     "limits": limits,
     "objectives": objectives,
     "spread": spread,
+    "anti-affinity": anti_affinity,
+    "start-up": start_up,
     "memory-metric": memory_metric,
     "cluster-autoscaler": cluster_autoscaler,
 }

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from random import Random
+
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -51,3 +54,32 @@ def test_each_key_waits_once_until_its_earliest_time(wishes: list[tuple[str, int
         times.append((heap.next_at, heap.pop()))
     assert [when for when, _ in times] == sorted(earliest.values())
     assert {key: when for when, key in times} == earliest
+
+
+def pop_as_go_does(entries: list[tuple[int, str]]) -> str:
+    """The last one takes the top, and changes places with its earlier child, the left of equals, while that is less."""
+    entries[0], entries[-1] = entries[-1], entries[0]
+    (_, key), place = entries.pop(), 0
+    while True:
+        family = [at for at in (place, 2 * place + 1, 2 * place + 2) if at < len(entries)]
+        least = min(family, key=lambda at: entries[at][0], default=place)
+        if least == place:
+            return key
+        entries[place], entries[least], place = entries[least], entries[place], least
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_the_order_is_that_of_go_while_ties_come_and_go(seed: int) -> None:
+    random, heap, entries = Random(seed), DelayHeap(), list[tuple[int, str]]()
+    for step in range(3000):
+        if len(entries) > random.randrange(12):
+            assert heap.pop() == pop_as_go_does(entries)
+            continue
+        key, when = random.choice("abcdefghijklmnop"), step // 4 + random.randrange(20)
+        heap.push(key, when)
+        if all(key != held for _, held in entries):
+            entries.append((when, key))
+        place = [held for _, held in entries].index(key)
+        entries[place] = min(entries[place], (when, key))
+        while place and entries[place][0] < entries[above := (place - 1) // 2][0]:
+            entries[place], entries[above], place = entries[above], entries[place], above
