@@ -73,8 +73,6 @@ class LoadEngine:
         self.fleet = Fleet(self.roster.ledger)
         """The services that have their pods for themselves."""
         self.fleet.source = lambda places: self.roster.division.available[places]
-        self._speeds: dict[Group, dict[Member, float]] = {}
-        """Of the pods that were starting at the last look at their group."""
         self.tasks = Tasks(world, self.roster, applications, self._note)
         self.groups: dict[str, Group] = {}
         self._dirty_groups: list[Group] = []
@@ -430,12 +428,9 @@ class LoadEngine:
                 self._speed_starts(group, self.kubelets)
 
     def _speed_starts(self, group: Group, kubelets: Kubelets) -> None:
-        before = self._speeds.pop(group, {})
         for member in group.members.starting():
-            speed = min(1.0, float(self.roster.division.available[member.row]) / group.startup_cpu)
-            self._speeds.setdefault(group, {})[member] = speed
-            if before.get(member, 1.0) != speed:
-                kubelets.set_speed(member.key, speed)
+            cores = float(self.roster.division.available[member.row])
+            kubelets.set_speed(member.key, min(1.0, cores / group.startup_cpu))
 
     def _record(self, due: _Due, now: int) -> None:
         history = self.history

@@ -36,7 +36,8 @@ class _Run:
         self.row = row
         self.uid = uid
         self.cpu = cpu
-        self.speed = 1.0
+        self.speed = np.nan
+        """What the kubelet was told; until then it has the speed of the container before."""
         self.timer: Timer | None = None
 
 
