@@ -83,6 +83,20 @@ def test_answers_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     assert [is_known(snapshot, WEB, name) for name in "ab"] == [False, True]
 
 
+def test_the_table_hears_of_changes_although_all_answers_are_known(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each fork leaves two changes: the pod came, and went. The fourth one finds six, more than may wait."""
+    monkeypatch.setattr(f"{ClusterSnapshot.__module__}._MOST_UNTOLD", 4)
+    snapshot, heard = one_zone(), []
+    snapshot.check(WEB, "a")
+    for _ in range(4):
+        before = snapshot.cluster.table.rows.end
+        snapshot.fork()
+        snapshot.schedule(WEB, "a")
+        snapshot.revert()
+        heard.append(snapshot.cluster.table.rows.end != before)
+    assert heard == [False, False, False, True]
+
+
 def drawn_node(random: Random, name: str) -> Node:
     made = node(name).capacity(cpu=random.choice("24")).zone(random.choice("xy"))
     return (made.taint("other") if random.random() < 0.2 else made).build()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 import pytest
+from msgspec.structs import replace
 
 from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.supply.karpenter import Disruption, Engine
@@ -83,6 +84,15 @@ def test_a_renewed_snapshot_is_what_a_new_one_would_be(seed: int) -> None:
         new = snapshot_of(made)
         made.engine, made.catalogue = kept
         assert facts(old) == facts(new)
+
+
+def test_a_node_that_is_ready_no_more_counts_against_the_budget_although_it_keeps_its_row() -> None:
+    made = world()
+    assert snapshot_of(made).pool_counts().going == {}
+    node = made.state.nodes["id-n2"].node
+    assert node is not None
+    made.state.update_node(replace(node, status=replace(node.status, conditions=())), NOW)
+    assert snapshot_of(made).pool_counts().going == {"default": 1}
 
 
 def test_only_rows_that_changed_are_worked_out_again() -> None:
