@@ -2044,8 +2044,8 @@ spec:
                           - QueueLength
                           - QueueAge
                         window:
-                          description: 'Window of rates. Default from the HPA controller: 60s for a custom metric that names
-                            none.'
+                          description: 'Window of rates. Absent: a minute, or two scrape intervals if that is longer: a rate
+                            needs two samples.'
                           type: string
                           maxLength: 64
                           pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$

@@ -27,6 +27,7 @@ from stowplan_autoscaling.hpa.objects import (
     ScaleError,
 )
 from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscaler as ControllerHPA
+from stowplan_autoscaling.hpa.plan import metric_plan
 from stowplan_autoscaling.hpa.selector_text import parse_selector
 from stowplan_autoscaling.keda import ExternalTrigger, Keda, ScaledObject, TriggerReading, check_scaled_object
 from stowplan_autoscaling.keda.objects import NAME_LABEL
@@ -118,6 +119,7 @@ class _Scaler:
         "conditions",
         "asks_resources",
         "key",
+        "names",
         "namespace",
         "number",
         "pressure",
@@ -133,6 +135,8 @@ class _Scaler:
         self.pressure = pressure
         self.asks_resources = asks_only_resources(hpa)
         """Whether all its metrics are resources of whole pods: their samples are taken together."""
+        self.names = [metric_plan(metric).name for metric in hpa.spec.metrics]
+        """What outcomes call its metrics."""
         self.utilization = _utilization_of(hpa)
         """Its name and target, if its only metric is the utilisation of a resource of whole pods."""
         self.asks_since: int | None = None
@@ -380,7 +384,7 @@ class Autoscalers:
             value = None if percent is None else float(percent)
             age = None if sample is None else (now - sample) / SECOND
         else:
-            name, value, target = _deciding(hpa, outcome)
+            name, value, target = _deciding(hpa, scaler.names, outcome)
             age = self._age(hpa, name, sample, now)
         world.recorder.row(
             AutoscalerSample(
@@ -434,16 +438,14 @@ def _reason(conditions: _Conditions) -> str:
     return ""
 
 
-def _deciding(hpa: HorizontalPodAutoscaler, outcome: Outcome) -> tuple[str, float | None, float | None]:
+def _deciding(
+    hpa: HorizontalPodAutoscaler, names: list[str], outcome: Outcome
+) -> tuple[str, float | None, float | None]:
     """Name, value and target of the metric that decided; of the first one if none did."""
-    metrics, statuses = hpa.spec.metrics, outcome.status.current_metrics
-    if len(metrics) == 1 == len(statuses):
-        return _name(metrics[0]), *_amounts(metrics[0], statuses[0])
     pairs = list(zip(hpa.spec.metrics, outcome.status.current_metrics, strict=False))
-    named = [pair for pair in pairs if _name(pair[0]) in outcome.metric] if outcome.metric else []
+    named = [pair for pair, name in zip(pairs, names, strict=False) if name == outcome.metric]
     for metric, status in named or pairs[:1]:
-        value, target = _amounts(metric, status)
-        return _name(metric), value, target
+        return _name(metric), *_amounts(metric, status)
     return ("", None, None) if not hpa.spec.metrics else (_name(hpa.spec.metrics[0]), None, None)
 
 

@@ -71,7 +71,7 @@ class MetricsEngine:
         self.prometheus = Prometheus(prometheus_config(metrics), streams=world.streams)
         self.adapter = PrometheusAdapter(
             self.prometheus,
-            [rule_of(source) for source in self._sources],
+            [rule_of(source, metrics.window_of(source)) for source in self._sources],
             index=self.index,
             start=start,
             config=adapter_config(metrics, start),
@@ -106,7 +106,9 @@ class MetricsEngine:
         for name, entry in self._loads.entries.items():
             sources = [each for each in self._sources if each.demand == name and each.type != "Pods"]
             if sources:
-                self.prometheus.add_target(f"demand/{name}", {}, self._exposes(entry, sources), now, phase=0)
+                self.prometheus.add_target(f"demand/{name}", {}, self._exposes(entry, sources), now)
+                # It was there before the run, so that there is a sample from the start.
+                self.prometheus.scrape(f"demand/{name}", now)
         self.prometheus.advance(now)
         self.prometheus.remove_target(_WARM_UP)
         self.adapter.advance(now)
@@ -248,15 +250,12 @@ class MetricsEngine:
 
 
 def series_of(source: MetricSource) -> str:
-    """The name of the series that a source makes."""
-    what = "".join(f"_{char.lower()}" if char.isupper() else char for char in source.value)
-    name = f"stowplan_{source.demand}{what}".replace("-", "_").replace(".", "_")
-    return f"{name}_{source.type.lower()}" + ("_total" if source.value == "Rate" else "")
+    """The name of the series that a source makes: its own, for the adapter adds up all series of a name."""
+    return f"{source.type}/{source.name}"
 
 
-def rule_of(source: MetricSource) -> Rule:
-    """How the adapter makes the metric of a source."""
-    window = source.window if source.value == "Rate" else None
+def rule_of(source: MetricSource, window: int | None) -> Rule:
+    """How the adapter makes the metric of a source; `window` as in `Rule`."""
     series = series_of(source)
     if source.type == "Pods":
         return Rule.of_pods(source.name, series, window=window)

@@ -155,8 +155,9 @@ class Observations:
         else:
             offered, served, failed = self._rates(name, (model.arrived, model.served, 0.0))
             found = model.sample()
-            in_hand = min(found.serving, model.capacity) if found.serving else 0.0
-            row = ServiceSample(seconds, name, offered, served, failed, in_hand, None, 1.0, found.length, found.age)
+            row = ServiceSample(
+                seconds, name, offered, served, failed, found.in_hand, None, 1.0, found.length, found.age
+            )
         self._world.recorder.row(row)
 
     def _rates(self, name: str, totals: tuple[float, float, float]) -> tuple[float, float, float]:

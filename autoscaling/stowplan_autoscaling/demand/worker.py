@@ -68,6 +68,8 @@ class QueueSample:
 
     arriving: float
     serving: float
+    in_hand: float
+    """Messages that are being worked on."""
     length: float
     """Messages that wait."""
     age: float
@@ -241,6 +243,7 @@ class WorkQueue(LoadedPods):
         return QueueSample(
             arriving=arriving,
             serving=serving,
+            in_hand=float(in_hand.sum()),
             length=self.length,
             age=self.age,
             drain=self.drain,

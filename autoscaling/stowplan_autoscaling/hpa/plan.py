@@ -81,7 +81,7 @@ class HPAPlan:
         self.spec = spec
         self.least = 1 if spec.min_replicas is None else spec.min_replicas
         self.most = spec.max_replicas
-        self.metrics = tuple(_metric_plan(metric) for metric in spec.metrics)
+        self.metrics = tuple(metric_plan(metric) for metric in spec.metrics)
         self.tolerances: Tolerances = tolerances_of(spec.behavior, tolerance)
         self.from_outside = any(metric.type in {OBJECT, EXTERNAL} for metric in spec.metrics)
         self.reference = f"{spec.scale_target_ref.kind}/{namespace}/{spec.scale_target_ref.name}"
@@ -96,7 +96,8 @@ def _milli(amount: Quantity | None) -> int | None:
     return None if amount is None else milli_value(parse_quantity(amount))
 
 
-def _metric_plan(spec: MetricSpec) -> MetricPlan:
+def metric_plan(spec: MetricSpec) -> MetricPlan:
+    """One metric of a spec, as the controller reads and names it."""
     if spec.resource is not None and spec.type == RESOURCE:
         return _resource_plan(RESOURCE, spec.resource.name, "", spec.resource.target)
     if spec.container_resource is not None and spec.type == CONTAINER_RESOURCE:

@@ -193,6 +193,10 @@ class Prometheus:
                 self._scrape(target, when)
                 self._plan(when + target.interval, target)
 
+    def scrape(self, key: str, now: int) -> None:
+        """Scrape a target out of turn; its rhythm stays. Raises KeyError."""
+        self._scrape(self._targets[key], now)
+
     def _scrape(self, target: _Target, now: int) -> None:
         key = f"{target.key}#{target.scrapes}"
         target.scrapes += 1

@@ -36,6 +36,7 @@ def check(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:
     _check_clock(spec)
     _check_demand(spec, known)
     _check_metrics(spec, known)
+    yield from _short_windows(spec)
     check_faults(spec, known)
     _check_objectives(spec, known)
     unique([goal.metric for goal in spec.goals], "spec.goals", "metric")
@@ -140,6 +141,17 @@ def _check_target(entry: Demand, known: Known, field: str) -> None:
 
 _OF_WEB: Final = ("Rate", "Latency", "InFlight")
 _OF_WORKER: Final = ("Rate", "QueueLength", "QueueAge")
+
+
+def _short_windows(spec: SimulationSpec) -> Iterator[str]:
+    """Clusters are set up so, too, and may be simulated."""
+    for index, source in enumerate(spec.metrics.sources):
+        window, least = spec.metrics.window_of(source), spec.metrics.shortest_window
+        if window is not None and window < least:
+            yield (
+                f"spec.metrics.sources[{index}].window: {source.name} has no value while {format_duration(window)} "
+                f"hold fewer than two scrapes; with this scrapeInterval it takes at least {format_duration(least)}"
+            )
 
 
 def _check_metrics(spec: SimulationSpec, known: Known) -> None:

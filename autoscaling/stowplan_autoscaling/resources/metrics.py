@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
+from stowplan_autoscaling.kernel import MINUTE
+
 from .base import FromList, Labels, Names, Part, needed, option, parts
 from .values import Duration, Number, PositiveDuration, Share
 
@@ -89,8 +91,8 @@ class MetricSource(Part):
         "What is measured: requests or messages per second, mean latency in seconds, requests under way, messages "
         "waiting, age of the oldest message in seconds. Pods metrics are per pod."
     )
-    window: PositiveDuration = option(
-        "1m", "Window of rates.", source="the HPA controller: 60s for a custom metric that names none"
+    window: PositiveDuration | None = option(
+        None, "Window of rates. Absent: a minute, or two scrape intervals if that is longer: a rate needs two samples."
     )
     labels: Labels = option({}, "Labels of the series, for metric selectors.", max_length=16)
     object: str = option("", "Object metrics: Kind/name that the metric describes, as in Ingress/shop.", max_length=317)
@@ -125,3 +127,14 @@ class MetricsSpec(Part):
     adapter: Adapter = option({}, "prometheus-adapter.")
     sources: Annotated[tuple[MetricSource, ...], FromList] = parts("Custom and external metrics.", max_length=256)
     outages: Annotated[tuple[Outage, ...], FromList] = parts("Times in which an API fails.", max_length=256)
+
+    @property
+    def shortest_window(self) -> int:
+        """The window that always holds the two samples of a rate, in nanoseconds."""
+        return 2 * self.prometheus.scrape_interval
+
+    def window_of(self, source: MetricSource) -> int | None:
+        """The window of a source in nanoseconds; None if it is no rate."""
+        if source.value != "Rate":
+            return None
+        return source.window or max(MINUTE, self.shortest_window)

@@ -201,7 +201,7 @@ def metrics_server_config(metrics: MetricsSpec, start: int) -> MetricsServerConf
 def prometheus_config(metrics: MetricsSpec) -> PrometheusConfig:
     """Prometheus: it keeps what the longest window, the look-back and the adapter need."""
     prometheus, adapter = metrics.prometheus, metrics.adapter
-    longest = max((source.window for source in metrics.sources), default=0)
+    longest = max((metrics.window_of(source) or 0 for source in metrics.sources), default=0)
     return PrometheusConfig(
         interval=prometheus.scrape_interval,
         lookback=prometheus.lookback,

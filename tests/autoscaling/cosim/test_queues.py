@@ -46,6 +46,13 @@ def test_a_backlog_drains_at_the_pace_of_the_workers(tmp_path: Path) -> None:
     assert played.report.services[0].served == pytest.approx(60)
 
 
+def test_messages_in_flight_are_their_rate_times_what_each_takes(tmp_path: Path) -> None:
+    """Two a second of 1 s of cpu and 2 s of waiting: six are in hand (Little)."""
+    demand = orders(steps(("0s", 2)), waitPerMessage="2s", concurrency=4)
+    last = play(tmp_path, scene(deployment("worker", 2), demand=[demand])).rows(ServiceSample)[-1]
+    assert (last.served, last.in_flight) == pytest.approx((2, 6))
+
+
 def test_an_hpa_follows_the_length_of_a_queue(tmp_path: Path) -> None:
     """3 a second come, a pod does 1. The target is 30 waiting messages per pod: pods are added until none waits."""
     metrics: dict[str, Any] = {
@@ -91,10 +98,12 @@ def test_the_age_of_the_oldest_message_is_an_external_metric_with_freshness(tmp_
         duration="5m",
         metrics={"sources": [source]},
     )
-    syncs = {round(row.seconds): row for row in play(tmp_path, simulation).rows(AutoscalerSample)}
-    assert (syncs[75].value, syncs[75].age) == pytest.approx((60, 15))
-    assert (syncs[90].value, syncs[90].age) == pytest.approx((60, 30))
-    assert (syncs[105].value, syncs[105].reason) == (None, "FailedGetExternalMetric")
+    syncs = [row for row in play(tmp_path, simulation).rows(AutoscalerSample) if 59 < row.seconds < 239]
+    seen = [(row.seconds, row.value, row.age) for row in syncs if row.value is not None and row.age is not None]
+    assert len(seen) == [row.reason for row in syncs].count("FailedGetExternalMetric") == 6
+    for seconds, value, age in seen:
+        assert age <= 30
+        assert value == pytest.approx(seconds - age, abs=2e-3)
 
 
 def test_requests_per_pod_are_a_custom_metric(tmp_path: Path) -> None:

@@ -1,0 +1,80 @@
+"""spec.metrics.sources in whole runs: what an HPA reads of them, and what its rows say."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from autoscaling.cosim.scenes import Played, deployment, hpa, play, scene, steps, visits
+from stowplan_autoscaling.results import AutoscalerSample
+
+
+def source(name: str, kind: str = "External", **more: Any) -> dict[str, Any]:
+    return {"name": name, "type": kind, "demand": "visits", "value": "Rate", **more}
+
+
+def metric(name: str, each: int, kind: str = "External") -> dict[str, Any]:
+    target = {"type": "AverageValue", "averageValue": str(each)}
+    return {"type": kind, kind.lower(): {"metric": {"name": name}, "target": target}}
+
+
+def scaled_by(folder: Path, metrics: list[Any], sources: list[Any], **prometheus: str) -> Played:
+    """A quarter of an hour with 60 requests a second."""
+    simulation = scene(
+        deployment(),
+        hpa(metrics=metrics),
+        demand=[visits(steps(("0s", 60)))],
+        metrics={"sources": sources, "prometheus": prometheus},
+        duration="15m",
+    )
+    return play(folder, simulation)
+
+
+@pytest.mark.parametrize("kind", ["Pods", "External"])
+@pytest.mark.parametrize("prometheus", [{}, {"scrapeInterval": "45s"}, {"scrapeInterval": "2m"}])
+def test_a_rate_without_a_window_always_has_a_value(tmp_path: Path, kind: str, prometheus: dict[str, str]) -> None:
+    """rate() needs two samples, whatever the scrape interval is. 60 at 25 per pod: three pods."""
+    played = scaled_by(tmp_path, [metric("rps", 25, kind)], [source("rps", kind)], **prometheus)
+    assert played.report.workloads[0].ready.final == 3
+    assert all(row.value is not None for row in played.rows(AutoscalerSample) if row.seconds > 300)
+    assert played.report.warnings == ()
+
+
+def test_a_window_too_short_for_two_scrapes_is_simulated_with_a_warning(tmp_path: Path) -> None:
+    played = scaled_by(tmp_path, [metric("rps", 25)], [source("rps", window="1m")])
+    assert {row.reason for row in played.rows(AutoscalerSample)[5:]} == {"FailedGetExternalMetric"}
+    (warning,) = played.report.warnings
+    assert "spec.metrics.sources[0].window" in warning
+    assert "at least 2m" in warning
+
+
+def test_two_sources_of_the_same_measure_do_not_add_up(tmp_path: Path) -> None:
+    sources = [source("rps", labels={"at": "ingress"}), source("calls", labels={"at": "mesh"})]
+    played = scaled_by(tmp_path, [metric("rps", 25)], sources, scrapeInterval="15s")
+    assert played.report.workloads[0].ready.final == 3
+
+
+def test_a_row_names_the_metric_that_decided_though_its_name_holds_another_ones(tmp_path: Path) -> None:
+    metrics, sources = [metric("rps", 100), metric("rps_api", 25)], [source("rps"), source("rps_api")]
+    last = scaled_by(tmp_path, metrics, sources, scrapeInterval="15s").rows(AutoscalerSample)[-1]
+    assert (last.metric, last.target, last.desired) == ("rps_api", 25, 3)
+
+
+def test_how_old_an_external_metric_is_at_a_sync_hangs_on_the_seed(tmp_path: Path) -> None:
+    """Prometheus and the HPA controller know nothing of each other's rhythm."""
+    ages = set()
+    for seed in range(4):
+        simulation = scene(
+            deployment(),
+            hpa(metrics=[metric("rps", 25)]),
+            demand=[visits(steps(("0s", 60)))],
+            metrics={"sources": [source("rps")], "prometheus": {"scrapeInterval": "15s"}},
+            seed=seed,
+        )
+        age = play(tmp_path, simulation).rows(AutoscalerSample)[-1].age
+        assert age is not None
+        ages.add(round(age, 2))
+    assert len(ages) == 4
+    assert max(ages) < 15
