@@ -38,7 +38,7 @@ class Claim:
     """
 
     __slots__ = (
-        "host", "mask", "pods", "port_uses", "priced_by", "requests", "requirements", "row",
+        "_spans", "_spans_of", "host", "mask", "pods", "port_uses", "priced_by", "requests", "requirements", "row",
         "slot", "template", "totals",
     )  # fmt: skip
 
@@ -54,6 +54,8 @@ class Claim:
         self.totals: dict[int, int] = {}
         self.port_uses: list[PortUse] | None = None
         self.priced_by: Requirements | None = None
+        self._spans: dict[int, tuple[int, int]] = {}
+        self._spans_of = mask
 
     @property
     def pool(self) -> str:
@@ -65,12 +67,27 @@ class Claim:
         """The types that would do, the cheapest first."""
         return self.template.table.in_order(self.mask, self.priced_by or self.requirements)
 
+    def span(self, column: int) -> tuple[int, int]:
+        """The least and the most of a resource that pods find on one of its types, when it is empty."""
+        if self._spans_of is not self.mask:
+            self._spans, self._spans_of = {}, self.mask
+        known = self._spans.get(column)
+        if known is None:
+            free = self.template.free(column)[self.mask].tolist() or [_IMPOSSIBLE]
+            known = self._spans[column] = min(free), max(free)
+        return known
+
     def fitting(self, requirements: Requirements, demand: Demand) -> Mask:
-        """The types that would do with these requirements and so much more."""
+        """The types that would do with these requirements and so much more; not to be changed."""
+        totals = self.totals
+        if totals and requirements is self.requirements:
+            # Most pods cost a claim none of its types.
+            if all(totals.get(column, 0) + amount <= self.span(column)[0] for column, amount in demand):
+                return self.mask
         mask: Mask = self.mask & self.template.table.allowed(requirements)
         for column, amount in demand:
-            mask &= self.template.free(column) >= self.totals.get(column, 0) + amount
-        if not self.totals:
+            mask &= self.template.free(column) >= totals.get(column, 0) + amount
+        if not totals:
             # The first pod: what the daemon sets take counts even where the pod asks for nothing.
             mask &= self._daemons_fit()
         return mask
@@ -218,7 +235,7 @@ class OpenClaims:
         mask = claim.fitting(merged, shape.demand)
         ports = claim.without_taken_ports(pod.key, shape)
         if ports is not None:
-            mask &= ports
+            mask = mask & ports
         if merged.has_min_values:
             table = claim.template.table
             missing = unsatisfied([table.types[row] for row in true_at(mask)], merged)
@@ -282,8 +299,7 @@ class OpenClaims:
         """The most of a resource that is left on one of the claim's types."""
         room = self._room[column]
         if claim.slot < len(room):
-            most = int(claim.template.free(column)[claim.mask].max(initial=_IMPOSSIBLE))
-            room[claim.slot] = most - claim.totals.get(column, 0)
+            room[claim.slot] = claim.span(column)[1] - claim.totals.get(column, 0)
 
 
 def amounts_left(limits: Mapping[str, int], claim: Claim) -> dict[str, int]:

@@ -48,6 +48,8 @@ class ExistingNodes:
         self, snapshot: Snapshot, gone: Iterable[int], algebra: Algebra, taints: TaintMemo, settling_at: int | None
     ) -> None:
         self.pods: dict[int, list[Pod]] = {}
+        self.is_premature = False
+        """Whether a pod of a node that is `gone` was put on one that is not initialized."""
         self._snapshot = snapshot
         self._algebra = algebra
         self._taint_memo = taints
@@ -73,6 +75,12 @@ class ExistingNodes:
         """The node of a row."""
         return self._snapshot.active[row]
 
+    def _put(self, row: int, pods: Sequence[Pod]) -> None:
+        self.pods.setdefault(row, []).extend(pods)
+        if self._gone and not self._snapshot.table.node_rows[row].is_initialized:
+            rows = self._snapshot.rows
+            self.is_premature |= any(rows.get(pod.spec.node_name) in self._gone for pod in pods)
+
     # ---- pods that look at nothing but the node ----------------------------------------------------------------------
 
     def fill(self, pods: Sequence[Pod], shape: Shape, rules: ShapeRules, *, is_candidate: bool) -> int:
@@ -89,7 +97,7 @@ class ExistingNodes:
         taken, cursor.at = self._left.pack(cursor.rows, cursor.at, self._gone, footing.demand, len(pods))
         placed = 0
         for row, count in taken:
-            self.pods.setdefault(row, []).extend(pods[placed : placed + count])
+            self._put(row, pods[placed : placed + count])
             placed += count
         return placed
 
@@ -190,7 +198,7 @@ class ExistingNodes:
         return known
 
     def _add(self, row: int, pod: Pod, shape: Shape, topology: Topology, requirements: Requirements) -> None:
-        self.pods.setdefault(row, []).append(pod)
+        self._put(row, (pod,))
         self._left.take(row, shape.demand)
         self._requirements[row] = requirements
         self._are_own = self._are_own and requirements == self._snapshot.table.node_rows[row].requirements

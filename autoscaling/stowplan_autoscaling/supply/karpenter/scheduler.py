@@ -191,15 +191,16 @@ class Scheduler:
         """Place the pods: those that wait, and those that move."""
         return self._results(self._place())
 
-    def solve_below(self, price: float) -> Results | None:
-        """The same where only a result with at most one claim, for a machine below that price per hour, is of use.
+    def solve_if_of_use(self, price: float | None) -> Results | None:
+        """The same for a disruption; None as soon as it is plain that nothing can come of it.
 
-        None as soon as it is plain that there is none: claims and their pods only grow during a round, and types only
-        drop out.
+        That is so if a pod of a candidate goes to a node that is not initialized; and, with a `price` per hour, if
+        there is more than one claim or none of its types is cheaper. Claims and their pods only grow during a round,
+        and types only drop out.
         """
         self._cheaper_than = price
         failed = self._place()
-        return None if self._is_hopeless else self._results(failed)
+        return None if self._is_hopeless or self._existing.is_premature else self._results(failed)
 
     def _place(self) -> dict[str, tuple[Pod, str]]:
         """Place the pods; returns those that found no place, with the reason."""
@@ -211,7 +212,7 @@ class Scheduler:
         failed: dict[str, tuple[Pod, str]] = {}
         for at, known in self._not_taken_by_nodes(waiting):
             reason = self._try(known)
-            if self._is_hopeless:
+            if self._is_hopeless or self._existing.is_premature:
                 return failed
             if reason is not None:
                 failed[known.key] = known.pod, reason

@@ -124,6 +124,7 @@ def test_room_on_a_node_that_is_not_initialized_is_no_room(
     assert world.scene.without([a], NOW, consolidating=True) is None
     monkeypatch.setattr(simulation, "is_hopeless", lambda *_: False)
     assert not works(world, a)
+    assert world.scene.without([a], NOW, consolidating=False) is None
 
 
 def test_a_pod_that_waits_may_have_the_room_of_a_node_that_is_not_initialized() -> None:

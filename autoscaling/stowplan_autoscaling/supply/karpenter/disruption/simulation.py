@@ -86,8 +86,9 @@ class Scene:
     def without(self, candidates: Sequence[Candidate], now: int, *, consolidating: bool) -> Results | None:
         """The scheduling round without the candidates; None if one of them is on its way out already.
 
-        Pods that would rely on a node that is not initialized yet count as not placed. With `consolidating` it is also
-        None where nothing can come of it: more than one new machine is needed, or one that is not cheaper.
+        It is also None where nothing can come of it: one of their pods would rely on a node that is not initialized
+        yet (pending pods that do count as not placed); with `consolidating`, more than one new machine is needed, or
+        one that is not cheaper.
         """
         snapshot = self.snapshot
         gone = [candidate.name for candidate in candidates]
@@ -103,7 +104,7 @@ class Scene:
             self.engine, self.catalogue, self.state, snapshot, now, [*moving, *leaving], gone,
             consolidating=consolidating,
         )  # fmt: skip
-        results = round_.solve_below(total_price(candidates)) if consolidating else round_.solve()
+        results = round_.solve_if_of_use(total_price(candidates) if consolidating else None)
         if results is None:
             return None
         left = {known.key for known in leaving}
