@@ -7,10 +7,12 @@ did. Candidates of a comparison that share a seed therefore share their random n
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable
+from typing import Final
 
 import numpy as np
 import numpy.typing as npt
+
+Seeds = npt.NDArray[np.uint64]
 
 
 class Streams:
@@ -29,43 +31,32 @@ class Streams:
 
     def uniform(self, purpose: str, key: str = "") -> float:
         """One number in [0, 1) that depends on the seed and the names only: asked twice, it is the same."""
-        return _in_unit(self._seed(purpose, key))
+        return self.own_seed(purpose, key) / (1 << 53)
 
-    def stem(self, purpose: str, beginning: str) -> Stem:
-        """For many keys that begin alike: `stem(p, "n1#").uniform("7")` is `uniform(p, "n1#7")`."""
-        return Stem(hashlib.blake2b(f"{self.seed}\0{purpose}\0{beginning}".encode(), digest_size=16))
+    def own_seed(self, purpose: str, key: str) -> int:
+        """53 bits that depend on the seed and the names only: an entity's stream for `uniforms`."""
+        return self._seed(purpose, key) >> 75
 
     def _seed(self, purpose: str, key: str) -> int:
         digest = hashlib.blake2b(f"{self.seed}\0{purpose}\0{key}".encode(), digest_size=16).digest()
         return int.from_bytes(digest, "big")
 
 
-class Stem:
-    """The beginning of keys; see `Streams.stem`."""
-
-    __slots__ = ("_begun",)
-
-    def __init__(self, begun: hashlib.blake2b) -> None:
-        self._begun = begun
-
-    def uniform(self, rest: str) -> float:
-        """The number of the key that goes on with `rest`."""
-        return _in_unit(int.from_bytes(self.digest(rest.encode()), "big"))
-
-    def digest(self, rest: bytes) -> bytes:
-        """What that number is made of."""
-        digest = self._begun.copy()
-        digest.update(rest)
-        return digest.digest()
+_STEP: Final = np.uint64(0x9E3779B97F4A7C15)
+_FIRST: Final = np.uint64(0xBF58476D1CE4E5B9)
+_SECOND: Final = np.uint64(0x94D049BB133111EB)
+_ONE, _11, _27, _30, _31 = (np.uint64(number) for number in (1, 11, 27, 30, 31))
 
 
-def uniforms(stems: Iterable[Stem], rest: str) -> npt.NDArray[np.float64]:
-    """`uniform(rest)` of many stems."""
-    data = rest.encode()
-    digests = np.frombuffer(b"".join([stem.digest(data) for stem in stems]), ">u8")
-    drawn: npt.NDArray[np.float64] = (digests[::2] >> np.uint64(11)).astype(np.float64) * 2.0**-53
+def uniforms(seed: Seeds, draw: npt.NDArray[np.int64]) -> npt.NDArray[np.float64]:
+    """Number `draw[i]` of the stream `seed[i]`, in [0, 1): SplitMix64 (Steele, Lea and Flood, 2014)."""
+    x = seed + (draw.astype(np.uint64) + _ONE) * _STEP
+    x ^= x >> _30
+    x *= _FIRST
+    x ^= x >> _27
+    x *= _SECOND
+    x ^= x >> _31
+    x >>= _11
+    drawn: npt.NDArray[np.float64] = x.astype(np.float64)
+    drawn *= 2.0**-53
     return drawn
-
-
-def _in_unit(seed: int) -> float:
-    return (seed >> 75) / (1 << 53)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -51,16 +52,9 @@ def test_uniform_numbers_are_spread_evenly() -> None:
     assert all(880 < count < 1_120 for count in tenths)
 
 
-def test_keys_that_begin_alike_have_the_numbers_that_they_have_anyway() -> None:
-    """A stem saves the hashing of what they share."""
-    streams = Streams(3)
-    stem = streams.stem("delay", "n1#")
-    for round in (0, 1, 0):
-        assert stem.uniform(str(round)) == streams.uniform("delay", f"n1#{round}")
-
-
-def test_the_numbers_of_many_stems_are_those_of_each() -> None:
-    """In their order."""
-    stems = [Streams(3).stem("delay", f"n{number}#") for number in range(50)]
-    assert uniforms(stems, "7").tolist() == [stem.uniform("7") for stem in stems]
-    assert uniforms([], "7").tolist() == []
+def test_the_draws_of_an_entity_are_the_same_in_any_company() -> None:
+    """And differ from entity to entity, and from draw to draw."""
+    seeds = np.array([Streams(3).own_seed("delay", f"n{number}") for number in range(50)], np.uint64)
+    seventh, eighth = (uniforms(seeds, np.array([draw])).tolist() for draw in (7, 8))
+    assert uniforms(seeds[20:22], np.array([7, 8])).tolist() == [seventh[20], eighth[21]]
+    assert len({*seventh, *eighth}) == 100

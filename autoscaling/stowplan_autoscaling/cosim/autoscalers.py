@@ -134,7 +134,7 @@ class _Scaler:
         self.namespace = key.partition("/")[0]
         self.pressure = pressure
         self.asks_resources = asks_only_resources(hpa)
-        """Whether all its metrics are resources of whole pods: their samples are taken together."""
+        """Whether all that it asks about pods are resources of whole pods: their samples are taken together."""
         self.names = [metric_plan(metric).name for metric in hpa.spec.metrics]
         """What outcomes call its metrics."""
         self.utilization = _utilization_of(hpa)

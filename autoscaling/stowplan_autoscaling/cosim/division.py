@@ -1,7 +1,7 @@
 """How the cores of all nodes are divided among the pods of a roster, from one look to the next.
 
     plan = division.plan(rows)       # these rows want something else; None: any may
-    plan.touched                     # workloads with pods that may use something else
+    plan.touched                     # workloads with pods that may use noticeably more or less
     division.put(plan)               # in force from now on
     division.available[row]
 
@@ -9,6 +9,10 @@ The rules are those of `CpuTree`. Where there is enough for all, what a node has
 use that on top of what it wants; nodes that have less than their pods ask for are worked out anew, and nodes with so
 little left that a pod may be entitled to more are looked at pod by pod. Amounts are whole nano cores, so sums do not
 depend on how they came about.
+
+One pod more changes what all pods of its service want, and so by a trifle what is left on their nodes, for nearly all
+other services. Pods that have all they want are told of that only when it has added up to `TRIFLE`, or at the next
+plan for all rows. The division itself is always exact.
 
 While a plan is being made, and until it is put, the division of the look before is in force.
 """
@@ -31,6 +35,9 @@ if TYPE_CHECKING:
 Ints = NDArray[np.int64]
 Floats = NDArray[np.float64]
 Booleans = NDArray[np.bool_]
+
+TRIFLE: Final = 0.05
+"""Share by which the idle cores of a node may change before its pods count as touched."""
 
 _EMPTY: Final = np.zeros(0, np.int64)
 
@@ -59,18 +66,21 @@ class Plan:
     whole: Floats
     together: Floats
     idle: Floats
+    told: Floats
+    """By node: what was left when its pods were touched last."""
     weights: Weights
     """Of the pods, by node."""
     top: Floats
     """By node: none of its pods is entitled to more."""
     works: Booleans
     all_work: bool
+    """Whether all nodes work that have pods."""
     limited: int
     """How many pods have a limit."""
     short: Ints
     """Nodes that have less than their pods ask for."""
     touched: Ints
-    """Numbers of the workloads with pods that may use something else than before, ascending; new pods apart."""
+    """Numbers of the workloads with pods that may use something else than they were told, ascending; new pods apart."""
 
     @property
     def has_limits(self) -> bool:
@@ -79,7 +89,7 @@ class Plan:
 
     @property
     def is_simple(self) -> bool:
-        """Whether all nodes work and no pod has a limit."""
+        """Whether all nodes of pods work and no pod has a limit."""
         return self.all_work and not self.limited
 
     @property
@@ -103,6 +113,7 @@ class Division:
             none,
             none,
             none,
+            nothing,
             nothing,
             nothing,
             nothing,
@@ -224,6 +235,7 @@ class Division:
             before.whole,
             before.together.copy(),
             before.idle,
+            before.told,
             before.weights,
             before.top,
             before.works,
@@ -236,12 +248,14 @@ class Division:
         if self._version != nodes.version:
             self._version = nodes.version
             plan.whole = _whole(nodes.cpu)
-            plan.works, plan.all_work = nodes.works.copy(), all_true(nodes.works)
+            plan.works = nodes.works.copy()
             if not np.array_equal(before.works, plan.works):
                 rows = None
             dirty |= plan.whole != before.whole
         if self._moves:
             renewed = self._take_in(plan, dirty)
+        # A machine that was taken back never works again, and keeps its row.
+        plan.all_work = all_true(plan.works) or not self._are_any[self._counted(~plan.works)].any()
         if plan.weights is not before.weights or plan.whole is not before.whole:
             which = dirty.nonzero()[0]
             plan.top = before.top.copy()
@@ -253,6 +267,8 @@ class Division:
         self._fill(plan)
         if is_partial:
             plan.touched = self._touched(before, plan, dirty, renewed)
+        else:
+            plan.told = plan.idle
         return plan
 
     def _copy(self, column: Floats) -> Floats:
@@ -273,7 +289,7 @@ class Division:
                 setattr(plan, name, np.pad(getattr(plan, name), (0, more)))
         new = len(roster.nodes.names) - len(plan.whole)
         if new:
-            for name in ("whole", "together", "idle", "top"):
+            for name in ("whole", "together", "idle", "told", "top"):
                 setattr(plan, name, np.pad(getattr(plan, name), (0, new)))
             plan.works = np.concatenate([plan.works, np.ones(new, np.bool_)])
             plan.weights = plan.weights.copy(len(plan.whole))
@@ -315,6 +331,10 @@ class Division:
             place = move.node, move.workload
             counts[place] += move.sign
             are_any[place] = counts[place] > 0
+
+    def _counted(self, nodes: Booleans) -> Ints:
+        """Those of some nodes that may ever have had a pod."""
+        return true_at(nodes[: len(self._are_any)])
 
     def _rows_on(self, nodes: Booleans, but: Ints = _EMPTY) -> Ints:
         """The rows of some nodes, ascending."""
@@ -364,17 +384,17 @@ class Division:
         plan.granted[rows], plan.idle[short] = granted, idle
 
     def _touched(self, before: Plan, plan: Plan, dirty: Booleans, renewed: Ints) -> Ints:
-        """The workloads of pods that may use something else, but for pods that are new."""
-        if before.is_simple and plan.is_simple:
-            differs = before.idle != plan.idle
-            # Where what is left is at least what anybody is entitled to, whoever asks for as much as before may use
-            # what is left on top of that: the difference shows in all of them.
-            close = ((before.idle < before.top) | (plan.idle < plan.top)) & (differs | dirty)
-            close[before.short] = close[plan.short] = True
-            wide = (differs & ~close)[: len(self._are_any)].nonzero()[0]
-        else:
-            close, wide = np.ones(len(plan.whole), np.bool_), _EMPTY
-        found: Booleans = self._are_any[wide].any(axis=0)
+        """The workloads of pods that may use something else, but for pods that are new; sets `told`."""
+        differs = np.abs(plan.idle - plan.told) > TRIFLE * np.minimum(plan.idle, plan.told)
+        plan.told = np.where(differs, plan.idle, plan.told)
+        # Where what is left is at least what anybody is entitled to, whoever has no limit and asks for as much as
+        # before may use what is left on top of that: the difference shows in all of them.
+        close = ((before.idle < before.top) | (plan.idle < plan.top)) & (differs | dirty)
+        close[before.short] = close[plan.short] = True
+        if not (before.is_simple and plan.is_simple):
+            close |= differs | (before.works != plan.works)
+        wide = self._counted(differs & ~close)
+        found: Booleans = np.logical_or.reduce(self._are_any[wide], axis=0)
         if any_true(close):
             rows = self._rows_on(close, but=renewed)
             changed = rows[self._available(before, rows) != self._available(plan, rows)]

@@ -121,7 +121,7 @@ class Group:
         self._next = 0.0
         memory = np.zeros(len(self.rows))
         for entry in self.entries:
-            memory = memory + entry.model.sample().memory
+            memory = memory + entry.model.memory
         self._roster.memory[self.rows] = memory
 
     # ---- asking ------------------------------------------------------------------------------

@@ -163,7 +163,8 @@ class MetricsEngine:
         server = self.server
         if server is None:
             return
-        self._loads.look()
+        if server.publishes_by(self._world.kernel.now):
+            self._loads.look()
         if server.advance(self._world.kernel.now):
             for scaled in self.scaled:
                 scaled.published()

@@ -30,7 +30,7 @@ from .fleet_rows import IDLE, UNUSED, WORKING, Ints, Part
 from .fluid import CATCH_UP, flow
 from .latency import Response, waiting_time
 from .ledger import NOBODY, Ledger
-from .pods import Booleans, PlacedPods, PodColumns, startup_ends
+from .pods import Booleans, PlacedPods, PodColumns, startup_ends, warm_from
 from .series import Floats, Series
 
 if TYPE_CHECKING:
@@ -228,8 +228,8 @@ class Fleet(FleetCapacity):
         self.quiet_from[number] = np.fmax.reduce(ends, initial=-np.inf)
         # NOT_RUNNING, IDLE, WORKING: only those get work that run.
         self.ledger.kind[places] = self.kind(number, np.add(runs, share > 0, dtype=np.int64))
-        is_steady = model.warmup <= 0 or model.warmup_factor == 1
-        self._alike[number] = is_steady and self.ceiling[number] == np.inf and pods.is_even
+        self._alike_from[number] = alike_from = warm_from(model, pods) if pods.is_even else math.inf
+        self._alike[number] = self.now[number] >= alike_from
         self.calm[number], self._fresh[number], self._still[number] = True, False, False
         self.easy[number], self._basis[number] = 0.0, np.inf
         self._measured = None
@@ -310,6 +310,8 @@ class Fleet(FleetCapacity):
         self._measured = None
         numbers = part.numbers
         self._owed[numbers], self._fresh[numbers] = True, False
+        if self._warms_up:
+            self._alike[numbers] = self.now[numbers] >= self._alike_from[numbers]
         is_enough = self._alike[numbers] & self.calm[numbers] & (np.asarray(spare) > 0)
         if not all_true(is_enough):
             others = self.part(numbers[~is_enough])

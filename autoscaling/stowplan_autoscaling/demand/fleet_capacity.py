@@ -75,7 +75,8 @@ class FleetCapacity(FleetRows):
         alone = service_time(cost, free, np.ones_like(free))
         rate = np.minimum(_quotient(free, cost), thread_rate(each.threads[numbers], alone + wait))
         takers = self.takers[numbers]
-        self.easy[numbers] = np.where(takers > 0, rate, 0.0) * takers * (1 - ROUNDING)
+        together = np.where(takers > 0, rate, 0.0) * takers
+        self.easy[numbers] = np.minimum(together, self.ceiling[numbers]) * (1 - ROUNDING)
         self._basis[numbers] = cores
 
     def _work(self, part: Part) -> Floats:
@@ -162,7 +163,8 @@ class FleetCapacity(FleetRows):
         """The same where nothing waits, and all pods of a kind want the same."""
         numbers, each = part.numbers, self.each
         idle = each.idle_cpu[numbers]
-        rates = np.minimum(self._portion[numbers] * self.load(part), each.most[numbers])
+        load = np.minimum(self.load(part), self.ceiling[numbers])
+        rates = np.minimum(self._portion[numbers] * load, each.most[numbers])
         column, by_kind = self.by_kind()
         by_kind[numbers, IDLE] = idle
         by_kind[numbers, WORKING] = self._wants[numbers] = idle + rates * each.cost[numbers]

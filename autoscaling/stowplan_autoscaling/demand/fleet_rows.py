@@ -40,6 +40,7 @@ _COUNTERS: Final = (
     "easy",
     "ceiling",
     "quiet_from",
+    "_alike_from",
     "wanted_by",
     "_following",
     "_portion",
@@ -137,6 +138,8 @@ class FleetRows:
     """Requests per second that the ceilings leave."""
     quiet_from: Floats
     """When the last of its containers has done its start-up work."""
+    _alike_from: Floats
+    """From when on `_alike` may hold for the present pods."""
     wanted_by: Floats
     """Cores that all its pods together want, as `want` found them."""
     _following: Floats
@@ -209,7 +212,7 @@ class FleetRows:
         """By service: whether what its pods can do is known."""
         self._alike: Booleans = np.zeros(0, np.bool_)
         """By service: whether pods in the same state do the same, as long as nothing waits and all are well supplied.
-        They do unless their nodes differ in speed, ceilings cut what they do, or they warm up."""
+        They do unless their nodes differ in speed, or one of them is warming up."""
         self._ample: Booleans = np.zeros(0, np.bool_)
         """By service: whether all pods have had at least the cores that they use idle."""
         self._flown: Booleans = np.zeros(0, np.bool_)

@@ -210,6 +210,14 @@ def warm_factor(costs: Costs, times: Times, now: Amount) -> Floats:
     return result
 
 
+def warm_from(model: PodModel, pods: PodColumns) -> float:
+    """From when on work costs what it usually does in all of these pods that are ready."""
+    if model.warmup <= 0 or model.warmup_factor == 1:
+        return -math.inf
+    last = float(pods.ready_since[pods.ready].max(initial=-math.inf))
+    return math.inf if math.isnan(last) else last + model.warmup
+
+
 def starting(times: Times, now: Amount) -> Booleans:
     """Which containers are doing their start-up work."""
     result: Booleans = (times.started <= now) & (now < times.startup_ends)
@@ -239,3 +247,32 @@ def fixed_memory(costs: Costs, times: Times, now: Amount) -> Floats:
     grown = costs.memory + costs.memory_growth * np.maximum(age, 0.0)
     burst = np.where(starting(times, now), costs.startup_memory, 0.0)
     return np.where(age >= 0, grown + burst, 0.0)
+
+
+class FixedUse:
+    """The three rules above for some pods of one model. Once all have started, their answers stay and are kept.
+
+    Columns that are returned are not to be changed.
+    """
+
+    def __init__(self, model: PodModel, pods: PodColumns) -> None:
+        self.costs, self.times = costs_of(model), times_of(model, pods)
+        self._quiet_from = float(np.fmax.reduce(self.times.startup_ends, initial=-math.inf))
+        self._idle: Floats = pods.runs * np.float64(model.idle_cpu)
+        self._held: Floats | None = None if model.memory_growth else pods.runs * np.float64(model.memory)
+
+    def cpu(self, now: float) -> Floats:
+        """See `fixed_cpu`."""
+        return self._idle if now >= self._quiet_from else fixed_cpu(self.costs, self.times, now)
+
+    def cpu_seconds(self, cores: Floats, a: float, b: float) -> Floats:
+        """See `fixed_cpu_seconds`."""
+        if a >= self._quiet_from:
+            return np.minimum(self._idle, cores) * (b - a)
+        return fixed_cpu_seconds(self.costs, self.times, cores, a, b)
+
+    def memory(self, now: float) -> Floats:
+        """See `fixed_memory`."""
+        if now >= self._quiet_from and self._held is not None:
+            return self._held
+        return fixed_memory(self.costs, self.times, now)

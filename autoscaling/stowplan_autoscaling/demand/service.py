@@ -211,6 +211,11 @@ class Service:
         return self.fleet.traffic(self.number)
 
     @property
+    def memory(self) -> Floats:
+        """Bytes in use at this moment, by pod; not to be changed."""
+        return self.fleet.memory(self._part)[: len(self.pods)]
+
+    @property
     def waiting(self) -> float:
         """Requests that wait, in all pods together."""
         return 0.0 if self.fleet.calm[self.number] else float(self.backlog.sum())

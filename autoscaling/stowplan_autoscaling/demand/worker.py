@@ -21,16 +21,7 @@ from .checks import at_least, count
 from .fluid import CATCH_UP, flow
 from .latency import service_time
 from .loaded import LoadedPods
-from .pods import (
-    PodColumns,
-    PodModel,
-    costs_of,
-    fixed_cpu,
-    fixed_cpu_seconds,
-    fixed_memory,
-    times_of,
-    warm_factor,
-)
+from .pods import FixedUse, PodColumns, PodModel, warm_factor, warm_from
 from .series import Floats, Series
 from .service import BY_CPU, BY_NO_POD, BY_THREADS
 
@@ -96,15 +87,13 @@ class WorkQueue(LoadedPods):
     ) -> None:
         super().__init__(load, ceilings, start)
         self.model = model
-        self._costs = costs_of(model)
-        self._times = times_of(model, self.pods)
         self.arrived = at_least("backlog", backlog)
         """Messages since the start, with those that waited then."""
         self.length = float(backlog)
         self._done = 0.0
         self._start = start
         self._before = backlog - load.cumulative(start)
-        self._capacity()
+        self._know_pods()
 
     # ---- what happens to it ----------------------------------------------------------------------------------------
 
@@ -125,7 +114,7 @@ class WorkQueue(LoadedPods):
         """Book what the pods did since pods, cores or costs last changed."""
         if self._settled == self.now:
             return
-        fixed = fixed_cpu_seconds(self._costs, self._times, self._cores, self._settled, self.now)
+        fixed = self._fixed.cpu_seconds(self._cores, self._settled, self.now)
         self._cpu_seconds = self._cpu_seconds + fixed + self._done * self._part * self._work / self.pods.speed
         self._done = 0.0
         self._settled = self.now
@@ -137,8 +126,7 @@ class WorkQueue(LoadedPods):
         """
         self._settle()
         self._take_over(pods)
-        self._times = times_of(self.model, pods)
-        self._capacity()
+        self._know_pods()
 
     def grant(self, cores: Floats) -> None:
         """Cores that each pod may use from now on: `CpuShares.available` of the contention on its node."""
@@ -148,22 +136,36 @@ class WorkQueue(LoadedPods):
 
     # ---- what it can do --------------------------------------------------------------------------------------------
 
-    def _capacity(self) -> None:
-        model, pods = self.model, self.pods
-        self._work = model.cpu_per_message * warm_factor(self._costs, self._times, self.now)
+    def _know_pods(self) -> None:
+        """What stays as long as the pods do."""
+        pods = self.pods
+        self._fixed = FixedUse(self.model, pods)
+        self._warm_from, self._is_warm = warm_from(self.model, pods), False
         ready = np.flatnonzero(pods.ready)
         self._bound = bound(self.ceilings, len(ready))
         self._mask = np.zeros(len(pods), dtype=np.bool_)
         self._mask[ready[: self._bound.useful]] = True
-        free = np.maximum(self._cores - np.minimum(self._cores, model.idle_cpu), 0.0)
-        with_cpu = self._rates(free)
+        self._capacity()
+
+    def _capacity(self) -> None:
+        model, pods = self.model, self.pods
+        if not self._is_warm:
+            self._is_warm = self.now >= self._warm_from
+            factor = (
+                np.ones(len(pods)) if self._is_warm else warm_factor(self._fixed.costs, self._fixed.times, self.now)
+            )
+            self._work = model.cpu_per_message * factor
+            self._most = self._rates(np.full(len(pods), np.inf))
+            """Messages per second of each pod if it had all the cores that it wants."""
+        with_cpu = self._rates(np.maximum(self._cores - model.idle_cpu, 0.0))
         self._own = float(with_cpu.sum())
         self.capacity = min(self._own, self._bound.rate)
         """Messages per second that the workers can do together."""
-        weight = np.where(np.isfinite(with_cpu), with_cpu, 1.0) if math.isfinite(self._own) else np.isinf(with_cpu)
-        together = float(weight.sum())
-        self._part = weight / together if together else np.zeros(len(pods))
-        self._by_cpu = self._own < float(self._rates(np.full(len(pods), np.inf)).sum()) * (1 - 1e-12)
+        if math.isfinite(self._own):
+            self._part = with_cpu / (self._own or 1.0)
+        else:
+            endless = np.isinf(with_cpu)
+            self._part = endless / np.count_nonzero(endless)
 
     def _rates(self, cores: Floats) -> Floats:
         """Messages per second of each useful pod with so many cores."""
@@ -184,10 +186,10 @@ class WorkQueue(LoadedPods):
     def cpu_demand(self) -> Floats:
         """Cores that each pod would use now if nobody else were on its node, and it had no limit."""
         model, pods = self.model, self.pods
-        fixed = fixed_cpu(self._costs, self._times, self.now)
-        if not self._mask.any() or not model.cpu_per_message:
+        fixed = self._fixed.cpu(self.now)
+        if not self._bound.useful or not model.cpu_per_message:
             return fixed
-        rates = self._rates(np.full(len(pods), np.inf))
+        rates = self._most
         together = self._bound.rate if self.length > 0 else min(self._bound.rate, self.load.at(self.now))
         share = level(rates[self._mask].tolist(), together)
         result: Floats = fixed + np.minimum(rates, share) * self._work / pods.speed
@@ -231,25 +233,35 @@ class WorkQueue(LoadedPods):
             t = end
         return math.inf
 
+    @property
+    def memory(self) -> Floats:
+        """Bytes in use at this moment, by pod; not to be changed."""
+        fixed, each = self._fixed.memory(self.now), self.model.memory_per_message
+        return fixed + each * self._in_hand() if each else fixed
+
+    def _serving(self) -> float:
+        return min(self.load.at(self.now) + self.length / CATCH_UP, self.capacity)
+
+    def _in_hand(self) -> Floats:
+        """Messages that each pod works on: their rate times what each takes (Little)."""
+        model, own = self.model, self._serving() * self._part
+        each = service_time(self._work, self._cores, self.pods.speed) + model.wait_per_message
+        return np.minimum(own * np.where(own > 0, each, 0.0), float(model.concurrency))
+
     def sample(self) -> QueueSample:
         """Rates, age, cores and memory at this moment."""
-        model, pods = self.model, self.pods
-        arriving = self.load.at(self.now)
-        serving = min(arriving + self.length / CATCH_UP, self.capacity)
-        own = serving * self._part
-        each = service_time(self._work, self._cores, pods.speed) + model.wait_per_message
-        in_hand = np.where(own > 0, np.minimum(own * np.where(own > 0, each, 0.0), float(model.concurrency)), 0.0)
-        used = np.minimum(fixed_cpu(self._costs, self._times, self.now), self._cores)
+        arriving, serving = self.load.at(self.now), self._serving()
+        used = np.minimum(self._fixed.cpu(self.now), self._cores)
         return QueueSample(
             arriving=arriving,
             serving=serving,
-            in_hand=float(in_hand.sum()),
+            in_hand=float(self._in_hand().sum()),
             length=self.length,
             age=self.age,
             drain=self.drain,
             limited_by=self._limited_by(arriving),
-            cpu=used + own * self._work / pods.speed,
-            memory=fixed_memory(self._costs, self._times, self.now) + model.memory_per_message * in_hand,
+            cpu=used + serving * self._part * self._work / self.pods.speed,
+            memory=self.memory,
         )
 
     def _limited_by(self, arriving: float) -> str:
@@ -261,7 +273,7 @@ class WorkQueue(LoadedPods):
             return self._bound.rate_by
         if self._bound.useful_by:
             return self._bound.useful_by
-        return BY_CPU if self._by_cpu else BY_THREADS
+        return BY_CPU if self._own < float(self._most.sum()) * (1 - 1e-12) else BY_THREADS
 
 
 def _first_root(length: float, a: float, s: float) -> float:

@@ -21,7 +21,7 @@ from stowplan_scheduler.selectors import LabelQuery
 from .controller import HorizontalController
 from .metric_proposal import PodLister, resource_status
 from .metrics import MetricsClient
-from .objects import RESOURCE, HorizontalPodAutoscaler, Scale, ScaleError
+from .objects import EXTERNAL, OBJECT, RESOURCE, HorizontalPodAutoscaler, Scale, ScaleError
 from .pod_columns import COUNTED, IS_UNREADY, NEVER, NO_CONDITION, WAITING, Int64, PodColumns, SampleColumns
 from .pod_groups import CPU
 from .sync import Outcome, Sync
@@ -60,8 +60,9 @@ class _Proposals(NamedTuple):
 
 
 def asks_only_resources(hpa: HorizontalPodAutoscaler) -> bool:
-    """Whether all metrics of an autoscaler are resources of whole pods."""
-    return all(metric.type == RESOURCE and metric.resource is not None for metric in hpa.spec.metrics)
+    """Whether an autoscaler asks about its pods, and about nothing of them but resources of whole pods."""
+    of_pods = [metric for metric in hpa.spec.metrics if metric.type not in {OBJECT, EXTERNAL}]
+    return bool(of_pods) and all(metric.type == RESOURCE and metric.resource is not None for metric in of_pods)
 
 
 class BatchReconciler:

@@ -38,7 +38,7 @@ class ContainerTable:
 
     def __init__(self, usage: UsageBatch, streams: Streams, housekeeping: Housekeeping) -> None:
         self._usage = usage
-        self._luck = streams.stem("housekeeping", "")
+        self._streams = streams
         self._housekeeping = housekeeping
         self.running: dict[str, RunningPod] = {}
         self._free_rows: list[int] = []
@@ -77,7 +77,7 @@ class ContainerTable:
             self._handle[row] = UNKNOWN
             self._cpu_share[row], self._memory_share[row] = share.cpu, share.memory
             name = f"{pod.metadata.namespace}/{pod.metadata.name}/{share.name}"
-            self._rhythm.seed[row] = int(self._luck.uniform(name) * 2**53)
+            self._rhythm.seed[row] = self._streams.own_seed("housekeeping", name)
             self._begin(row, now)
 
     def restart(self, uid: str, container: str | None, now: int) -> None:

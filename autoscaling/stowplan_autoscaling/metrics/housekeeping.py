@@ -15,14 +15,12 @@ from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
+from stowplan_autoscaling.streams import Seeds, uniforms
 from stowplan_scheduler.cache.flags import true_at
 
-from .usage import Floats, Ints
-
-Seeds = npt.NDArray[np.uint64]
+from .usage import Ints
 
 NEVER: Final = -1
 """A moment that has not come."""
@@ -81,23 +79,3 @@ class Rhythm:
             wait = (rule.interval * (1 + rule.jitter * uniforms(self.seed.take(rows), waits))).astype(np.int64)
             following = moment + wait // MILLISECOND * MILLISECOND
             self.moment[rows], self.following[rows], self.waits[rows] = moment, following, waits + 1
-
-
-_STEP: Final = np.uint64(0x9E3779B97F4A7C15)
-_FIRST: Final = np.uint64(0xBF58476D1CE4E5B9)
-_SECOND: Final = np.uint64(0x94D049BB133111EB)
-_ONE, _11, _27, _30, _31 = (np.uint64(number) for number in (1, 11, 27, 30, 31))
-
-
-def uniforms(seed: Seeds, draw: Ints) -> Floats:
-    """Number `draw[i]` of the stream `seed[i]`, in [0, 1): SplitMix64 (Steele, Lea and Flood, 2014)."""
-    x = seed + (draw.astype(np.uint64) + _ONE) * _STEP
-    x ^= x >> _30
-    x *= _FIRST
-    x ^= x >> _27
-    x *= _SECOND
-    x ^= x >> _31
-    x >>= _11
-    drawn: Floats = x.astype(np.float64)
-    drawn *= 2.0**-53
-    return drawn

@@ -26,7 +26,7 @@ import numpy.typing as npt
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.hpa.metrics import MetricsError, PodMetric
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
-from stowplan_autoscaling.streams import Stem, Streams, uniforms
+from stowplan_autoscaling.streams import Streams, uniforms
 from stowplan_scheduler.cache.flags import all_true, true_at
 from stowplan_scheduler.selectors import LabelQuery
 
@@ -109,8 +109,8 @@ class MetricsServer:
         self._shares = SharesByRequest() if shares is None else shares
         self._table = ContainerTable(usage, streams, config.housekeeping)
         self._nodes: dict[str, int] = {}
-        self._delays: dict[str, Stem] = {}
-        """The luck of the nodes' readings, in the order of the nodes."""
+        self._seeds = np.zeros(0, np.uint64)
+        """The luck of their readings, by number."""
         self._node_count = 0
         self._lost: set[str] = set()
         phase = config.phase
@@ -144,7 +144,7 @@ class MetricsServer:
         if name not in self._nodes:
             self._nodes[name] = self._node_count
             self._node_count += 1
-            self._delays[name] = self._streams.stem("metrics-server/delay", f"{name}#")
+            self._seeds = np.append(self._seeds, np.uint64(self._streams.own_seed("metrics-server/delay", name)))
         self._lost.discard(name)
 
     def node_lost(self, name: str) -> None:
@@ -155,7 +155,6 @@ class MetricsServer:
     def node_removed(self, name: str) -> None:
         """The node object is gone: nobody asks its kubelet."""
         self._nodes.pop(name, None)
-        self._delays.pop(name, None)
         self._lost.discard(name)
 
     def pod_started(self, pod: ClusterPod, now: int) -> None:
@@ -182,16 +181,19 @@ class MetricsServer:
         """When something is to be done next."""
         return self._tick if self._round is None else self._round.publish
 
+    def publishes_by(self, now: int) -> bool:
+        """Begin a round that is due; returns whether `advance` will publish one, and so ask the usage source."""
+        if self._round is None and self._tick <= now:
+            self._round = self._begin()
+        return self._round is not None and self._round.publish <= now
+
     def advance(self, now: int) -> bool:
         """Do everything that is due; returns whether there are new samples."""
         has_published = False
-        while self.next_event() <= now:
-            if self._round is None:
-                self._round = self._begin()
-            else:
-                self._publish(self._round)
-                self._end(self._round)
-                has_published = True
+        while self.publishes_by(now) and self._round is not None:
+            self._publish(self._round)
+            self._end(self._round)
+            has_published = True
         return has_published
 
     def _begin(self) -> _Round:
@@ -199,7 +201,8 @@ class MetricsServer:
         config, streams, number = self.config, self._streams, str(self._rounds)
         spread = min(_DELAY_PER_NODE * len(self._nodes), _LONGEST_DELAY)
         nodes = np.fromiter(self._nodes.values(), np.int64, len(self._nodes))
-        delays = (uniforms(self._delays.values(), number) * spread).astype(np.int64) * MILLISECOND
+        luck = uniforms(self._seeds[nodes], np.array([self._rounds]))
+        delays = (luck * spread).astype(np.int64) * MILLISECOND
         read_at = np.full(self._node_count + 1, self._tick, np.int64)
         answers = np.zeros(self._node_count + 1, np.bool_)
         read_at[nodes], answers[nodes] = self._tick + delays, True

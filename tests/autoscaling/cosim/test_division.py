@@ -5,12 +5,14 @@ from __future__ import annotations
 from random import Random
 
 import numpy as np
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from stowplan_autoscaling.cluster.objects.nodes import Node
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.contention import CpuShares, CpuTree
+from stowplan_autoscaling.cosim.division import TRIFLE
 from stowplan_autoscaling.cosim.roster import Floats, Ints, NodeColumns, Roster
 from stowplan_scheduler.objects import Container, NodeStatus, ObjectMeta, PodSpec, ResourceRequirements
 
@@ -90,10 +92,11 @@ class Cluster:
 @settings(max_examples=60, deadline=None)
 @given(seed=st.integers(0, 2**32), has_limits=st.booleans(), may_fail=st.booleans())
 def test_a_division_that_is_kept_is_the_one_that_is_made_anew(seed: int, has_limits: bool, may_fail: bool) -> None:
-    """Pods, nodes and wants change; the workloads that are named are those that may use something else."""
+    """Pods, nodes and wants change; a pod that is not named may use nearly what it was told last."""
     cluster = Cluster(seed, has_limits=has_limits)
     roster, random = cluster.roster, cluster.random
     division = roster.division
+    told: dict[int, float] = {}
     for step in range(12):
         rows = cluster.change()
         if may_fail and random.random() < 0.3:
@@ -113,7 +116,40 @@ def test_a_division_that_is_kept_is_the_one_that_is_made_anew(seed: int, has_lim
             changed = others[division.available[others] != before[others]]
             mine = {int(number) for number in roster.workload[rows]}
             named = set(plan.touched.tolist())
-            assert named - mine == {int(number) for number in roster.workload[changed]} - mine
+            assert named - mine <= {int(number) for number in roster.workload[changed]}
+        for row in alive.tolist():
+            now = float(division.available[row])
+            if is_full or row in rows or roster.workload[row] in plan.touched:
+                told[row] = now
+            assert max(now, told[row]) <= min(now, told[row]) * (1 + TRIFLE) ** 2
+            assert min(now, roster.demand[row]) == pytest.approx(min(told[row], roster.demand[row]), abs=2e-9)
+
+
+def test_trifles_touch_nobody_until_they_add_up() -> None:
+    """Of 16 cores 14 are idle; a neighbour wants 0.3 more at each look: 13.7, 13.4, then 13.1 is 7 % less."""
+    nodes = NodeColumns()
+    roster = Roster(nodes)
+    nodes.put(a_node("n", "16"))
+    rows = [roster.add(a_pod(number, "n", SIMPLE[0]), number) for number in range(2)]
+    roster.demand[rows] = 1.0
+    roster.division.put(roster.division.plan(None))
+    touched = []
+    for _ in range(4):
+        roster.demand[rows[0]] += 0.3
+        roster.division.put(roster.division.plan(np.array(rows[:1])))
+        touched.append(1 in roster.division.now.touched)
+    assert touched == [False, False, True, False]
+
+
+def test_a_silent_node_matters_only_while_it_has_pods() -> None:
+    cluster = Cluster(1, has_limits=False)
+    roster, division = cluster.roster, cluster.roster.division
+    row = roster.add(a_pod(1, "n0", SIMPLE[0]), 0)
+    cluster.nodes.set_working("n0", works=False)
+    division.put(division.plan(None))
+    simple = [division.now.is_simple]
+    roster.remove(row)
+    assert [*simple, division.plan(None).is_simple] == [False, True]
 
 
 def test_a_new_pod_may_use_nothing_before_the_next_look() -> None:

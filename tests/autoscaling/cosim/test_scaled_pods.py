@@ -16,6 +16,10 @@ from stowplan_autoscaling.results import AutoscalerSample, PodRecord
 CPU = {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 50}}
 MEMORY = {"name": "memory", "target": {"type": "Utilization", "averageUtilization": 60}}
 BYTES = {"name": "memory", "target": {"type": "AverageValue", "averageValue": "500Mi"}}
+RATE = {
+    "type": "External",
+    "external": {"metric": {"name": "rps"}, "target": {"type": "AverageValue", "averageValue": "60"}},
+}
 
 
 @pytest.mark.parametrize(
@@ -28,12 +32,16 @@ BYTES = {"name": "memory", "target": {"type": "AverageValue", "averageValue": "5
         pytest.param([CPU, MEMORY], {"cpu": "1"}, id="one metric fails for want of a request"),
     ],
 )
-def test_sums_say_what_the_api_says(tmp_path: Path, resources: list[dict[str, Any]], requests: dict[str, str]) -> None:
+@pytest.mark.parametrize("beside", [[], [RATE]], ids=["alone", "beside an external metric"])
+def test_sums_say_what_the_api_says(
+    tmp_path: Path, resources: list[dict[str, Any]], requests: dict[str, str], beside: list[Any]
+) -> None:
     """Load comes and goes, memory leaks until its limit kills, and some pods find no room."""
     web = deployment(replicas=2, resources={"requests": requests, "limits": {"memory": "1Gi"}})
-    scaler = hpa(metrics=[{"type": "Resource", "resource": each} for each in resources])
+    scaler = hpa(metrics=[{"type": "Resource", "resource": each} for each in resources] + beside)
     demand = visits(steps(("0s", 60), ("3m", 400), ("8m", 60)), memory="200Mi", memoryGrowthPerHour="2Gi")
     document = scene(web, scaler, demand=[demand], duration="40m", cpu="6")
+    document["spec"]["metrics"]["sources"] = [{"name": "rps", "type": "External", "demand": "visits", "value": "Rate"}]
     with patch.object(MetricsServer, "resource", autospec=True, side_effect=MetricsServer.resource) as api:
         quick = play(tmp_path, document)
         questions = api.call_count

@@ -5,16 +5,18 @@ from __future__ import annotations
 from random import Random
 
 import numpy as np
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from stowplan_autoscaling.demand import Fleet, PodColumns, Service, ServiceModel, Startup
+from stowplan_autoscaling.demand.ceilings import ApiQuota
 from stowplan_autoscaling.demand.series import Floats, Series, constant, ramp, steps
 
 MODELS = (
     ServiceModel(cpu_per_request=0.01, idle_cpu=0.05, memory=100.0),
     ServiceModel(cpu_per_request=0.02, threads=4, wait_per_request=0.05, memory_per_request=7.0, timeout=5.0),
-    ServiceModel(cpu_per_request=0.01, waiting=20, warmup=30, warmup_factor=3, memory_growth=2.0),
+    ServiceModel(cpu_per_request=0.01, waiting=20, warmup=10, warmup_factor=3, memory_growth=2.0),
     ServiceModel(cpu_per_request=0.01, idle_cpu=0.1, startup=Startup(seconds=15, cpu=0.7, memory=9.0)),
 )
 LOADS: tuple[Series, ...] = (
@@ -116,6 +118,20 @@ def test_pods_taken_together_do_what_each_does_by_itself(seed: int) -> None:
         told.fleet.advance(told.fleet.all(), now + 30)
     for number in range(4):
         assert seen(together, number) == seen(alone, number)
+
+
+@pytest.mark.parametrize("quota", [50, 110, 1000])
+def test_pods_under_a_ceiling_are_taken_together_as_well(quota: int) -> None:
+    """120 a second come for ten seconds, to three pods with cores to spare."""
+    fleet = Fleet()
+    web = Service(MODELS[0], constant(120), ceilings=[ApiQuota(rate_limit=quota)], fleet=fleet)
+    fleet.source = lambda places: np.full(len(places), 9.0)
+    web.set_pods(PodColumns(["a", "b", "c"]))
+    rate = min(quota, 120)
+    assert web.cpu_demand().tolist() == pytest.approx([0.05 + rate / 300] * 3)
+    fleet.leave(fleet.all(), 8.0)
+    web.advance(10.0)
+    assert (web.served, web.waiting) == pytest.approx((10 * rate, 10 * (120 - rate)))
 
 
 def test_memory_is_asked_for_again_only_where_it_may_be_another() -> None:

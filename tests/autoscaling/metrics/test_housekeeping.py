@@ -8,7 +8,8 @@ from hypothesis import strategies as st
 
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
 from stowplan_autoscaling.metrics import Housekeeping
-from stowplan_autoscaling.metrics.housekeeping import NEVER, Rhythm, uniforms
+from stowplan_autoscaling.metrics.housekeeping import NEVER, Rhythm
+from stowplan_autoscaling.streams import uniforms
 
 ROW = np.zeros(1, np.int64)
 

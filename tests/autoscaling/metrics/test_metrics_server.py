@@ -5,6 +5,7 @@ Housekeeping without jitter makes the numbers easy: every 10 s from a millisecon
 
 from __future__ import annotations
 
+import numpy as np
 import pytest
 from msgspec.structs import replace
 
@@ -21,7 +22,7 @@ from stowplan_autoscaling.metrics import (
     ScrapeFaults,
 )
 from stowplan_autoscaling.metrics.usage import SharesByRequest, shares_by_request
-from stowplan_autoscaling.streams import Streams
+from stowplan_autoscaling.streams import Streams, uniforms
 from stowplan_scheduler.objects import Container, ObjectMeta, PodSpec, ResourceRequirements
 from stowplan_scheduler.selectors import EVERYTHING, LabelQuery
 
@@ -297,14 +298,14 @@ def test_the_luck_of_readings_goes_with_the_names_of_nodes() -> None:
     world.server.node_added("n5")
     for round in range(3):
         found = world.server._begin()
+        seeds = [Streams(1).own_seed("metrics-server/delay", f"n{number}") for number in range(6)]
+        luck = uniforms(np.array(seeds, np.uint64), np.full(6, round))
         for number in (0, 2, 4, 5):
-            luck = Streams(1).uniform("metrics-server/delay", f"n{number}#{round}")
             assert found.answers[number]
-            assert found.read_at[number] == world.server._tick + int(luck * 5 * 8) * MILLISECOND
+            assert found.read_at[number] == world.server._tick + int(luck[number] * 5 * 8) * MILLISECOND
         assert not found.answers[[1, 3, 6]].any()
         assert (found.read_at[[1, 3, 6]] == world.server._tick).all()
-        lost = Streams(1).uniform("metrics-server/delay", f"n3#{round}")
-        assert found.publish == world.server._tick + int(lost * 5 * 8) * MILLISECOND + 10 * SECOND
+        assert found.publish == world.server._tick + int(luck[3] * 5 * 8) * MILLISECOND + 10 * SECOND
         world.server._end(found)
 
 

@@ -213,7 +213,7 @@ class HorizontalPodAutoscalers:
         return sync
 
     def _by_resources(self, subject: _Subject, hpa: HorizontalPodAutoscaler, scale: Scale) -> Sync:
-        """The same for several resources; what has no columns, or of which sums say too little, is asked."""
+        """The same for several metrics; what has no columns, or of which sums say too little, is asked."""
         controller, now, namespace = self.controller, self._kernel.now, hpa.metadata.namespace
         sync = controller.start(hpa)
         if controller.needs_metrics(sync, scale, now):
