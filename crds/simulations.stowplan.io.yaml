@@ -2476,7 +2476,7 @@ spec:
                           minimum: 1
                           format: int64
                     zoneLost:
-                      description: All nodes of a zone fall silent.
+                      description: All nodes of a zone fall silent, and no machine of a pool comes up there.
                       type: object
                       required:
                       - zone
@@ -2732,7 +2732,7 @@ spec:
                 minimum: 1
                 format: int32
               goals:
-                description: 'What candidates are judged by, the most important first. None: cost, waiting.p95, sloMisses.'
+                description: 'What candidates are judged by, the most important first. None: cost, waiting.p95, stuck, sloMisses.'
                 type: array
                 items:
                   description: What counts. The first goal is the most important one.

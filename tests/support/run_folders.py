@@ -339,6 +339,7 @@ class _Run:
                 running * GIB,
                 running * 2 * GIB,
                 int(total["ready"] * MEMORY),
+                self.recorder.hourly,
             )
         )
         self.recorder.objective("fast-pages", total=offered, missed=offered - served)

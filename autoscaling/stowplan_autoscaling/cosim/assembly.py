@@ -157,7 +157,15 @@ class Assembly:
         if not world.simulation.pools:
             return None
         provider = Provider(
-            self.kernel, self.server, world.streams, world.spec.provider, self.faults, self.kubelets, start=world.start
+            self.kernel,
+            self.server,
+            world.streams,
+            world.spec.provider,
+            self.faults,
+            self.kubelets,
+            start=world.start,
+            lost_zones=world.spec.lost_zones,
+            taken={manifest.name for manifest in world.simulation.of("Node")},
         )
         self.book.times_of = provider.times_of
         return provider

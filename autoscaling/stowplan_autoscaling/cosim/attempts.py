@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from stowplan_autoscaling.results import AttemptRecord, EventRecord
 from stowplan_scheduler.effects import AttemptFailed, Bind, DeleteVictim, Effect, RecordEvent
@@ -16,6 +16,8 @@ if TYPE_CHECKING:
     from .misfits import Misfits
     from .pods import PodBook
     from .world import World
+
+_PREEMPTED: Final = "Preempted"
 
 
 class Attempts:
@@ -91,10 +93,16 @@ class Attempts:
         )
 
     def _removed(self, effect: DeleteVictim) -> None:
-        life = self._book.lives.get(effect.victim.key)
-        if life is not None:
-            life.end = "Preempted"
-        self._world.recorder.preempted(1)
+        """One of the victims of an attempt; a scheduler that has not heard of its end yet may choose it again."""
+        victim, preemptor = self._book.lives.get(effect.victim.key), self._book.lives.get(effect.preemptor.key)
+        if victim is None or victim.end == _PREEMPTED:
+            return
+        victim.end = _PREEMPTED
+        if preemptor is None or preemptor.preempted_in == preemptor.attempts:
+            self._world.recorder.count("preempted")
+        else:
+            preemptor.preempted_in = preemptor.attempts
+            self._world.recorder.preempted(1)
 
     def _said(self, effect: RecordEvent) -> None:
         pod = effect.regarding

@@ -14,7 +14,7 @@ from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.resources.node_groups import GROUP_LABEL
 from stowplan_autoscaling.results import NodeRecord, Paid, PoolSample
 from stowplan_autoscaling.supply.machines import FAILED, INITIAL, INTERRUPTED, LOST, RUNNING, Machine
-from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, ON_DEMAND, POOL_LABEL, ZONE_LABEL
+from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, ON_DEMAND, POOL_LABEL, Offer
 from stowplan_scheduler.cache.flags import any_true
 
 from .pods import DONE, PodBook
@@ -28,6 +28,10 @@ if TYPE_CHECKING:
 
 _UNFORESEEN: Final = frozenset({INTERRUPTED, LOST, FAILED})
 _READY: Final = frozenset({"Ready", "Cordoned"})
+_FREE: Final = Offer("", ON_DEMAND, 0.0)
+"""Of a node without a price: its hours count all the same."""
+TYPICAL: Final = 0.95
+"""The most frequent requests are typical until they make up this share of the pods (Weng et al., USENIX ATC 2023)."""
 
 
 class Room(NamedTuple):
@@ -38,6 +42,11 @@ class Room(NamedTuple):
     memory: int
     has_cpu: int
     has_memory: int
+    has_pods: int
+
+
+def _pool_name(labels: dict[str, str]) -> str:
+    return labels.get(POOL_LABEL) or labels.get(GROUP_LABEL, "")
 
 
 class _Pool:
@@ -69,7 +78,7 @@ class NodePools:
         """The number of the pool by row of the nodes in the loads."""
         self._rooms: dict[str, Room] = {}
         self._stranded: dict[str, tuple[int, int]] = {}
-        self._shapes = 0
+        self._shapes: list[tuple[int, int]] = []
         self._typical = np.zeros((0, 2), np.int64)
         self._fixed_cost: dict[str, float] = {}
         self._machines_changed = True
@@ -90,22 +99,21 @@ class NodePools:
 
     def start(self) -> None:
         """The run begins: nodes that are no machine of a pool are paid for from now on."""
-        prices = self._world.simulation.group_prices
-        machines = {} if self._provider is None else self._provider.machines
-        for name, node in self._world.server.all("Node").items():
-            group = node.metadata.labels.get(GROUP_LABEL, "")
-            if name not in machines and group in prices:
-                paid = Paid(
-                    pool=group,
-                    instance_type=node.metadata.labels.get(INSTANCE_TYPE_LABEL, ""),
-                    zone=node.metadata.labels.get(ZONE_LABEL, ""),
-                    capacity_type=ON_DEMAND,
-                    price=prices[group],
-                    launched=0.0,
-                )
-                self._world.recorder.paid(name, paid)
-                self._fixed_cost[group] = self._fixed_cost.get(group, 0.0) + prices[group]
-        for machine in machines.values():
+        simulation = self._world.simulation
+        for manifest in simulation.of("Node"):
+            labels = manifest.value["metadata"].get("labels") or {}
+            offer = simulation.node_offers.get(manifest.name, _FREE)
+            paid = Paid(
+                pool=_pool_name(labels),
+                instance_type=labels.get(INSTANCE_TYPE_LABEL, ""),
+                zone=offer.zone,
+                capacity_type=offer.capacity_type,
+                price=offer.price,
+                launched=0.0,
+            )
+            self._world.recorder.paid(manifest.name, paid)
+            self._fixed_cost[paid.pool] = self._fixed_cost.get(paid.pool, 0.0) + offer.price
+        for machine in () if self._provider is None else self._provider.machines.values():
             self._pay(machine)
 
     def node_changed(self, name: str, node: Node | None, state: str, room: Room) -> None:
@@ -114,8 +122,7 @@ class NodePools:
         if pool is None:
             if node is None:
                 return
-            labels = node.metadata.labels
-            pool = self._pool_of[name] = self._pool(labels.get(POOL_LABEL) or labels.get(GROUP_LABEL, ""))
+            pool = self._pool_of[name] = self._pool(_pool_name(node.metadata.labels))
         before = self._rooms.pop(name, None)
         if (before is None) == (node is not None and state in _READY):
             self._machines_changed = True
@@ -142,10 +149,10 @@ class NodePools:
         pool.stranded_memory += now[1] - before[1]
 
     def _stranded_of(self, room: Room) -> tuple[int, int]:
-        """What no typical pod can have because the other resource is short: milli cores and bytes."""
+        """What no typical pod can have because another resource is short: milli cores and bytes."""
         cpu, memory = room.has_cpu - room.cpu, room.has_memory - room.memory
         has_cpu, has_memory = self._typical[:, 0] <= cpu, self._typical[:, 1] <= memory
-        if not len(self._typical) or any_true(has_cpu & has_memory):
+        if room.pods < room.has_pods and any_true(has_cpu & has_memory):
             return 0, 0
         return cpu * any_true(has_cpu), memory * any_true(has_memory)
 
@@ -153,13 +160,12 @@ class NodePools:
 
     def sample(self, seconds: float) -> None:
         """One row per pool."""
-        if len(self._book.shapes) != self._shapes:
-            self._learn_shapes()
+        self._learn_shapes()
         if self._machines_changed:
             self._count_machines()
         cpu, memory = self._used()
         for pool in self._pools.values():
-            pods, cpu_requested, memory_requested, has_cpu, has_memory = pool.sums
+            pods, cpu_requested, memory_requested, has_cpu, has_memory, _ = pool.sums
             self._world.recorder.row(
                 PoolSample(
                     seconds,
@@ -181,8 +187,17 @@ class NodePools:
             )
 
     def _learn_shapes(self) -> None:
-        self._shapes = len(self._book.shapes)
-        self._typical = np.array(list(self._book.shapes), np.int64).reshape(-1, 2)
+        """What is typical of the pods that there are now."""
+        shapes, left = [], TYPICAL * self._book.shapes.total()
+        for shape, count in self._book.shapes.most_common():
+            if left <= 0:
+                break
+            shapes.append(shape)
+            left -= count
+        if sorted(shapes) == self._shapes:
+            return
+        self._shapes = sorted(shapes)
+        self._typical = np.array(shapes, np.int64).reshape(-1, 2)
         for name, room in self._rooms.items():
             self._strand(self._pool_of[name], name, self._stranded_of(room))
 

@@ -187,11 +187,11 @@ class Observations:
             pods, cpu, memory = (0, 0, 0) if count is None else (count.pods, count.cpu, count.memory)
             if node is None:
                 row = NodeSample(seconds, name, "Gone", pods, cpu / 1000, 0.0, memory, 0)
-                room = Room(pods, cpu, memory, 0, 0)
+                room = Room(pods, cpu, memory, 0, 0, 0)
             else:
-                has_cpu, has_memory = _allocatable_of(node)
+                has_cpu, has_memory, has_pods = _allocatable_of(node)
                 row = NodeSample(seconds, name, _state_of(node), pods, cpu / 1000, has_cpu, memory, has_memory)
-                room = Room(pods, cpu, memory, round(has_cpu * 1000), has_memory)
+                room = Room(pods, cpu, memory, round(has_cpu * 1000), has_memory, has_pods)
             self._world.recorder.row(row)
             self._pools.node_changed(name, node, row.state, room)
             self._add_up(name, row.state, room)
@@ -211,7 +211,7 @@ class Observations:
     def _sample_cluster(self, seconds: float, cpu: float, memory: float) -> None:
         book = self._book
         # What pods request that have no node, or whose node is gone, is held nowhere.
-        _, cpu_requested, memory_requested, has_cpu, has_memory = self._whole
+        _, cpu_requested, memory_requested, has_cpu, has_memory, _ = self._whole
         self._world.recorder.row(
             ClusterSample(
                 seconds,
@@ -226,6 +226,7 @@ class Observations:
                 round(memory),
                 memory_requested,
                 has_memory,
+                self._world.recorder.hourly,
             )
         )
 
@@ -288,9 +289,11 @@ def _end_of(life: PodLife, pod: ClusterPod, timeline: PodTimeline | None, *, is_
     return "Running" if pod.status.phase == "Running" else "Pending"
 
 
-def _allocatable_of(node: Node) -> tuple[float, int]:
+def _allocatable_of(node: Node) -> tuple[float, int, int]:
+    """Cores, bytes, pods."""
     amounts = node.status.allocatable or {}
-    return milli_value(parse_quantity(amounts.get("cpu", 0))) / 1000, value(parse_quantity(amounts.get("memory", 0)))
+    cpu, memory, pods = (parse_quantity(amounts.get(name, 0)) for name in ("cpu", "memory", "pods"))
+    return milli_value(cpu) / 1000, value(memory), value(pods)
 
 
 def _state_of(node: Node) -> Literal["Ready", "Cordoned", "NotReady"]:

@@ -5,7 +5,7 @@ The book hears every write at the API server at once. It decides nothing.
 
 from __future__ import annotations
 
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
@@ -76,8 +76,8 @@ class PodLife:
 
     __slots__ = (
         "attempts", "bound", "cause", "cpu", "created", "end", "failed", "failures", "holds", "is_own", "key", "memory",
-        "node", "node_asked", "node_came", "ready", "ready_since", "restarts", "state", "uid", "was_deleted",
-        "workload",
+        "node", "node_asked", "node_came", "preempted_in", "ready", "ready_since", "restarts", "state", "uid",
+        "was_deleted", "workload",
     )  # fmt: skip
 
     def __init__(self, pod: ClusterPod, workload: Workload | None, now: int, request: Resource) -> None:
@@ -96,6 +96,8 @@ class PodLife:
         self.end = ""
         """What ended it, if that is known before it ends: OOMKilled, Evicted, Preempted, NodeLost."""
         self.attempts = 0
+        self.preempted_in = 0
+        """The last of its attempts that removed other pods, counted from 1."""
         self.restarts = 0
         self.failed: int | None = None
         """When the last attempt failed."""
@@ -133,8 +135,8 @@ class PodBook:
         self.active = 0
         self.in_use = 0
         self.created = 0
-        self.shapes: dict[tuple[int, int], None] = {}
-        """What pods have ever requested that do not belong to a node: milli cores and bytes."""
+        self.shapes: Counter[tuple[int, int]] = Counter()
+        """Active pods that do not belong to a node, by what they request: milli cores and bytes."""
         self.times_of: Callable[[str], tuple[int, int] | None] = _no_times
         """When a node was asked for and took pods; None for one that has always been there."""
         self.job_groups: dict[str, str] = {}
@@ -227,8 +229,6 @@ class PodBook:
         workload = self.workload(name) if name else None
         life = self.lives[pod.key] = PodLife(pod, workload, self._world.kernel.now, self._requests.request(pod))
         self.created += 1
-        if not life.is_own:
-            self.shapes[life.cpu, life.memory] = None
         if workload is not None and workload.grown:
             first = workload.grown[0]
             life.cause = first.change
@@ -265,9 +265,9 @@ class PodBook:
         self._count(life, state)
 
     def _evicted(self, life: PodLife) -> None:
-        """Somebody has used the eviction API."""
+        """Somebody has used the eviction API. A pod that belongs to its node goes with it anyway."""
         life.end = EVICTED
-        if self._world.has_begun:
+        if self._world.has_begun and not life.is_own:
             self._world.recorder.count("evictions", "" if life.workload is None else life.workload.name)
 
     # ---- counts ------------------------------------------------------------------------------
@@ -280,6 +280,8 @@ class PodBook:
         was, is_ = before in _ACTIVE, state in _ACTIVE
         self.pending += (state == PENDING) - (before == PENDING)
         self.active += is_ - was
+        if is_ != was and not life.is_own:
+            self.shapes[life.cpu, life.memory] += is_ - was
         workload = life.workload
         if workload is not None:
             if is_ != was:

@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 import msgspec
-import numpy as np
 
 from stowplan_autoscaling.resources import autoscaler_of, scaled_object_of
 from stowplan_autoscaling.results.folder import replace_file
@@ -19,18 +18,19 @@ from stowplan_autoscaling.results.records import MEASURES_FILE
 from stowplan_autoscaling.results.report import ReportPart, RunReport, report_bytes
 
 from .elasticity import elasticity_of_run, node_flapping, node_lives, replica_flapping
-from .pending import pending_times, ready_times, wait_quantile
+from .pending import pending_times, ready_times, stuck_pods, wait_quantile
 from .run_tables import Held, number, read_rows
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.resources import LoadedSimulation
 
-SCHEMA: Final = "stowplan.io/measures/v3"
+SCHEMA: Final = "stowplan.io/measures/v4"
 
 MOST_DEMANDS: Final = 8
 """So many entries of spec.demand get a curve."""
 
 _POOLS: Final = "series/pools.csv"
+_CLUSTER: Final = "series/cluster.csv"
 _HOUR: Final = 3600.0
 _MONTH: Final = 730 * _HOUR
 _QUANTILES: Final = {"p50": 0.5, "p95": 0.95, "p99": 0.99}
@@ -170,31 +170,30 @@ def _nodes(report: RunReport) -> Iterator[tuple[str, float | None]]:
 
 
 def stranded(folder: str, end: float) -> Iterator[tuple[str, float | None]]:
-    """stranded.*: of all pools together, the mean over the time in which they had nodes; nothing without any."""
+    """stranded.*: of all pools together, as a share of what they had over the run; nothing without nodes."""
     resources = ("cpu", "memory")
     columns = [f"{resource}_{what}" for resource in resources for what in ("stranded", "allocatable")]
     rows = [[number(cell) for cell in row] for row in read_rows(folder, _POOLS, "seconds", *columns)]
     for position, resource in enumerate(resources):
-        times, lost = _sums((row[0], row[2 * position + 1]) for row in rows)
-        whole = _sums((row[0], row[2 * position + 2]) for row in rows).values
-        has_nodes = whole > 0
-        time = Held(times, has_nodes.astype(np.float64)).mean(0.0, end)
-        if time:
-            shares = np.divide(lost, whole, out=np.zeros(len(whole)), where=has_nodes)
-            yield f"stranded.{resource}", Held(times, shares).mean(0.0, end) / time
+        lost = _sums((row[0], row[2 * position + 1]) for row in rows).mean(0.0, end)
+        whole = _sums((row[0], row[2 * position + 2]) for row in rows).mean(0.0, end)
+        if whole:
+            yield f"stranded.{resource}", lost / whole
 
 
 def _waiting(folder: str, report: RunReport) -> Iterator[tuple[str, float | None]]:
+    """Where no pod had to be made, nobody has waited."""
     until_ready = ready_times(folder, report.reached)
     for name, share in _QUANTILES.items():
-        yield f"waiting.{name}", wait_quantile(until_ready, share)
+        yield f"waiting.{name}", wait_quantile(until_ready, share) or 0.0
     if any(wait.is_over for wait in until_ready):
         for part, seconds in report.waiting.split.items():
             yield f"waiting.{part}", seconds
     until_placed = pending_times(folder, report.reached)
     for name, share in _QUANTILES.items():
-        yield f"pending.{name}", wait_quantile(until_placed, share)
+        yield f"pending.{name}", wait_quantile(until_placed, share) or 0.0
     yield "neverScheduled", sum(not wait.is_over for wait in until_placed)
+    yield "stuck", stuck_pods(folder, report.reached)
     yield "neverReady", report.waiting.never_ready
 
 
@@ -229,7 +228,7 @@ def _curves(folder: str, report: RunReport, targets: Mapping[str, str]) -> Itera
     yield from _replicas(folder, report, targets)
     yield from _cluster(folder, report)
     if report.cost is not None:
-        rate = _sums((float(at), number(cost)) for at, cost in read_rows(folder, _POOLS, "seconds", "cost"))
+        rate = Held.of((float(at), number(cost)) for at, cost in read_rows(folder, _CLUSTER, "seconds", "cost"))
         yield _curve("cost", "cost per hour", f"{report.cost.currency}/h", rate, report.duration)
 
 
@@ -280,7 +279,7 @@ def _replicas(folder: str, report: RunReport, targets: Mapping[str, str]) -> Ite
 
 def _cluster(folder: str, report: RunReport) -> Iterator[RunCurve]:
     columns = ("seconds", "pending", "nodes", "cpu_requested", "cpu_used", "cpu_allocatable")
-    rows = [[number(cell) for cell in row] for row in read_rows(folder, "series/cluster.csv", *columns)]
+    rows = [[number(cell) for cell in row] for row in read_rows(folder, _CLUSTER, *columns)]
     yield _curve("pending", "pods without a node", "pods", Held.of((row[0], row[1]) for row in rows), report.duration)
     yield _curve("nodes", "nodes", "nodes", Held.of((row[0], row[2]) for row in rows), report.duration)
     for name, title, index in (("cpuRequested", "cpu requested", 3), ("cpuUsed", "cpu used", 4)):

@@ -5,9 +5,12 @@ A pod that was removed, or that waits at the end, says only that it would have w
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import NamedTuple
+
+from stowplan_autoscaling.results.records import TABLES, PodRecord, has_waited
+from stowplan_autoscaling.results.supply_findings import STUCK
 
 from .run_tables import number, read_rows
 
@@ -26,16 +29,29 @@ class Step(NamedTuple):
     share: float
 
 
+def waiting_pods(folder: str, *columns: str) -> Iterator[list[str]]:
+    """The cells of some columns, of the pods that count in the waiting of all. Raises DamagedTableError."""
+    for workload, ready, ended, *cells in read_rows(folder, TABLES[PodRecord], "workload", "ready", "ended", *columns):
+        if has_waited(workload, float(ready or ended) if ready or ended else None):
+            yield cells
+
+
+def stuck_pods(folder: str, end: float) -> int:
+    """How many pods have no node at the end of a run, and have waited for one for long."""
+    rows = waiting_pods(folder, "created", "scheduled", "ended")
+    return sum(not scheduled and not ended and end - float(created) >= STUCK for created, scheduled, ended in rows)
+
+
 def pending_times(folder: str, end: float) -> list[Wait]:
     """From the creation of each pod until it had a node, in a run that ended at a time."""
-    rows = read_rows(folder, "pods.csv", "created", "scheduled", "ended")
+    rows = waiting_pods(folder, "created", "scheduled", "ended")
     return [_wait(float(created), scheduled, ended, end) for created, scheduled, ended in rows]
 
 
 def ready_times(folder: str, end: float) -> list[Wait]:
     """From the change of demand that each pod was made for until it was ready."""
     before = ("waiting_metric", "waiting_autoscaler", "waiting_controller")
-    rows = read_rows(folder, "pods.csv", "created", "ready", "ended", *before)
+    rows = waiting_pods(folder, "created", "ready", "ended", *before)
     return [
         _wait(float(created) - sum(map(number, parts)), ready, ended, end) for created, ready, ended, *parts in rows
     ]

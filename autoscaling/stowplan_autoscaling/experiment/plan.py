@@ -91,6 +91,7 @@ def plan_of(
         for candidate in spec.candidates
     }
     _check_goals(source, spec.goals, loaded)
+    _check_currencies(source, loaded)
     # Seed by seed, so that what is finished when a run is interrupted can be compared.
     pairs = [(candidate.name, number) for number in numbers for candidate in spec.candidates]
     return Plan(
@@ -107,10 +108,21 @@ def plan_of(
 
 
 def _usual_goals(loaded: LoadedSimulation) -> tuple[Goal, ...]:
-    """Of whoever names none: cost, waiting, and objectives where there are any."""
-    has_prices = bool(loaded.pools or loaded.group_prices)
-    names = [*(["cost"] if has_prices else []), "waiting.p95", *(["sloMisses"] if loaded.spec.slo else [])]
+    """Of whoever names none: cost, waiting, and objectives where there are any.
+
+    And stuck pods: a few that never run make a cluster cheap, and do not show in a percentile.
+    """
+    has_prices = bool(loaded.pools or loaded.node_offers)
+    names = [*(["cost"] if has_prices else []), "waiting.p95", "stuck", *(["sloMisses"] if loaded.spec.slo else [])]
     return tuple(Goal(metric=name) for name in names)
+
+
+def _check_currencies(source: str, loaded: Mapping[str, LoadedSimulation]) -> None:
+    (first, wanted), *others = [(name, each.prices.currency) for name, each in loaded.items()]
+    for name, currency in others:
+        if currency != wanted:
+            message = f"are in {currency}, those of {first} in {wanted}: all candidates must have one currency"
+            raise InputError(source, f"candidate {name}", "spec.prices", message)
 
 
 def _check_goals(source: str, goals: tuple[Goal, ...], loaded: Mapping[str, LoadedSimulation]) -> None:

@@ -191,6 +191,10 @@ def _summary(
             gains = f"it keeps all limits, {baseline} does not" + (f"; {gains}" if gains else "")
         return f"{recommended} is better than {baseline}: {gains}."
     if all(standing == "no difference" for name in others for standing in _standings(name, goals)):
+        found = [differences.get((name, baseline, goal.metric)) for goal in goals for name in others]
+        unsure = dict.fromkeys(metrics[each.metric].title for each in found if each is not None and each.is_indicative)
+        if unsure:
+            return f"No difference shown: the seeds do not rule one out in {', '.join(unsure)}; more of them may tell."
         return f"No difference: no candidate is better or worse than {baseline} on any goal."
     traded = [name for name in others if {"better", "worse"} <= set(_standings(name, goals))]
     if traded:
@@ -242,6 +246,11 @@ def _line(
     texts += [f"{', '.join(unknown)} unknown"] if unknown else []
     missed = [metrics[goal.metric].title for goal in goals if _outcome(goal, name).passes is False]
     texts += [f"misses the limit of {', '.join(missed)}"] if missed else []
+    for goal in goals:
+        kept, each = _outcome(goal, name), found[goal.metric]
+        if kept.passes and each is not None and kept.seeds_passing < each.seeds:
+            title = metrics[goal.metric].title
+            texts.append(f"keeps the limit of {title} in only {kept.seeds_passing} of {each.seeds} seeds")
     return f"{name}: {'; '.join(texts)}."
 
 

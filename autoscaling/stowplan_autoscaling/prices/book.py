@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -67,6 +67,11 @@ class PriceBook:
 
     def price(self, instance_type: str, zone: str, capacity_type: str) -> float | None:
         """Per hour after the discount, without commitments; None if the book has no row for it."""
+        found = self.row(instance_type, zone, capacity_type)
+        return None if found is None else found.net
+
+    def row(self, instance_type: str, zone: str, capacity_type: str) -> PriceRow | None:
+        """The one that counts for a machine, if any."""
         for found in (
             self.rows.get(Offering(instance_type, zone, capacity_type)),
             self.rows.get(Offering(instance_type, "", capacity_type)),
@@ -74,19 +79,20 @@ class PriceBook:
             self.rows.get(Offering(instance_type, "", "")),
         ):
             if found is not None:
-                return found.net
+                return found
         return None
 
     def rate(self, running: Mapping[Offering, int], prices: Mapping[Offering, float] | None = None) -> float:
         """Per hour while so many machines run.
 
-        Commitments first cover what is dearest among the machines that they are for; the rest is paid by its price.
+        Commitments, those for one zone before the others, cover what is dearest among the machines that they are for;
+        the rest is paid by its price.
         `prices`: for offerings of which the book says nothing. Raises KeyError for a machine without any price.
         """
         priced = {offering: self._price(offering, prices) for offering, count in running.items() if count}
         left = {offering: running[offering] for offering in priced}
         total = 0.0
-        for commitment in self.commitments:
+        for commitment in sorted(self.commitments, key=lambda each: not each.offering.zone):
             total += commitment.machines * commitment.price
             spare = commitment.machines
             fitting = [offering for offering in left if _covers(commitment.offering, offering)]
@@ -95,6 +101,12 @@ class PriceBook:
                 left[offering] -= taken
                 spare -= taken
         return total + sum(count * priced[offering] for offering, count in sorted(left.items()))
+
+    def by_commitments(self, running: Mapping[Offering, int], prices: Mapping[Offering, float]) -> float:
+        """By how much they change `rate`: below zero where they save money."""
+        if not self.commitments:
+            return 0.0
+        return self.rate(running, prices) - replace(self, commitments=()).rate(running, prices)
 
     def cost(self, nodes: Iterable[NodeTime], until: float, prices: Mapping[Offering, float] | None = None) -> float:
         """Of machines over a run of `until` seconds, commitments over the whole run. Raises KeyError as `rate`."""

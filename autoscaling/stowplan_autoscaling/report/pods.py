@@ -10,8 +10,9 @@ from typing import Final, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from stowplan_autoscaling.experiment.run_tables import Floats, read_rows
-from stowplan_autoscaling.results.records import TABLES, PodRecord, Waiting
+from stowplan_autoscaling.experiment.pending import waiting_pods
+from stowplan_autoscaling.experiment.run_tables import Floats
+from stowplan_autoscaling.results.records import Waiting
 
 PARTS: Final = Waiting._fields
 _TIMES: Final = ("created", "scheduled", "ready", "ended")
@@ -61,9 +62,9 @@ def _until(came: Floats, ended: Floats, since: Floats, end: float) -> Waits:
 
 
 def read_pods(folder: Path) -> Pods:
-    """The pods of a run; none if the table is not there."""
+    """The pods that waited in a run; none if the table is not there."""
     cells = array("d")
-    for row in read_rows(str(folder), TABLES[PodRecord], *_COLUMNS):
+    for row in waiting_pods(str(folder), *_COLUMNS):
         cells.extend(float(cell or "nan") for cell in row)
     table = np.array(cells, dtype=np.float64).reshape(-1, len(_COLUMNS))
     return Pods(table[:, 0], table[:, 1], table[:, 2], table[:, 3], np.nan_to_num(table[:, len(_TIMES) :]))

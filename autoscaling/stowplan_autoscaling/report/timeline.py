@@ -11,7 +11,7 @@ from bokeh.plotting import figure
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.experiment.run_tables import Floats
-from stowplan_autoscaling.results.records import PoolSample, ServiceSample, WorkloadSample
+from stowplan_autoscaling.results.records import ClusterSample, PoolSample, ServiceSample, WorkloadSample
 
 from . import palette
 from .amounts import amount, short
@@ -43,7 +43,7 @@ _WORKLOAD: Final[dict[str, Keep]] = {
     "starting": "highest",
     "pending": "highest",
 }
-_POOL: Final[dict[str, Keep]] = {"ready": "highest", "starting": "highest", "leaving": "highest", "cost": "mean"}
+_POOL: Final[dict[str, Keep]] = {"ready": "highest", "starting": "highest", "leaving": "highest"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,6 +54,7 @@ class RunSeries:
     services: Series
     workloads: Series
     pools: Series
+    cluster: Series
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,6 +111,7 @@ def _read(candidate: CandidateRuns, run: RunFolder, duration: float) -> RunSerie
         read_series(folder, ServiceSample, "demand", _SERVICE, duration, since_before=True),
         read_series(folder, WorkloadSample, "workload", _WORKLOAD, duration),
         read_series(folder, PoolSample, "pool", _POOL, duration),
+        read_series(folder, ClusterSample, "", {"cost": "mean"}, duration),
     )
 
 
@@ -129,9 +131,9 @@ def _choose(series: Sequence[RunSeries]) -> Choices:
         if len(found) > limit
     ]
     chosen, named = services[:SERVICES], (ALL, *workloads[:WORKLOADS])
-    rates = [one.pools.total("cost") for one in series]
+    rates = [one.cluster.total("cost") for one in series]
     nodes = [sum(one.pools.total(column) for column in ("ready", "starting", "leaving")) for one in series]
-    totals = [spent(one.pools.times, rate) for one, rate in zip(series, rates, strict=True)]
+    totals = [spent(one.cluster.times, rate) for one, rate in zip(series, rates, strict=True)]
     return Choices(
         services=chosen,
         service_tops=tuple(_highest([one.services.of(name, "offered") for one in series]) for name in chosen),
@@ -182,7 +184,7 @@ def _details(comparison: ComparisonReport, one: RunSeries, choices: Choices, doc
         _demand(axis, one.services, choices),
         _replicas(axis, one.workloads, choices),
         *([_nodes(axis, one.pools, choices)] if choices.pools else []),
-        *(_costs(axis, one.pools, choices, currency) if choices.rate_top > 0 else []),
+        *(_costs(axis, one.cluster, choices, currency) if choices.rate_top > 0 else []),
     ]
     places = documents.add([row.figure for row in rows], [f"{row.title}: {row.words}" for row in rows])
     return [

@@ -41,7 +41,7 @@ class Fault(Choice):
     node_lost: Nodes | None = option(
         None, "Nodes fall silent: their kubelets report no more, their pods answer no more."
     )
-    zone_lost: Zone | None = option(None, "All nodes of a zone fall silent.")
+    zone_lost: Zone | None = option(None, "All nodes of a zone fall silent, and no machine of a pool comes up there.")
     cordon: Nodes | None = option(None, "Nodes become unschedulable; with `duration` they are uncordoned at the end.")
 
 

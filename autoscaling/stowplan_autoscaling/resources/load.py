@@ -18,7 +18,7 @@ from stowplan_autoscaling.inputs.yaml_reader import read_yaml
 from stowplan_autoscaling.prices import NO_PRICES, PriceBook, read_catalog, read_price_book
 from stowplan_autoscaling.prices.book import DEFAULT_CURRENCY
 from stowplan_autoscaling.streams import Streams
-from stowplan_autoscaling.supply.pools import MachineType, Pool
+from stowplan_autoscaling.supply.pools import MachineType, Offer, Pool
 from stowplan_scheduler.config import (
     ConfigurationError,
     KubeSchedulerConfiguration,
@@ -37,9 +37,9 @@ from .merging import check_removals, merged
 from .node_groups import nodes_of
 from .node_labels import check_group
 from .patching import patched
-from .pool_loading import catalog_types, group_prices, pools_of
-from .pool_use import unusable_pools
-from .price_use import unused_prices
+from .pool_loading import catalog_types, node_offers, pools_of
+from .pool_use import groups_over_zones, unusable_pools
+from .price_use import doubtful_prices, unused_prices
 from .simulation import API_VERSION, KIND, Simulation, SimulationSpec
 from .typed import OWN_READERS, typed_object
 from .values import format_duration
@@ -53,8 +53,8 @@ class LoadedSimulation:
     """A simulation that can be run: the kind, the objects it begins with, and what is asked of them.
 
     `objects`: those of spec.cluster first (inline, files, snapshot, node groups), then those of spec.workloads; the
-    names are unique per kind. `pools`: those of spec.nodePools, with their machines. `group_prices`: per hour and
-    node, by name of the node group, where one has a price. `loads`: by the name of the entry in spec.demand.
+    names are unique per kind. `pools`: those of spec.nodePools, with their machines. `node_offers`: what the
+    other nodes are bought as, where they have a price. `loads`: by the name of the entry in spec.demand.
     `digest`: of everything that was read, but for what only says how candidates are compared. `files`: of the
     contents of all files, the simulation's own among them. `candidate`: of spec.candidates, "" for none. `prices`: the
     price book of spec.prices.
@@ -69,7 +69,7 @@ class LoadedSimulation:
     digest: str = ""
     files: str = ""
     pools: tuple[Pool, ...] = ()
-    group_prices: Mapping[str, float] = field(default_factory=dict)
+    node_offers: Mapping[str, Offer] = field(default_factory=dict)
     prices: PriceBook = NO_PRICES
     candidate: str = ""
     third_party: Mapping[str, PluginFactory] = field(default_factory=dict)
@@ -247,7 +247,11 @@ def _loaded(
     catalog, prices = _catalog(spec, files), _prices(spec, files)
     pools = pools_of(spec, catalog, prices.price)
     warnings.extend(unused_prices(prices, (base, spec), catalog, manifests.objects))
+    offers = node_offers(spec, catalog, prices.price, manifests.objects)
+    warnings.extend(doubtful_prices(prices, pools, offers, manifests.objects))
     warnings.extend(unusable_pools(pools, manifests.objects, spec.demand))
+    if spec.supply.cluster_autoscaler is not None:
+        warnings.extend(groups_over_zones(pools, manifests.objects, spec.demand))
     loads = {entry.name: load_of(entry, clock, f"spec.demand[{index}]") for index, entry in enumerate(spec.demand)}
     warnings.extend(note for load in loads.values() for note in load.notes)
     warnings.extend(_other_schedulers(manifests.objects, scheduler))
@@ -258,7 +262,7 @@ def _loaded(
         scheduler=scheduler,
         loads=loads,
         pools=pools,
-        group_prices=group_prices(spec, catalog, prices.price),
+        node_offers=offers,
         warnings=tuple(warnings),
         digest=_digest(simulation, files, candidate),
         files=sha256("\n".join(files.digests).encode()).hexdigest(),

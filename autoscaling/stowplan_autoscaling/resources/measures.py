@@ -72,7 +72,7 @@ MEASURES: Final[tuple[Measure, ...]] = (
         "costPerThousand.*", "cost per 1,000 of {}", _COST, CURRENCY, LOWER, "The cost by what was served of a demand."
     ),
     Measure("spotShare", "spot share", _COST, SHARE, "", "Share of the cost that went to spot machines."),
-    Measure("nodeHours", "node-hours", _NODES, "h", LOWER, "Hours for which nodes existed, added up."),
+    Measure("nodeHours", "node-hours", _NODES, "h", LOWER, "Hours of nodes as they are billed, added up."),
     Measure("nodeHours.*", "node-hours of {}", _NODES, "h", LOWER, "The same for one node pool."),
     Measure("nodes.mean", "nodes, mean", _NODES, "nodes", LOWER, "Mean number of nodes over time."),
     Measure("nodes.peak", "nodes, peak", _NODES, "nodes", LOWER, "Most nodes at a sample."),
@@ -82,10 +82,10 @@ MEASURES: Final[tuple[Measure, ...]] = (
         _USE,
         SHARE,
         HIGHER,
-        "Requests of pods on nodes, of what is allocatable; mean.",
+        "Requests of pods on nodes, of what is allocatable; both added up over the run.",
     ),
     Measure("requested.memory", "memory requested", _USE, SHARE, HIGHER, "The same for memory."),
-    Measure("used.cpu", "cpu used", _USE, SHARE, HIGHER, "Cpu used by pods, of what is allocatable; mean over time."),
+    Measure("used.cpu", "cpu used", _USE, SHARE, HIGHER, "Cpu used by pods, of what is allocatable, in the same way."),
     Measure("used.memory", "memory used", _USE, SHARE, HIGHER, "The same for memory."),
     Measure(
         "stranded.cpu",
@@ -93,7 +93,7 @@ MEASURES: Final[tuple[Measure, ...]] = (
         _USE,
         SHARE,
         LOWER,
-        "Free cpu on nodes that no typical pod fits because memory or pods are short, of what is allocatable; mean.",
+        "Free cpu on nodes that no typical pod fits because memory or pods are short, in the same way.",
     ),
     Measure(
         "stranded.memory", "memory stranded", _USE, SHARE, LOWER, "The same for memory, where cpu or pods are short."
@@ -105,7 +105,7 @@ MEASURES: Final[tuple[Measure, ...]] = (
         SECONDS,
         LOWER,
         "Half of the pods were ready sooner: from the change of demand, or from their creation without an autoscaler "
-        "(Kaplan-Meier; pods that were never ready count).",
+        "(Kaplan-Meier; pods that were never ready count; those of DaemonSets and those ready at the start do not).",
     ),
     Measure("waiting.p95", "waiting p95", _WAIT, SECONDS, LOWER, "95 % of the pods were ready sooner."),
     Measure("waiting.p99", "waiting p99", _WAIT, SECONDS, LOWER, "99 % of the pods were ready sooner."),
@@ -124,6 +124,14 @@ MEASURES: Final[tuple[Measure, ...]] = (
     Measure("pending.p95", "pending p95", _WAIT, SECONDS, LOWER, "95 % of the pods had a node sooner."),
     Measure("pending.p99", "pending p99", _WAIT, SECONDS, LOWER, "99 % of the pods had a node sooner."),
     Measure("neverScheduled", "never scheduled", _WAIT, "pods", LOWER, "Pods that had no node by their end."),
+    Measure(
+        "stuck",
+        "stuck pods",
+        _WAIT,
+        "pods",
+        LOWER,
+        "Pods without a node at the end that have waited for 10 minutes or more.",
+    ),
     Measure("neverReady", "never ready", _WAIT, "pods", LOWER, "Pods that were not ready by their end."),
     Measure("sloMisses", "objectives missed", _SERVICE, "count", LOWER, "Entries of spec.slo that were not met."),
     Measure(
@@ -132,7 +140,9 @@ MEASURES: Final[tuple[Measure, ...]] = (
     Measure("slo.*", "{} held", _SERVICE, SHARE, HIGHER, "Share for which an objective held."),
     Measure("unserved.*", "{} not served", _SERVICE, SHARE, LOWER, "Share of a demand that was not served in the run."),
     Measure("latency.*", "{} latency", _SERVICE, SECONDS, LOWER, "Mean latency of the served requests of a demand."),
-    Measure("evictions", "evictions", _RISK, "pods", LOWER, "Pods that were evicted."),
+    Measure(
+        "evictions", "evictions", _RISK, "pods", LOWER, "Pods that were evicted; not daemons of a node that is drained."
+    ),
     Measure("preempted", "preempted", _RISK, "pods", LOWER, "Pods that were removed for others of higher priority."),
     Measure("oomKills", "OOM kills", _RISK, "count", LOWER, "Containers that were killed for memory."),
     Measure("throttled", "throttled", _RISK, "core s", LOWER, "Core seconds that containers wanted and did not get."),

@@ -14,12 +14,22 @@ from typing import Final
 from stowplan_autoscaling.cluster.kubelet.allocatable import allocatable
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.prices import CatalogType
-from stowplan_autoscaling.supply.pools import ON_DEMAND, SPOT, MachineType, Offer, Pool
+from stowplan_autoscaling.supply.pools import (
+    CAPACITY_TYPE_LABEL,
+    INSTANCE_TYPE_LABEL,
+    ON_DEMAND,
+    SPOT,
+    ZONE_LABEL,
+    MachineType,
+    Offer,
+    Pool,
+)
 from stowplan_scheduler.quantity import parse_quantity
 
 from .base import duplicate
 from .findings import near
-from .node_groups import MAX_PODS, allocatable_of
+from .manifests import Manifest
+from .node_groups import GROUP_LABEL, MAX_PODS, allocatable_of
 from .node_labels import check_labels, check_taints, check_value
 from .node_pools import NEVER, InstanceType, NodePool
 from .simulation import SimulationSpec
@@ -33,6 +43,16 @@ _KWOK_RESERVED: Final = {"cpu": "100m", "memory": "10Mi"}
 
 KARPENTER_ZONE: Final = "zone-a"
 """Of machines of a pool without zones: Karpenter knows no machine without one."""
+
+_SPOT_LABELS: Final = frozenset(
+    {
+        (CAPACITY_TYPE_LABEL, SPOT),
+        ("eks.amazonaws.com/capacityType", "SPOT"),
+        ("cloud.google.com/gke-spot", "true"),
+        ("kubernetes.azure.com/scalesetpriority", "spot"),
+    }
+)
+"""How Karpenter, EKS, GKE and AKS mark a spot node."""
 
 _DURATIONS: Final = ("consolidate_after", "expire_after")
 
@@ -51,6 +71,7 @@ def pools_of(spec: SimulationSpec, catalog: Mapping[str, MachineType], price_of:
         _check_durations(pool, field)
         made = _pool(pool, spec, types, price_of, field)
         found.append(replace(made, changes=tuple(_changes(made, spec, types, price_of, field))))
+        _check_limits(found[-1], field)
     _check_stock_outs(spec, [replace(pool, types=pool.all_types) for pool in found], types)
     return tuple(found)
 
@@ -82,19 +103,29 @@ def _changes(
         yield change.at, _pool(before, spec, types, price_of, f"{field}.changes[{index}]")
 
 
-def group_prices(spec: SimulationSpec, catalog: Mapping[str, MachineType], price_of: PriceOf) -> dict[str, float]:
-    """Price per hour of a node of each group: its own, or that of its instance type on demand."""
+def node_offers(
+    spec: SimulationSpec, catalog: Mapping[str, MachineType], price_of: PriceOf, objects: Sequence[Manifest]
+) -> dict[str, Offer]:
+    """What the nodes beside those of pools are bought as, by name; those without a price are left out.
+
+    The price is that of the node's group, or that of the instance type, zone and terms which its labels name.
+    """
     types = _types(spec, catalog)
-    found: dict[str, float] = {}
-    for group in spec.cluster.node_groups:
-        price = group.price
-        for zone in group.zones or ("",):
-            if price is None and group.instance_type:
-                price = price_of(group.instance_type, zone, ON_DEMAND)
-        if price is None and group.instance_type in types:
-            price = _list_price(types[group.instance_type], "", ON_DEMAND)
+    of_groups = {group.name: group.price for group in spec.cluster.node_groups}
+    found: dict[str, Offer] = {}
+    for node in objects:
+        if node.kind != "Node":
+            continue
+        labels = node.value["metadata"].get("labels") or {}
+        name, zone = labels.get(INSTANCE_TYPE_LABEL, ""), labels.get(ZONE_LABEL, "")
+        terms = ON_DEMAND if _SPOT_LABELS.isdisjoint(labels.items()) else SPOT
+        price = of_groups.get(labels.get(GROUP_LABEL, ""))
+        if price is None:
+            price = price_of(name, zone, terms)
+        if price is None and name in types:
+            price = _list_price(types[name], zone, terms)
         if price is not None:
-            found[group.name] = price
+            found[node.name] = Offer(zone, terms, price)
     return found
 
 
@@ -206,6 +237,20 @@ def _check_engine(pool: NodePool, spec: SimulationSpec, field: str) -> None:
         raise FieldError(f"{field}.capacityTypes", "the Cluster Autoscaler takes one per pool")
     if pool.limits:
         raise FieldError(f"{field}.limits", "are Karpenter's: give the Cluster Autoscaler a max")
+
+
+def _check_limits(pool: Pool, field: str) -> None:
+    """With initial nodes such limits make sense: they keep the pool from getting others."""
+    beyond = [
+        [
+            f"{machine.name} has {name} {machine.capacity[name]}, the limit is {limit}"
+            for name, limit in pool.spec.limits.items()
+            if parse_quantity(machine.capacity.get(name, 0)) > parse_quantity(limit)
+        ]
+        for machine in pool.all_types
+    ]
+    if all(beyond) and not pool.spec.first_count:
+        raise FieldError(f"{field}.limits", f"the pool can never have a node: {beyond[0][0]}")
 
 
 def _check_durations(pool: NodePool, field: str) -> None:

@@ -7,8 +7,8 @@ from typing import Any
 
 import msgspec
 
-from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, MachineType, Offer, Pool
-from stowplan_scheduler.objects import Pod
+from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, ZONE_LABEL, MachineType, Offer, Pool
+from stowplan_scheduler.objects import Affinity, NodeAffinity, Pod
 from stowplan_scheduler.quantity import parse_quantity
 from stowplan_scheduler.resources import pod_requests
 from stowplan_scheduler.selectors import required_node_affinity_matches
@@ -32,6 +32,34 @@ def unusable_pools(pools: Sequence[Pool], objects: Sequence[Manifest], demands: 
                 f"spec.nodePools[{index}]: no pod can use {pool.name}: {pods[0][0]} "
                 f"{reasons[0]}{f', and {len(pods) - 1} others neither' if len(pods) > 1 else ''}"
             )
+
+
+def groups_over_zones(pools: Sequence[Pool], objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[str]:
+    """A warning for each pool of the Cluster Autoscaler with several zones whose pods are not free in their choice."""
+    wide = [(index, pool) for index, pool in enumerate(pools) if len(pool.spec.zones) > 1]
+    picky = [(name, pod) for name, pod in _pods(objects, demands) if _minds_zones(pod)] if wide else []
+    for index, pool in wide:
+        name = next((name for name, pod in picky if not problem_of(pod, pool)), None)
+        if name is not None:
+            yield (
+                f"spec.nodePools[{index}].zones: {name} minds zones, but the Cluster Autoscaler takes all new nodes of "
+                f"{pool.name} to be in one and may leave its pods without any: give it a pool for each zone"
+            )
+
+
+def _minds_zones(pod: Pod) -> bool:
+    """Whether it has a rule about zones that must hold."""
+    spec, affinity = pod.spec, pod.spec.affinity or Affinity()
+    keys = [*(spec.node_selector or ())]
+    keys += [
+        each.topology_key for each in spec.topology_spread_constraints if each.when_unsatisfiable == "DoNotSchedule"
+    ]
+    for rules in filter(None, (affinity.pod_affinity, affinity.pod_anti_affinity)):
+        keys += [term.topology_key for term in rules.required_during_scheduling_ignored_during_execution]
+    nodes = (affinity.node_affinity or NodeAffinity()).required_during_scheduling_ignored_during_execution
+    if nodes is not None:
+        keys += [each.key for term in nodes.node_selector_terms for each in term.match_expressions]
+    return ZONE_LABEL in keys
 
 
 def _pods(objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[tuple[str, Pod]]:

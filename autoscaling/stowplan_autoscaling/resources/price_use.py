@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from stowplan_autoscaling.inputs.errors import shown
 from stowplan_autoscaling.prices import PriceBook
-from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
+from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, SPOT, Offer, Pool
 
 from .manifests import Manifest
 from .simulation import SimulationSpec
@@ -40,6 +40,31 @@ def unused_prices(
             f"spec.prices.file: instance types that the simulation has nowhere: {_listed(unknown)}"
             f"{'; machines committed to are paid for all the same' if paid else ''}"
         )
+
+
+def doubtful_prices(
+    book: PriceBook, pools: Sequence[Pool], offers: Mapping[str, Offer], objects: Sequence[Manifest]
+) -> Iterator[str]:
+    """Warnings: nodes that are free where others are not, and spot machines that cost what all others do.
+
+    offers: of the nodes among the objects, by name.
+    """
+    free = [each.name for each in objects if each.kind == "Node" and each.name not in offers]
+    if free and (pools or offers):
+        yield (
+            f"spec.cluster: nodes without a price, which count as free: {_listed(free)}; give one to their node group, "
+            "or to their instance type in spec.instanceTypes or spec.prices.file"
+        )
+    rows = [
+        book.row(machine.name, offer.zone, SPOT)
+        for pool in pools
+        for machine in pool.all_types
+        for offer in machine.offers
+        if offer.capacity_type == SPOT
+    ]
+    names = sorted({row.offering.instance_type for row in rows if row is not None and not row.offering.capacity_type})
+    if names:
+        yield f"spec.prices.file: spot machines get the price of a row without a capacityType: {_listed(names)}"
 
 
 def _label(node: Manifest) -> str:

@@ -10,7 +10,7 @@ from .cluster import ClusterSpec, SchedulerSpec, WorkloadsSpec
 from .demand import Demand, Downstream
 from .faults import Faults, Objectives
 from .metrics import MetricsSpec
-from .node_pools import InstanceType, NodePool, ProviderSpec
+from .node_pools import InstanceType, NodePool, ProviderSpec, StockOut
 from .settings import ControllersSpec, KubeletSpec
 from .supply import SupplySpec
 from .values import Duration, PositiveDuration, Time
@@ -92,10 +92,20 @@ class SimulationSpec(Part):
     baseline: str = option("", "Candidate that the others are compared with. Empty: the first one.", max_length=63)
     seeds: int = option(5, "Runs of each candidate, with spec.seed, spec.seed + 1 and so on.", ge=1, le=1000)
     goals: Goals = parts(
-        "What candidates are judged by, the most important first. None: cost, waiting.p95, sloMisses.", max_length=50
+        "What candidates are judged by, the most important first. None: cost, waiting.p95, stuck, sloMisses.",
+        max_length=50,
     )
     sampling: Sampling = option({}, "Rows of the results.")
     bounds: Bounds = option({}, "Where a run that never settles is stopped.")
+
+    @property
+    def lost_zones(self) -> tuple[StockOut, ...]:
+        """The faults of zones as the provider has them: no machine can be had there meanwhile."""
+        return tuple(
+            StockOut.model_construct(at=fault.at, duration=fault.duration, zone=fault.zone_lost.zone)
+            for fault in self.faults
+            if fault.zone_lost is not None
+        )
 
 
 class Simulation(Part):

@@ -7,6 +7,7 @@ from array import array
 from collections.abc import Sequence
 
 import numpy as np
+from msgspec.structs import replace
 
 from .report import CURVE_BINS, Distribution, Level, WorkCounts
 
@@ -50,18 +51,43 @@ class Held:
         self._since, self._last, self._area = since, last, area
         self._minimum, self._maximum = minimum, maximum
 
+    def area(self, until: float) -> float:
+        """Its integral from the first value to `until`."""
+        return self._area + (until - self._since) * self._last
+
     def level(self, until: float) -> Level:
         """Over the time from the first value to `until`."""
         if self._began is None:
             return Level()
         length = until - self._began
-        area = self._area + (until - self._since) * self._last
         return Level(
             minimum=rounded(min(self._minimum, self._last)),
-            mean=rounded(area / length if length > 0 else self._last),
+            mean=rounded(self.area(until) / length if length > 0 else self._last),
             maximum=rounded(max(self._maximum, self._last)),
             final=rounded(self._last),
         )
+
+
+class Share:
+    """A part of a whole that both change. The mean is the quotient of their integrals: an hour of a hundred nodes
+    counts as a hundred of one, and time without any does not count.
+    """
+
+    __slots__ = ("_part", "_share", "_whole")
+
+    def __init__(self) -> None:
+        self._part, self._whole, self._share = Held(), Held(), Held()
+
+    def set(self, seconds: float, part: float, whole: float) -> None:
+        """From now on they are these."""
+        self._part.set(seconds, part)
+        self._whole.set(seconds, whole)
+        self._share.set(seconds, part / whole if whole else 0.0)
+
+    def level(self, until: float) -> Level:
+        """Over the time from the first values to `until`."""
+        found, whole = self._share.level(until), self._whole.area(until)
+        return replace(found, mean=rounded(self._part.area(until) / whole)) if whole else found
 
 
 class Curve:

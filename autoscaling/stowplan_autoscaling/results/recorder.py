@@ -144,7 +144,7 @@ def _sold_out(loaded: LoadedSimulation) -> tuple[tuple[float, float], ...]:
     spec = loaded.spec
     if spec.supply.none is not None:
         return ()
-    times = times_without_machines(loaded.pools, spec.provider.stock_outs, spec.duration)
+    times = times_without_machines(loaded.pools, (*spec.provider.stock_outs, *spec.lost_zones), spec.duration)
     return tuple((begin / _NANO, end / _NANO) for begin, end in times)
 
 
@@ -242,6 +242,11 @@ class Recorder:
         """It is so no more."""
         self._cost.end(node, seconds)
 
+    @property
+    def hourly(self) -> float:
+        """What is paid per hour now."""
+        return self._cost.hourly
+
     def cannot_take(self, pod: str, workload: str, created: float, reasons: Mapping[str, str]) -> None:
         """No pool can ever take a pod that was made at that second; `reasons` by pool."""
         self._supply.cannot_take(pod, workload, created, reasons)
@@ -287,7 +292,7 @@ class Recorder:
                 self._loops[name].take_syncs(own)
 
     def _take_pods(self, rows: list[PodRecord]) -> None:
-        self._waiting.take(rows)
+        self._waiting.take([row for row in rows if row.has_waited()])
         for name, own in _by_name(rows).items():
             if name:
                 self._workload(name).take_pods(own)
@@ -309,7 +314,7 @@ class Recorder:
         self._supply.take_pod(row)
         for name, objective in self.header.pending:
             late = self._is_late(row, objective.within)
-            if objective.workload in {"", row.workload} and late is not None:
+            if late is not None and row.has_waited(among=objective.workload):
                 self._objectives[name].add(1, late, 0.0)
 
     def _is_late(self, row: PodRecord, within: float) -> bool | None:

@@ -94,6 +94,7 @@ class ClusterSample(NamedTuple):
     """The whole cluster at one moment. in_use: nodes with a pod that does not belong to its node.
 
     Requested: by pods that have a node and have not ended, as the scheduler counts; pending pods request nothing yet.
+    cost: per hour, with what commitments make of it.
     """
 
     seconds: float
@@ -108,6 +109,7 @@ class ClusterSample(NamedTuple):
     memory_used: int
     memory_requested: int
     memory_allocatable: int
+    cost: float = 0.0
 
 
 class PoolSample(NamedTuple):
@@ -238,6 +240,21 @@ class PodRecord(NamedTuple):
     attempts: int
     restarts: int
     waiting: Waiting
+
+    def has_waited(self, *, among: str = "") -> bool:
+        """See `has_waited`."""
+        return has_waited(self.workload, self.ended if self.ready is None else self.ready, among=among)
+
+
+def has_waited(workload: str, over: float | None, *, among: str = "") -> bool:
+    """Whether a pod counts in the waiting of the workload `among`, "" for all. `over`: when it was ready, else gone.
+
+    One that was so at the start has not waited in the run. Pods of DaemonSets come with their node and would make
+    waiting look the shorter the more nodes there are: they count for their own workload only.
+    """
+    if over is not None and over <= 0:
+        return False
+    return workload == among if among else not workload.startswith("DaemonSet ")
 
 
 class EventRecord(NamedTuple):

@@ -53,7 +53,7 @@ class WaitingReport(ReportPart, frozen=True, kw_only=True):
 
 
 class Level(ReportPart, frozen=True, kw_only=True):
-    """A number over time; the mean is weighted by time."""
+    """A number over time; the mean is weighted by time, that of a share of nodes by what these have as well."""
 
     minimum: float = 0.0
     mean: float = 0.0

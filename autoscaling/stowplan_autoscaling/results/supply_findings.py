@@ -1,7 +1,8 @@
 """What a person should know of a run's supply of nodes, each as one sentence with its figures.
 
-Nothing could be had at all; the machines of a pool never became nodes; no pool can take some pods whatever it buys.
-Nothing in a sentence but its numbers depends on these, so that those of several seeds become one.
+Nothing could be had at all; the machines of a pool never became nodes; no pool can take some pods whatever it buys;
+others are stuck without a node. Nothing in a sentence but its numbers depends on these, so that those of several
+seeds become one.
 """
 
 from __future__ import annotations
@@ -16,6 +17,9 @@ from .records import ClusterSample, NodeRecord, PodRecord, SupplyRecord
 
 WORTH_TELLING: Final = 60.0
 """Pods that no pool can take are a finding once one of them has waited for so many seconds."""
+STUCK: Final = 600.0
+"""A pod is stuck that has no node at the end of a run, so many seconds or more after it was made."""
+_MOST_WORKLOADS: Final = 3
 _MOST_POOLS: Final = 3
 _NANO: Final = 10**9
 
@@ -60,6 +64,8 @@ class SupplyFindings:
         """By key of the pod."""
         self._waited: dict[tuple[str, str], _Waits] = {}
         """By workload and reasons: such pods that have a node after all, or are gone."""
+        self._left: list[PodRecord] = []
+        """Other pods that have no node at the end."""
 
     # ---- rows --------------------------------------------------------------------------------
 
@@ -94,6 +100,8 @@ class SupplyFindings:
         """A pod that is gone, or is there at the end; the same key may come again."""
         misfit = self._misfits.pop(row.pod, None)
         if misfit is None:
+            if row.scheduled is None and row.ended is None and row.has_waited():
+                self._left.append(row)
             return
         end = row.scheduled if row.scheduled is not None else row.ended
         if end is None:
@@ -106,7 +114,7 @@ class SupplyFindings:
 
     def texts(self, until: float) -> tuple[str, ...]:
         """All of them, as of that moment."""
-        return (*self._stock_outs(until), *self._unregistered(until), *self._unfit(until))
+        return (*self._stock_outs(until), *self._unregistered(until), *self._unfit(until), *self._stuck(until))
 
     def _stock_outs(self, until: float) -> Iterable[str]:
         times = [(begin, min(end, until)) for begin, end in self._sold_out if begin < until]
@@ -147,6 +155,17 @@ class SupplyFindings:
                     f"no pool can take {whose}: {reasons}; pods that waited for a node: {found.pods:,} in all, the "
                     f"longest for {_minutes(found.longest)}"
                 )
+
+    def _stuck(self, until: float) -> Iterable[str]:
+        stuck = [row for row in self._left if until - row.created >= STUCK]
+        if stuck:
+            names = sorted({row.workload or "no workload" for row in stuck})
+            more = len(names[_MOST_WORKLOADS:])
+            whose = ", ".join(names[:_MOST_WORKLOADS]) + f" and {more} more" * bool(more)
+            yield (
+                f"pods of {whose} are stuck without a node at the end: {len(stuck):,} in all, the longest for "
+                f"{_minutes(until - min(row.created for row in stuck))}; attempts.csv and supply.csv say why"
+            )
 
     # ---- pods that wait ----------------------------------------------------------------------
 

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.prices import Offering, PriceBook
 
-from .levels import Curve, Held, rounded
+from .levels import Curve, Held, Share, rounded
 from .records import AutoscalerSample, NodeRecord, PoolSample, SupplyRecord
 from .report import CostReport, LoopReport, PoolReport
 
@@ -35,7 +35,7 @@ class PoolTally:
         self._name = name
         self._nodes, self._starting = Held(), Held()
         self._shares = {
-            name: Held()
+            name: Share()
             for name in (
                 "cpu_requested",
                 "cpu_used",
@@ -61,11 +61,11 @@ class PoolTally:
             whole = getattr(row, f"{resource}_allocatable")
             for what in ("requested", "used", "stranded"):
                 part = getattr(row, f"{resource}_{what}")
-                self._shares[f"{resource}_{what}"].set(row.seconds, part / whole if whole else 0.0)
+                self._shares[f"{resource}_{what}"].set(row.seconds, part, whole)
 
     def take_node(self, row: NodeRecord) -> None:
         """A node that is gone, or one that is there at the end."""
-        self._counts["started"] += row.registered is not None and row.began != "Initial"
+        self._counts["started"] += row.registered is not None and row.registered >= 0 and row.began != "Initial"
         self._counts["ended"] += row.registered is not None and row.ended is not None
         self._counts["failed"] += row.registered is None and row.ended is not None
         self._counts["interrupted"] += row.end == "Interrupted"
@@ -171,6 +171,8 @@ class CostTally:
         """Seconds by pool, type, capacity type and price."""
         self._rate = Held()
         self._curve = Curve(duration)
+        self.hourly = 0.0
+        """What all of it costs per hour now."""
         self._set(0.0)
 
     def begin(self, node: str, paid: Paid) -> None:
@@ -194,9 +196,9 @@ class CostTally:
 
     def _set(self, seconds: float) -> None:
         own = sum(price * count for price, count in self._priced.items())
-        rate = self._book.rate(self._running, self._prices) if self._book.commitments else own
-        self._saved.set(seconds, rate - own)
-        rate = rounded(rate)
+        change = self._book.by_commitments(self._running, self._prices)
+        self._saved.set(seconds, change)
+        rate = self.hourly = rounded(own + change)
         self._rate.set(seconds, rate)
         self._curve.set(seconds, rate)
 

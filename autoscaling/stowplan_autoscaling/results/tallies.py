@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from functools import reduce
 from operator import add, gt, lt
 
-from .levels import Counted, Curve, Held, Values, rounded
+from .levels import Counted, Curve, Held, Share, Values, rounded
 from .records import (
     AttemptRecord,
     AutoscalerSample,
@@ -90,7 +90,7 @@ class WorkloadTally:
     def take_pods(self, rows: Sequence[PodRecord]) -> None:
         """Pods at their end."""
         self._created += len(rows)
-        self._waiting.take(rows)
+        self._waiting.take([row for row in rows if row.has_waited(among=self._name)])
 
     def count(self, what: str, amount: float) -> None:
         """Something that happened to its pods."""
@@ -294,36 +294,18 @@ class ClusterTally:
     """All nodes together."""
 
     def __init__(self) -> None:
-        self._held = {
-            name: Held()
-            for name in (
-                "nodes",
-                "in_use",
-                "pods",
-                "pending",
-                "cpu_requested",
-                "cpu_used",
-                "memory_requested",
-                "memory_used",
-            )
-        }
+        self._held = {name: Held() for name in ("nodes", "in_use", "pods", "pending")}
+        self._shares = {name: Share() for name in ("cpu_requested", "cpu_used", "memory_requested", "memory_used")}
 
     def take(self, row: ClusterSample) -> None:
         """A sample."""
-        values = {
-            "nodes": row.nodes,
-            "in_use": row.in_use,
-            "pods": row.pods,
-            "pending": row.pending,
-            "cpu_requested": _share(row.cpu_requested, row.cpu_allocatable),
-            "cpu_used": _share(row.cpu_used, row.cpu_allocatable),
-            "memory_requested": _share(row.memory_requested, row.memory_allocatable),
-            "memory_used": _share(row.memory_used, row.memory_allocatable),
-        }
-        for name, value in values.items():
-            self._held[name].set(row.seconds, value)
+        for name, held in self._held.items():
+            held.set(row.seconds, getattr(row, name))
+        for name, share in self._shares.items():
+            whole = row.cpu_allocatable if name.startswith("cpu") else row.memory_allocatable
+            share.set(row.seconds, getattr(row, name), whole)
 
     def report(self, until: float, packing: Sequence[NodeReport]) -> ClusterReport:
         """What it comes to."""
-        levels = {name: held.level(until) for name, held in self._held.items()}
+        levels = {name: held.level(until) for name, held in (self._held | self._shares).items()}
         return ClusterReport(**levels, packing=tuple(packing))

@@ -14,6 +14,7 @@ the cloud's node controller removes it, as MonitorNodes of k8s.io/cloud-provider
 from __future__ import annotations
 
 import math
+from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from msgspec.structs import replace
@@ -34,7 +35,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.node_faults import NodeFaults
     from stowplan_autoscaling.cluster.objects.nodes import Node
     from stowplan_autoscaling.kernel import Kernel
-    from stowplan_autoscaling.resources.node_pools import ProviderSpec
+    from stowplan_autoscaling.resources.node_pools import ProviderSpec, StockOut
     from stowplan_autoscaling.streams import Streams
 
 NODE_MONITOR_PERIOD: Final = 5 * SECOND
@@ -61,7 +62,10 @@ class ProviderListener(Protocol):
 
 
 class Provider:
-    """The one of a run. `start`: the beginning of the run on the virtual clock."""
+    """The one of a run. `start`: the beginning of the run on the virtual clock.
+
+    `lost_zones`: when and where nothing is launched, and nothing registers. `taken`: names of other nodes.
+    """
 
     def __init__(
         self,
@@ -73,6 +77,8 @@ class Provider:
         kubelets: Kubelets,
         *,
         start: int,
+        lost_zones: Sequence[StockOut] = (),
+        taken: Collection[str] = (),
     ) -> None:
         self._kernel = kernel
         self._server = server
@@ -81,6 +87,9 @@ class Provider:
         self._faults = faults
         self._kubelets = kubelets
         self._start = start
+        self._lost_zones = lost_zones
+        self._stock_outs = (*spec.stock_outs, *lost_zones)
+        self._taken = taken
         self._numbers: dict[str, int] = {}
         self._boot = log_normal(spec.boot.median / SECOND, spec.boot.sigma)
         self.machines: dict[str, Machine] = {}
@@ -126,7 +135,7 @@ class Provider:
     def is_in_stock(self, pool: str, type: str, zone: str, capacity_type: str) -> bool:
         """Whether such a machine can be had now."""
         since = self._kernel.now - self._start
-        return not is_sold_out(self._spec.stock_outs, since, pool, type, zone, capacity_type)
+        return not is_sold_out(self._stock_outs, since, pool, type, zone, capacity_type)
 
     def times_of(self, node: str) -> tuple[int, int] | None:
         """When a node was asked for and took pods; None for one that is no machine, or was there from the start."""
@@ -140,10 +149,12 @@ class Provider:
         return self._kubelets.pods_on(node)
 
     def _new(self, pool: Pool, type: MachineType, offer: Offer, began: str) -> Machine:
-        number = self._numbers[pool.name] = self._numbers.get(pool.name, 0) + 1
-        machine = Machine(pool, type, offer, number, self._kernel.now, began)
-        self.machines[machine.node] = machine
-        return machine
+        while True:
+            number = self._numbers[pool.name] = self._numbers.get(pool.name, 0) + 1
+            machine = Machine(pool, type, offer, number, self._kernel.now, began)
+            if machine.node not in self._taken:
+                self.machines[machine.node] = machine
+                return machine
 
     # ---- what becomes of them ----------------------------------------------------------------
 
@@ -171,6 +182,9 @@ class Provider:
 
     def _register(self, machine: Machine) -> None:
         if machine.deleting is not None or machine.ended is not None:
+            return
+        since, offer = self._kernel.now - self._start, machine.offer
+        if is_sold_out(self._lost_zones, since, machine.pool.name, machine.type.name, offer.zone, offer.capacity_type):
             return
         machine.registered = self._kernel.now
         node = node_of(machine.pool, machine.type, machine.offer, machine.node, ready=False)

@@ -95,6 +95,20 @@ def deployment(name: str = "web", replicas: int = 1, **container: Any) -> dict[s
     }
 
 
+def daemon_set(name: str = "agent", **container: Any) -> dict[str, Any]:
+    """The same on every node."""
+    found = deployment(name, **container)
+    del found["spec"]["replicas"]
+    return {**found, "kind": "DaemonSet"}
+
+
+def node(name: str, labels: dict[str, str] | None = None) -> dict[str, Any]:
+    """A Node of four cores that belongs to no group."""
+    amounts = {"cpu": "4", "memory": "16Gi", "pods": "110"}
+    status = {"capacity": amounts, "allocatable": amounts, "conditions": [{"type": "Ready", "status": "True"}]}
+    return {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": labels or {}}, "status": status}
+
+
 def hpa(name: str = "web", percent: int = 50, *, most: int = 10, metrics: list[Any] | None = None) -> dict[str, Any]:
     """An HPA on cpu, or on other metrics."""
     cpu = {

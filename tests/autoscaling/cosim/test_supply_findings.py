@@ -28,7 +28,8 @@ def test_a_total_stock_out_is_a_finding(engine: str, tmp_path: Path) -> None:
 def test_a_pool_whose_machines_never_register_is_a_finding(engine: str, tmp_path: Path) -> None:
     """The second machine is asked for after a quarter of an hour, and is still on its way at the end."""
     played = play(tmp_path, pooled(deployment(), engine=engine, duration="20m", provider={"failures": 1}))
-    (finding,) = played.report.findings
+    finding, stuck = played.report.findings
+    assert "stuck without a node" in stuck
     assert finding == (
         "pool general: no new machine became a node, for 20 min; launched, and given up after 15 min without a "
         "sign of it: 1; pods that waited for a node: up to 1 at once"
@@ -56,7 +57,7 @@ def test_nodes_that_expire_as_soon_as_they_come_are_a_finding(tmp_path: Path) ->
         texts[after] = play(tmp_path / after, pooled(deployment(), pool=pool, duration="30m")).report.findings
     assert texts["15m"] == ()
     for after in ("0s", "1m"):
-        (finding,) = texts[after]
+        finding = texts[after][0]
         assert finding.startswith("pool general: nodes expire soon after they were asked for: ")
         assert finding.endswith("until the end of the run; a longer expireAfter would stop it")
 

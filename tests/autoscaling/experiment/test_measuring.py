@@ -20,7 +20,15 @@ from stowplan_autoscaling.experiment.measuring import (
     scaled_by,
     stranded,
 )
-from stowplan_autoscaling.experiment.pending import Step, Wait, pending_times, ready_times, survival, wait_quantile
+from stowplan_autoscaling.experiment.pending import (
+    Step,
+    Wait,
+    pending_times,
+    ready_times,
+    stuck_pods,
+    survival,
+    wait_quantile,
+)
 from stowplan_autoscaling.experiment.run_tables import DamagedTableError, Held, check_tables, read_rows
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.resources.measures import measure_of
@@ -81,17 +89,25 @@ def test_without_censoring_a_quantile_is_the_nearest_rank(seconds: list[int], sh
 
 def test_a_pod_that_was_removed_waited_until_then(tmp_path: Path) -> None:
     """Made at 10 s, gone at 30 s without a node; another one waits from 40 s to the end of the run."""
-    (tmp_path / "pods.csv").write_text("created,scheduled,ended\n10,,30\n40,,\n50,53,90\n")
+    (tmp_path / "pods.csv").write_text("workload,ready,created,scheduled,ended\n,,10,,30\n,,40,,\n,,50,53,90\n")
     assert pending_times(str(tmp_path), 100.0) == [*still(20, 60), *over(3)]
+    assert [stuck_pods(str(tmp_path), end) for end in (639.0, 640.0)] == [0, 1]
+
+
+def test_daemons_and_pods_that_were_ready_at_the_start_have_not_waited(tmp_path: Path) -> None:
+    (tmp_path / "pods.csv").write_text(
+        "workload,ready,created,scheduled,ended\nDaemonSet a/b,9,7,7,\n,0,0,0,50\n,-5,-9,-8,\n,3,-9,1,\n"
+    )
+    assert pending_times(str(tmp_path), 100.0) == [*over(10)]
 
 
 def test_the_wait_for_readiness_begins_with_the_change_of_demand(tmp_path: Path) -> None:
     """1 + 2 + 4 s before the pods were made at 10 s: ready at 20 s, gone at 60 s, still waiting at the end."""
     (tmp_path / "pods.csv").write_text(
-        "created,ready,ended,waiting_metric,waiting_autoscaler,waiting_controller\n"
-        "10,20,,1,2,4\n"
-        "10,,60,1,2,4\n"
-        "10,,,1,2,4\n"
+        "workload,created,ready,ended,waiting_metric,waiting_autoscaler,waiting_controller\n"
+        ",10,20,,1,2,4\n"
+        ",10,,60,1,2,4\n"
+        ",10,,,1,2,4\n"
     )
     assert ready_times(str(tmp_path), 100.0) == [*over(17), *still(57, 97)]
 
@@ -198,14 +214,14 @@ def test_a_damaged_table_is_named_with_what_is_wrong(tmp_path: Path, text: str, 
         list(read_rows(str(tmp_path), "t.csv", "a"))
 
 
-def test_what_is_stranded_is_a_share_of_the_time_with_nodes(tmp_path: Path) -> None:
-    """Two pools, 10 s each: 1 of 4 + 0 of 4 cores, none of none, then 2 of 4; so (1/8 + 1/2) / 2."""
+def test_what_is_stranded_is_a_share_of_all_that_nodes_had(tmp_path: Path) -> None:
+    """Two pools, 10 s each: 1 of 4 + 0 of 4 cores, none of none, then 2 of 4; so 3 of 12."""
     (tmp_path / "series").mkdir()
     (tmp_path / "series" / "pools.csv").write_text(
         "seconds,pool,cpu_stranded,cpu_allocatable,memory_stranded,memory_allocatable\n"
         "0,a,1,4,0,0\n0,b,0,4,0,0\n10,a,0,0,0,0\n10,b,0,0,0,0\n20,a,2,4,0,0\n20,b,0,0,0,0\n"
     )
-    assert dict(stranded(str(tmp_path), 30.0)) == {"stranded.cpu": pytest.approx(0.3125)}
+    assert dict(stranded(str(tmp_path), 30.0)) == {"stranded.cpu": pytest.approx(0.25)}
 
 
 def test_a_month_costs_what_the_time_that_was_reached_did() -> None:

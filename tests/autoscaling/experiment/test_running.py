@@ -80,6 +80,10 @@ def test_a_plan_has_each_candidate_with_each_seed(tmp_path: Path) -> None:
         ),
         ({"goals": [{"metric": "latency.visit"}]}, "latency.visit: no candidate has 'visit'; did you mean visits?"),
         ({"goals": [{"metric": "nodeHours.zz"}]}, "nodeHours.zz: no candidate has 'zz'; known are plain"),
+        (
+            {"candidates": [{"name": "a"}, {"name": "b", "spec": {"prices": {"currency": "JPY"}}}]},
+            "candidate b: spec.prices: are in JPY, those of a in USD",
+        ),
         ({"seed": 2**63 - 1}, "spec.seed: 9223372036854775807: the last of 2 seeds would be too large"),
     ],
 )
@@ -101,10 +105,10 @@ def test_without_goals_it_is_about_waiting_and_objectives(tmp_path: Path) -> Non
     """And about cost, where there are prices."""
     slo = [{"name": "fast", "demand": "visits", "latency": "1s"}]
     names = [goal.metric for goal in plan_of(written(tmp_path, goals=[], slo=slo)).goals]
-    assert names == ["waiting.p95", "sloMisses"]
+    assert names == ["waiting.p95", "stuck", "sloMisses"]
     priced = {"nodeGroups": [{"name": "plain", "count": 2, "capacity": {"cpu": "4", "memory": "8Gi"}, "price": "0.2"}]}
     plan = plan_of(written(tmp_path, goals=[], cluster=priced, candidates=[{"name": "today"}]))
-    assert [goal.metric for goal in plan.goals] == ["cost", "waiting.p95"]
+    assert [goal.metric for goal in plan.goals] == ["cost", "waiting.p95", "stuck"]
 
 
 def test_a_comparison_has_bands_differences_and_a_verdict(finished: tuple[Plan, Path]) -> None:

@@ -94,6 +94,14 @@ def test_no_difference_is_a_verdict() -> None:
     assert goals[0].best == ("today", "other", "third")
 
 
+def test_what_goes_wrong_in_some_seeds_is_not_called_the_same() -> None:
+    """Five of eleven: the median does not move."""
+    numbers = {"today": {"waiting.p95": [30.0] * 11}, "risky": {"waiting.p95": [30.0] * 6 + [900.0] * 5}}
+    found, _ = judged(numbers, Goal(metric="waiting.p95", limit="60s"))
+    assert found.summary.startswith("No difference shown: the seeds do not rule one out in waiting p95")
+    assert found.lines[0].endswith("keeps the limit of waiting p95 in only 6 of 11 seeds.")
+
+
 def test_few_seeds_are_called_few() -> None:
     """Three of three have one chance in four."""
     found, _ = judged({"today": run(50, 30, 3), "packed": run(40, 30, 3)}, COST)

@@ -347,6 +347,7 @@ def test_settings_of_the_engine_that_does_not_decide_are_a_warning(
     pool()(simulation)
     simulation["spec"]["nodePools"][0].update(fields)
     simulation["spec"]["supply"] = {engine: {}}
+    simulation["spec"]["cluster"] = {}
     owner, other = ("Karpenter's", "the Cluster Autoscaler")
     if engine == "karpenter":
         owner, other = ("the Cluster Autoscaler's", "Karpenter")

@@ -310,6 +310,7 @@ def test_a_warning_names_the_file_and_the_candidates_that_it_is_about(tmp_path: 
     document = small()
     document["spec"].update(
         candidates=candidates,
+        cluster={},
         nodePools=[{"name": "general", "instanceTypes": ["m4"]}],
         instanceTypes=[{"name": "m4", "capacity": {"cpu": "4", "memory": "16Gi"}, "price": "0.2"}],
         supply={"karpenter": {}},

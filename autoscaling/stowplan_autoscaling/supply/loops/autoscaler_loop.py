@@ -64,6 +64,8 @@ LOOP_TIME: Final = 200 * MILLISECOND
 """How long a loop takes; it matters only where one follows another at once."""
 RECENT: Final = 10 * SECOND
 """maxPodChangeAge: a pod that became unschedulable within this time starts a loop."""
+RETRY: Final = 60 * SECOND
+"""After so long a group below its minimum asks again for what it could not get; clouds publish no figure."""
 
 UP: Final = "ScaleUp"
 DOWN: Final = "ScaleDown"
@@ -340,6 +342,14 @@ class AutoscalerLoop:
                 self._log.stopped(UP, decision.group, 0, "NeverRegistered", node)
                 self._provider.terminate(node, FAILED)
             self._changed[decision.group] = None
+        self._kernel.at(self._kernel.now + RETRY, lambda: self._keep_minimum(self._pools[decision.group]))
+
+    def _keep_minimum(self, pool: Pool) -> None:
+        """Nobody can make a group smaller than that: it tries again by itself."""
+        missing = pool.spec.min - self._group_state(pool.name).target_size
+        if missing > 0:
+            self._log.decided(UP, pool.name, missing, 0, "BelowMinimum")
+            self._grow(pool, missing)
 
     def _delete(self, decision: DeleteNode) -> None:
         machine = self._provider.machines.get(decision.node)

@@ -37,7 +37,7 @@ from stowplan_autoscaling.supply.pools import MachineType, Offer, Pool
 
 from .base import INTERRUPTION, SupplyLog
 from .changes import is_pod_event, is_same_node, is_same_to_karpenter
-from .daemon_pods import daemon_pod
+from .daemon_pods import DaemonPods
 from .hindrances import CONSOLIDATION, Hindrances
 from .karpenter_asking import Asking
 from .karpenter_claims import Claims, is_complete
@@ -50,7 +50,6 @@ from .pool_drift import DRIFT, PoolDrift
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.api_server import ApiServer
     from stowplan_autoscaling.cluster.informers import Informers
-    from stowplan_autoscaling.cluster.objects.daemon_set import DaemonSet
     from stowplan_autoscaling.cluster.objects.nodes import Node
     from stowplan_autoscaling.cluster.objects.policy import PodDisruptionBudget
     from stowplan_autoscaling.cluster.pods import ClusterPod
@@ -105,7 +104,7 @@ class KarpenterLoop:
         informers.handle("Node", self._node_changed)
         informers.handle("Pod", self._pod_changed)
         informers.handle("PodDisruptionBudget", self._budget_changed)
-        informers.handle("DaemonSet", self._daemon_sets_changed)
+        DaemonPods(kernel, informers, self._shelf.set_daemons)
 
     def start(self) -> None:
         """Take the initial nodes over, and begin."""
@@ -170,11 +169,6 @@ class KarpenterLoop:
         claims = [state.claim for state in self.state.in_order() if state.claim is not None]
         names = [claim.name for claim in claims if claim.labels[NODE_POOL] == pool.name]
         return sum(self._claims.mark_drifted(name) for name in names)
-
-    def _daemon_sets_changed(self, old: DaemonSet | None, new: DaemonSet | None) -> None:
-        if old is not None and new is not None and old.spec == new.spec:
-            return
-        self._shelf.set_daemons([daemon_pod(each) for each in self._informers.all("DaemonSet").values()])
 
     # ---- claims ------------------------------------------------------------------------------
 

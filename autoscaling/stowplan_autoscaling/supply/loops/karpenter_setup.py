@@ -9,12 +9,21 @@ from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.resources.pool_loading import duration_of
 from stowplan_autoscaling.supply.karpenter.amounts import nano_amounts
 from stowplan_autoscaling.supply.karpenter.instance_types import InstanceType, Offering, TypeTable
-from stowplan_autoscaling.supply.karpenter.labels import ARCH, CAPACITY_TYPE, INSTANCE_TYPE, OS, WELL_KNOWN, ZONE
+from stowplan_autoscaling.supply.karpenter.labels import (
+    ARCH,
+    CAPACITY_TYPE,
+    INSTANCE_TYPE,
+    NODE_POOL,
+    OS,
+    WELL_KNOWN,
+    ZONE,
+)
 from stowplan_autoscaling.supply.karpenter.node_pools import Budget, Disruption, NodePool
-from stowplan_autoscaling.supply.karpenter.requirement import one_of
+from stowplan_autoscaling.supply.karpenter.requirement import Requirement, one_of
 from stowplan_autoscaling.supply.karpenter.requirements import Requirements
 from stowplan_autoscaling.supply.karpenter.scheduler import Catalogue, Engine, Options
 from stowplan_autoscaling.supply.pools import POOL_LABEL, MachineType, Pool
+from stowplan_scheduler.selectors import DOES_NOT_EXIST
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.resources.supply import KarpenterSpec
@@ -118,9 +127,12 @@ class Shelf:
         return self._catalogue
 
     def _table(self, pool: Pool) -> TypeTable:
-        return self._engine.table([self._type(machine) for machine in pool.all_types])
+        given = {NODE_POOL, ZONE, CAPACITY_TYPE, *self._node_pools[pool.name].labels}
+        open_keys = sorted(self._engine.options.well_known - given)
+        return self._engine.table([self._type(machine, open_keys) for machine in pool.all_types])
 
-    def _type(self, machine: MachineType) -> InstanceType:
+    def _type(self, machine: MachineType, open_keys: Sequence[str]) -> InstanceType:
+        """`open_keys`: labels that Karpenter takes a machine to get, unless its type says that it will not."""
         offerings = tuple(
             Offering(*offer, available=(machine.name, offer.zone, offer.capacity_type) not in self._until)
             for offer in machine.offers
@@ -132,6 +144,7 @@ class Shelf:
             requirements=Requirements.of(
                 [
                     *(one_of(key, value) for key, value in labels.items()),
+                    *(Requirement.of(key, DOES_NOT_EXIST) for key in open_keys if key not in labels),
                     one_of(ZONE, *sorted({offer.zone for offer in offerings})),
                     one_of(CAPACITY_TYPE, *sorted({offer.capacity_type for offer in offerings})),
                 ]
