@@ -2732,7 +2732,8 @@ spec:
                 minimum: 1
                 format: int32
               goals:
-                description: 'What candidates are judged by, the most important first. None: cost, waiting.p95, stuck, sloMisses.'
+                description: 'What candidates are judged by, the most important first. None: cost, waiting.p95, stuck, sloMisses,
+                  unserved.'
                 type: array
                 items:
                   description: What counts. The first goal is the most important one.
@@ -2753,8 +2754,8 @@ spec:
                       x-kubernetes-int-or-string: true
                       maxLength: 64
                     tolerance:
-                      description: 'Up to this, a difference is none: a share of the baseline (1%), or an amount as for limit.
-                        Default: 1%.'
+                      description: 'Up to this, a difference is none: a share of the baseline (1%; for slo.NAME, of what it
+                        missed), or an amount as for limit. Default: 1%.'
                       anyOf:
                       - type: integer
                       - type: string

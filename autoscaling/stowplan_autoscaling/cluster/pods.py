@@ -11,6 +11,7 @@ from typing import Final
 
 from msgspec.structs import force_setattr
 
+from stowplan_autoscaling.inputs.workloads import TEMPLATE_HASH_LABEL
 from stowplan_scheduler.objects import Pod
 
 PENDING: Final = "Pending"
@@ -61,6 +62,12 @@ class ClusterPod(Pod, frozen=True, kw_only=True):
         key = f"{meta.namespace}/{meta.name}"
         if key != self.key:
             force_setattr(self, "key", key)
+
+    @property
+    def luck(self) -> str:
+        """What its random draws are named by: its key without the hash of the template, which candidates change."""
+        digest = self.metadata.labels.get(TEMPLATE_HASH_LABEL)
+        return self.key if digest is None else self.key.replace(f"-{digest}-", "-")
 
     @property
     def is_active(self) -> bool:

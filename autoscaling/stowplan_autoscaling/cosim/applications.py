@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.resources.settings import StartUp
 
 _TASK_KINDS: Final = ("Job", "CronJob")
+_TERMINATED: Final = 143
+"""Exit code of work that SIGTERM cuts short, 128 + 15. With 0 an evicted pod would complete its Job."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -119,7 +121,7 @@ class Applications:
             containers[each["name"]] = _container(each, NO_DELAY, NO_DELAY, None if is_sidecar else fixed(0.0))
         for each in _list(spec, "containers"):
             containers[each["name"]] = _container(each, start, stop, run)
-        return ApplicationModel(containers=containers, default=ContainerModel(start=start, stop=stop, run=run))
+        return ApplicationModel(containers=containers, default=_container({}, start, stop, run))
 
 
 def _container(manifest: Mapping[str, Any], start: Delay, stop: Delay, run: Delay | None) -> ContainerModel:
@@ -127,6 +129,7 @@ def _container(manifest: Mapping[str, Any], start: Delay, stop: Delay, run: Dela
         start=start,
         stop=stop,
         run=run,
+        stop_exit_code=0 if run is None else _TERMINATED,
         startup_probe=probe_of(manifest.get("startupProbe")),
         readiness_probe=probe_of(manifest.get("readinessProbe")),
         liveness_probe=probe_of(manifest.get("livenessProbe")),

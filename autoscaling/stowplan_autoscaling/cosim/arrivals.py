@@ -37,7 +37,9 @@ class JobStream:
         self._demand = demand
         self.workload = f"Job {jobs.namespace}/{demand.name}"
         self.arrived = 0
-        self.finished = 0
+        self.completed = 0
+        self.failed = 0
+        """Jobs that have failed, or that the API server refused."""
         arrivals = world.simulation.loads[demand.name].arrivals
         self._times = np.zeros(0) if arrivals is None else np.repeat(arrivals.times, arrivals.weights.astype(np.int64))
         manifest = job_of(demand)
@@ -71,6 +73,7 @@ class JobStream:
             self._world.server.create("Job", job)
         except ApiError as failure:
             self._groups.pop(key, None)
+            self.failed += 1
             self._world.event("FailedCreate", f"Job {key}", str(failure), kind="Warning")
         self._plan()
 

@@ -29,7 +29,7 @@ from stowplan_autoscaling.cluster.feed import ChangeFeed
 from stowplan_autoscaling.cluster.informers import Informers
 from stowplan_autoscaling.cluster.kubelet import Kubelets
 from stowplan_autoscaling.cluster.node_faults import NodeFaults
-from stowplan_autoscaling.cluster.objects.batch import Job, finished_condition
+from stowplan_autoscaling.cluster.objects.batch import COMPLETE, Job, finished_condition
 from stowplan_autoscaling.cluster.scheduling import SchedulerProcess
 from stowplan_autoscaling.cluster.selector_index import SelectorIndex
 from stowplan_autoscaling.cluster.work_queue import TokenBucket
@@ -258,12 +258,14 @@ class Assembly:
             self._job_changed(old, new)
 
     def _job_changed(self, old: Job, new: Job) -> None:
-        if finished_condition(new) is None or finished_condition(old) is not None:
+        end = finished_condition(new)
+        if end is None or finished_condition(old) is not None:
             return
         workload = self.book.job_groups.get(f"{new.metadata.namespace}/{new.metadata.name}")
         for stream in self.streams.values():
             if stream.workload == workload:
-                stream.finished += 1
+                stream.completed += end.type == COMPLETE
+                stream.failed += end.type != COMPLETE
 
     # ---- the start ---------------------------------------------------------------------------
 
@@ -271,7 +273,7 @@ class Assembly:
         """Create the objects; the run begins at once, or when they have settled."""
         has_settled = not self.world.spec.settle
         if self.provider is not None:
-            add_initial_nodes(self.world.simulation.pools, self.provider)
+            add_initial_nodes(self.world.simulation, self.provider)
         create_objects(self.world, without=() if has_settled else (HPA,))
         self.informers.start(self.server, self.feed)
         self.process.start(self.feed, self.world.spec.controllers.watch_latency)

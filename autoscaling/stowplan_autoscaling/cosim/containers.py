@@ -62,7 +62,7 @@ class ContainerEvents:
                 self._metrics.pod_runs(found, life)
             first = running.main[0]
             # The kubelet names its draws by the number of starts before.
-            self._loads.pod_runs(found, life, f"{life.key}/{first}/{running.starts[first] - 1}")
+            self._loads.pod_runs(found, life, f"{found.luck}/{first}/{running.starts[first] - 1}")
 
     def container_ended(self, pod: str, container: str, now: int, exit_code: int) -> None:
         """See ContainerListener."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection
 from typing import TYPE_CHECKING, Any, Final
 
@@ -10,25 +11,27 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.cluster.objects.conditions import condition_of
 from stowplan_autoscaling.cluster.pods import RUNNING, ClusterPod
+from stowplan_autoscaling.kernel import whole_seconds
 from stowplan_autoscaling.resources.autoscaler_checks import autoscaler_of, scaled_object_of
 from stowplan_autoscaling.resources.typed import OWN_READERS, typed_object
 from stowplan_scheduler.objects import Namespace, ObjectMeta, controller_of
 from stowplan_scheduler.resources import CPU
-from stowplan_scheduler.timestamps import parse_time
+from stowplan_scheduler.timestamps import format_time, parse_time
 
 from .autoscalers import KIND as HPA
 from .autoscalers import stored_hpa
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.keda import ScaledObject
+    from stowplan_autoscaling.resources import LoadedSimulation
     from stowplan_autoscaling.resources.manifests import Manifest
-    from stowplan_autoscaling.supply.pools import Pool
     from stowplan_autoscaling.supply.provider import Provider
 
     from .world import World
 
 _FIRST: Final = ("Namespace", "PriorityClass", "Node", "DeviceClass", "ResourceSlice", "LimitRange", "ResourceQuota")
 """What others refer to, in this order; then the rest as they were given, and bare pods last."""
+_TIMES: Final = ("created", "scheduled", "started", "ready_since")
 
 
 def create_objects(world: World, *, only: Collection[str] = (), without: Collection[str] = ()) -> None:
@@ -39,21 +42,31 @@ def create_objects(world: World, *, only: Collection[str] = (), without: Collect
     for namespace in _namespaces(world.simulation.objects):
         if world.server.find("Namespace", namespace) is None:
             world.server.create("Namespace", Namespace(metadata=ObjectMeta(name=namespace)))
-    for manifest in sorted(world.simulation.objects, key=lambda each: _rank(each.kind)):
-        if manifest.kind in {"ScaledObject", *without} or (only and manifest.kind not in only):
-            continue
+    chosen = [
+        manifest
+        for manifest in sorted(world.simulation.objects, key=lambda each: _rank(each.kind))
+        if manifest.kind not in {"ScaledObject", *without} and (not only or manifest.kind in only)
+        if manifest.kind != "Node" or manifest.name not in world.simulation.members
+    ]
+    objects = _in_the_past([_object(manifest) for manifest in chosen], world.kernel.now)
+    for manifest, obj in zip(chosen, objects, strict=True):
         try:
-            world.server.create(manifest.kind, _object(manifest))
+            world.server.create(manifest.kind, obj)
         except ApiError as failure:
             world.event("FailedCreate", manifest.described, str(failure), kind="Warning")
 
 
-def add_initial_nodes(pools: tuple[Pool, ...], provider: Provider) -> None:
-    """The nodes that pools begin with: of the cheapest type, dealt to the zones in turn."""
-    for pool in pools:
+def add_initial_nodes(simulation: LoadedSimulation, provider: Provider) -> None:
+    """The nodes that pools begin with: those that are given; the rest of the cheapest type, dealt to the zones."""
+    members = simulation.members
+    for manifest in simulation.of("Node"):
+        if manifest.name in members:
+            provider.add_initial(*members[manifest.name], typed_object(manifest))
+    given = Counter(member.pool.name for member in members.values())
+    for pool in simulation.pools:
         machine, cheapest = pool.cheapest()
         offers = [offer for offer in machine.offers if offer.capacity_type == cheapest.capacity_type]
-        for number in range(pool.spec.first_count):
+        for number in range(given[pool.name], pool.spec.first_count):
             provider.add_initial(pool, machine, offers[number % len(offers)])
 
 
@@ -108,6 +121,20 @@ def adopted(pod: ClusterPod, manifest: dict[str, Any]) -> ClusterPod:
         ready="" if ready is None or pod.status.phase != RUNNING else ready.status,
         ready_since=_time(raw.get("lastTransitionTime")) or 0,
     )
+
+
+def _in_the_past(objects: list[Any], now: int) -> list[Any]:
+    """A dump that is newer than the virtual clock is moved back: no HPA counts a pod that gets ready in the future."""
+    pods = [each for each in objects if isinstance(each, ClusterPod)]
+    ahead = max((getattr(pod, name) or 0 for pod in pods for name in _TIMES), default=0) - whole_seconds(now)
+    return [_earlier(each, ahead) if ahead > 0 and isinstance(each, ClusterPod) else each for each in objects]
+
+
+def _earlier(pod: ClusterPod, by: int) -> ClusterPod:
+    pod = replace(pod, **{name: time - by for name in _TIMES if (time := getattr(pod, name))})
+    if pod.started is None:
+        return pod
+    return replace(pod, status=replace(pod.status, start_time=format_time(pod.started)))
 
 
 def _time(text: Any) -> int | None:

@@ -144,7 +144,7 @@ class MetricsEngine:
         sources = None if life.workload is None else self._of_pods.get(life.workload.name)
         if sources:
             labels = {"namespace": pod.metadata.namespace, "pod": pod.metadata.name}
-            self.prometheus.add_target(life.key, labels, self._exposes_pod(life.key, sources), now)
+            self.prometheus.add_target(life.key, labels, self._exposes_pod(life.key, sources), now, luck=pod.luck)
             self._plan_scrape()
 
     def container_restarted(self, life: PodLife, container: str) -> None:

@@ -6,11 +6,13 @@ nodes change, so that a sample costs what has changed since the one before.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
 from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.resources.known import labels_of_node
 from stowplan_autoscaling.resources.node_groups import GROUP_LABEL
 from stowplan_autoscaling.results import NodeRecord, Paid, PoolSample
 from stowplan_autoscaling.supply.machines import FAILED, INITIAL, INTERRUPTED, LOST, RUNNING, Machine
@@ -45,7 +47,7 @@ class Room(NamedTuple):
     has_pods: int
 
 
-def _pool_name(labels: dict[str, str]) -> str:
+def _pool_name(labels: Mapping[str, str]) -> str:
     return labels.get(POOL_LABEL) or labels.get(GROUP_LABEL, "")
 
 
@@ -101,7 +103,9 @@ class NodePools:
         """The run begins: nodes that are no machine of a pool are paid for from now on."""
         simulation = self._world.simulation
         for manifest in simulation.of("Node"):
-            labels = manifest.value["metadata"].get("labels") or {}
+            if manifest.name in simulation.members:
+                continue
+            labels = labels_of_node(manifest)
             offer = simulation.node_offers.get(manifest.name, _FREE)
             paid = Paid(
                 pool=_pool_name(labels),

@@ -173,10 +173,10 @@ class Observations:
         )
 
     def _sample_jobs(self, name: str, stream: JobStream, seconds: float) -> None:
-        offered, served, _ = self._rates(name, (float(stream.arrived), float(stream.finished), 0.0))
+        offered, served, failed = self._rates(name, (stream.arrived, stream.completed, stream.failed))
         states = self._book.workload(stream.workload).states
-        under_way = stream.arrived - stream.finished
-        row = ServiceSample(seconds, name, offered, served, 0.0, under_way, None, 1.0, states[PENDING], 0.0)
+        under_way = stream.arrived - stream.completed - stream.failed
+        row = ServiceSample(seconds, name, offered, served, failed, under_way, None, 1.0, states[PENDING], 0.0)
         self._world.recorder.row(row)
 
     def _sample_nodes(self, seconds: float) -> None:

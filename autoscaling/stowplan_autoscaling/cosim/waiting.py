@@ -56,7 +56,8 @@ def waiting_of(life: PodLife, timeline: PodTimeline | None, now: int) -> Waiting
         node = _overlap(failed, asked, came)
         backoff = sum(after - before for before, after in failed) - supply - node
     started = None if timeline is None else timeline.started
-    up = end if started is None else min(started, end)
+    # A pod of a dump has started before the run made it.
+    up = end if started is None else min(max(started, bound), end)
     image = _image(timeline, bound, up, is_up=started is not None)
     parts = (
         change.shown - change.since,

@@ -41,6 +41,7 @@ from .verdict import goal_report, verdict
 
 _USUAL_TOLERANCE: Final = "1%"
 _LEAST_SECONDS: Final = 0.001
+_LEAST_SHARE: Final = 0.0001
 _ROUNDING: Final = 1e-9
 _NOT_RUN: Final = "has not run"
 Found = Mapping[Cell, Measures]
@@ -175,7 +176,9 @@ def _difference(
 
 
 def _least(metric: MetricReport, reference: float) -> float:
-    """What is never a difference, whatever the tolerance: less than is shown of a time, and rounding."""
+    """What is never a difference, whatever the tolerance: less than is shown of times and objectives, and rounding."""
+    if metric.name.startswith("slo."):
+        return _LEAST_SHARE
     return max(_LEAST_SECONDS if metric.unit == SECONDS else 0.0, _ROUNDING * abs(reference))
 
 

@@ -193,7 +193,7 @@ def _waiting(folder: str, report: RunReport) -> Iterator[tuple[str, float | None
     for name, share in _QUANTILES.items():
         yield f"pending.{name}", wait_quantile(until_placed, share) or 0.0
     yield "neverScheduled", sum(not wait.is_over for wait in until_placed)
-    yield "stuck", stuck_pods(folder, report.reached)
+    yield "stuck", stuck_pods(folder, report.reached) + sum(each.never_made for each in report.workloads)
     yield "neverReady", report.waiting.never_ready
 
 
@@ -203,9 +203,10 @@ def _service(report: RunReport) -> Iterator[tuple[str, float | None]]:
         yield "sloMissedTime", sum(objective.missed_seconds for objective in report.objectives)
     for objective in report.objectives:
         yield f"slo.{objective.name}", objective.share
+    unserved = {each.demand: max(0.0, 1 - each.served / each.offered) for each in report.services if each.offered}
+    yield "unserved", max(unserved.values(), default=None)
     for service in report.services:
-        if service.offered:
-            yield f"unserved.{service.demand}", max(0.0, 1 - service.served / service.offered)
+        yield f"unserved.{service.demand}", unserved.get(service.demand)
         yield f"latency.{service.demand}", service.latency
 
 

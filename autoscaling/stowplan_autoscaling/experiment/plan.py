@@ -110,11 +110,13 @@ def plan_of(
 def _usual_goals(loaded: LoadedSimulation) -> tuple[Goal, ...]:
     """Of whoever names none: cost, waiting, and objectives where there are any.
 
-    And stuck pods: a few that never run make a cluster cheap, and do not show in a percentile.
+    And work that is left undone: it makes a cluster cheap, and need not show in a percentile of waiting.
     """
     has_prices = bool(loaded.pools or loaded.node_offers)
     names = [*(["cost"] if has_prices else []), "waiting.p95", "stuck", *(["sloMisses"] if loaded.spec.slo else [])]
-    return tuple(Goal(metric=name) for name in names)
+    # What is under way at the end counts as not served: a percentage point more of that says nothing.
+    served = [Goal(metric="unserved", tolerance="0.01")] if loaded.spec.demand else []
+    return (*(Goal(metric=name) for name in names), *served)
 
 
 def _check_currencies(source: str, loaded: Mapping[str, LoadedSimulation]) -> None:
@@ -130,8 +132,8 @@ def _check_goals(source: str, goals: tuple[Goal, ...], loaded: Mapping[str, Load
     for index, goal in enumerate(goals):
         family, _, member = goal.metric.partition(".")
         known = _members(family, loaded)
-        if known is not None and member not in known:
-            message = f"{goal.metric}: no candidate has {member!r}{near(member, sorted(known - {''}))}"
+        if member and known is not None and member not in known:
+            message = f"{goal.metric}: no candidate has {member!r}{near(member, sorted(known))}"
             raise InputError(source, "", f"spec.goals[{index}].metric", message)
 
 
@@ -145,6 +147,6 @@ def _members(family: str, loaded: Mapping[str, LoadedSimulation]) -> set[str] | 
             return {entry.name for spec in specs for entry in spec.demand}
         case "nodeHours":
             pools = {pool.name for spec in specs for pool in spec.node_pools}
-            return {"", *pools, *(group.name for spec in specs for group in spec.cluster.node_groups)}
+            return {*pools, *(group.name for spec in specs for group in spec.cluster.node_groups)}
         case _:
             return None

@@ -100,8 +100,8 @@ def effects_of(
 ) -> tuple[SettingEffect, ...]:
     """What settings did to the metrics of goals, the largest first within each metric.
 
-    `differences`: of pairs of candidates. What several settings did together is left out where a pair differs in a part
-    of them only.
+    `differences`: of pairs of candidates; of those that differ in the same settings, the one counts that differs most.
+    What several settings did together is left out where pairs that differ in fewer tell of each of them.
     """
     distances = {
         (each.candidate, each.baseline): frozenset(
@@ -113,9 +113,11 @@ def effects_of(
     found: dict[tuple[frozenset[str], str], SettingEffect] = {}
     for each in differences:
         paths = distances[each.candidate, each.baseline]
-        if not paths or each.metric not in goals or any(other < paths for other in sets):
+        if each.metric not in goals or paths == frozenset().union(*(other for other in sets if other < paths)):
             continue
-        found.setdefault((paths, each.metric), SettingEffect(settings=tuple(sorted(paths)), difference=each))
+        known = found.get((paths, each.metric))
+        if known is None or _weight(each) > _weight(known.difference):
+            found[paths, each.metric] = SettingEffect(settings=tuple(sorted(paths)), difference=each)
     return tuple(
         sorted(
             found.values(),
@@ -126,6 +128,10 @@ def effects_of(
             ),
         )
     )
+
+
+def _weight(difference: Difference) -> tuple[bool, float]:
+    return difference.outcome != "no difference", abs(difference.median)
 
 
 def settings_report(settings: Mapping[str, Settings], effects: Sequence[SettingEffect]) -> tuple[SettingReport, ...]:

@@ -9,6 +9,8 @@ from .comparison import Difference, MetricReport
 
 _MINUTE: Final = 60
 _HOUR: Final = 3600
+_NINES: Final = 0.99
+"""Beyond this share, objectives differ in places that others do not need."""
 _TENFOLD: Final = 10
 _MOST_PLACES: Final = 6
 """As many as numbers of a comparison have."""
@@ -19,6 +21,8 @@ def amount(value: float, unit: str) -> str:
     match unit:
         case "s":
             return seconds(value)
+        case "share" if _NINES < value < 1:
+            return f"{round(100 * value, 3)} %"
         case "share":
             return f"{100 * value:,.1f} %"
         case "h":
@@ -56,7 +60,7 @@ def step(value: float, unit: str) -> str:
     """A difference, always with its sign; shares differ by percentage points."""
     sign = "+" if value > 0 else "-" if value < 0 else ""
     if unit == "share":
-        return f"{sign}{100 * abs(value):,.1f} pp"
+        return f"{sign}{100 * abs(value):,.{2 if 0 < abs(value) < 0.001 else 1}f} pp"
     return sign + amount(abs(value), unit)
 
 

@@ -76,7 +76,7 @@ class ContainerTable:
             self.alive[row], self.node[row], self.slot[row], self._uid[row] = True, node, running.slot, uid
             self._handle[row] = UNKNOWN
             self._cpu_share[row], self._memory_share[row] = share.cpu, share.memory
-            name = f"{pod.metadata.namespace}/{pod.metadata.name}/{share.name}"
+            name = f"{pod.luck}/{share.name}"
             self._rhythm.seed[row] = self._streams.own_seed("housekeeping", name)
             self._begin(row, now)
 

@@ -114,10 +114,10 @@ _Identity = tuple[tuple[str, str], ...]
 
 
 class _Target:
-    __slots__ = ("expose", "interval", "key", "labels", "present", "removed", "scrapes", "stale_at")
+    __slots__ = ("expose", "interval", "labels", "luck", "present", "removed", "scrapes", "stale_at")
 
-    def __init__(self, key: str, labels: Mapping[str, str], expose: Expose, interval: int) -> None:
-        self.key = key
+    def __init__(self, luck: str, labels: Mapping[str, str], expose: Expose, interval: int) -> None:
+        self.luck = luck
         self.labels = dict(labels)
         self.expose = expose
         self.interval = interval
@@ -156,13 +156,17 @@ class Prometheus:
         *,
         interval: int | None = None,
         phase: int | None = None,
+        luck: str = "",
     ) -> None:
-        """Service discovery finds a target. `phase`: from now to its first scrape; None: fixed by its name."""
+        """Service discovery finds a target. `phase`: from now to its first scrape; None: fixed by its name.
+
+        `luck`: the name of its random draws, where that is not `key`.
+        """
         self.remove_target(key)
-        target = _Target(key, labels, expose, interval or self.config.interval)
+        target = _Target(luck or key, labels, expose, interval or self.config.interval)
         if phase is None:
             # The offset is of the target's rhythm, not of its discovery: interval * hash, as seen from the epoch.
-            offset = int(self._streams.uniform("prometheus/phase", key) * target.interval)
+            offset = int(self._streams.uniform("prometheus/phase", target.luck) * target.interval)
             phase = (offset - now) % target.interval
         self._targets[key] = target
         self._plan(now + phase, target)
@@ -198,7 +202,7 @@ class Prometheus:
         self._scrape(self._targets[key], now)
 
     def _scrape(self, target: _Target, now: int) -> None:
-        key = f"{target.key}#{target.scrapes}"
+        key = f"{target.luck}#{target.scrapes}"
         target.scrapes += 1
         faults = self.config.faults
         missing = faults.is_missing(self._streams, "prometheus", key)

@@ -120,9 +120,9 @@ def _to_the_end(values: Sequence[float], points: int) -> Floats:
 
 
 def _overlay_words(curves: dict[str, CurveReport]) -> str:
-    """What a curve shows, in a line."""
+    """What a curve shows, in a line. Its steps are means, so the highest one is no peak."""
     parts: list[str] = []
     for name, curve in curves.items():
         mean = sum(curve.median) / len(curve.median)
-        parts.append(f"{name} {short(mean, curve.unit)} on average, at most {short(max(curve.median), curve.unit)}")
+        parts.append(f"{name} {short(mean, curve.unit)} on average")
     return "; ".join(parts) + "."

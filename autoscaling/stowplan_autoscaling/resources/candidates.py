@@ -111,7 +111,9 @@ class Goal(Part):
         None, "The budget: a duration (60s) for times, a share (0.99 or 99%) for shares, else a number."
     )
     tolerance: AmountText = option(
-        "1%", "Up to this, a difference is none: a share of the baseline (1%), or an amount as for limit."
+        "1%",
+        "Up to this, a difference is none: a share of the baseline (1%; for slo.NAME, of what it missed), or an "
+        "amount as for limit.",
     )
 
     @model_validator(mode="after")
@@ -148,7 +150,7 @@ class Goal(Part):
         """In the metric's unit, beside a value of the baseline. Raises ValueError."""
         text = self.tolerance
         if text.endswith(_PERCENT):
-            return abs(baseline) * _percent(text)
+            return abs(1 - baseline if self.metric.startswith("slo.") else baseline) * _percent(text)
         return _amount(text, self.measure.unit)
 
 

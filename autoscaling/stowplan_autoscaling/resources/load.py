@@ -30,14 +30,16 @@ from . import checks
 from .api_fields import check_fields
 from .base import duplicate
 from .candidates import BY_CANDIDATES, Candidate, own_changes, with_candidates_as_given, without_effect
+from .dumps import resumed, without_owners
 from .findings import field_error, near
 from .loads import Clock, Load, job_of, load_of
 from .manifests import Files, Manifest, Manifests
 from .merging import check_removals, merged
 from .node_groups import nodes_of
 from .node_labels import check_group
-from .patching import patched
+from .patching import other_work, patched
 from .pool_loading import catalog_types, node_offers, pools_of
+from .pool_members import Member, members_of
 from .pool_use import groups_over_zones, unusable_pools
 from .price_use import doubtful_prices, unused_prices
 from .simulation import API_VERSION, KIND, Simulation, SimulationSpec
@@ -70,6 +72,8 @@ class LoadedSimulation:
     files: str = ""
     pools: tuple[Pool, ...] = ()
     node_offers: Mapping[str, Offer] = field(default_factory=dict)
+    members: Mapping[str, Member] = field(default_factory=dict)
+    """The nodes among `objects` that are machines of pools, by name."""
     prices: PriceBook = NO_PRICES
     candidate: str = ""
     third_party: Mapping[str, PluginFactory] = field(default_factory=dict)
@@ -227,13 +231,15 @@ def _loaded(
     spec = simulation.spec
     manifests = Manifests(files, source)
     _add_objects(manifests, spec)
-    warnings: list[str] = []
+    manifests.objects = resumed(manifests.objects)
+    warnings = list(without_owners(manifests.objects))
     if candidate is not None:
         index = spec.candidates.index(candidate)
         before = manifests.objects
         manifests.objects = patched(before, candidate, f"spec.candidates[{index}]")
         is_same = base == spec and [each.value for each in before] == [each.value for each in manifests.objects]
         warnings.extend(without_effect(spec.candidates, candidate, is_same=is_same))
+        warnings.extend(other_work(candidate, spec.workloads, f"spec.candidates[{index}]"))
     for manifest in manifests.objects:
         _check_fields(manifest)
         if manifest.kind not in OWN_READERS:
@@ -247,6 +253,8 @@ def _loaded(
     catalog, prices = _catalog(spec, files), _prices(spec, files)
     pools = pools_of(spec, catalog, prices.price)
     warnings.extend(unused_prices(prices, (base, spec), catalog, manifests.objects))
+    members, strangers = members_of(pools, manifests.objects)
+    warnings.extend(strangers)
     offers = node_offers(spec, catalog, prices.price, manifests.objects)
     warnings.extend(doubtful_prices(prices, pools, offers, manifests.objects))
     warnings.extend(unusable_pools(pools, manifests.objects, spec.demand))
@@ -263,6 +271,7 @@ def _loaded(
         loads=loads,
         pools=pools,
         node_offers=offers,
+        members=members,
         warnings=tuple(warnings),
         digest=_digest(simulation, files, candidate),
         files=sha256("\n".join(files.digests).encode()).hexdigest(),

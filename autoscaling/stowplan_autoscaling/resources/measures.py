@@ -130,7 +130,7 @@ MEASURES: Final[tuple[Measure, ...]] = (
         _WAIT,
         "pods",
         LOWER,
-        "Pods without a node at the end that have waited for 10 minutes or more.",
+        "Pods without a node, and replicas without a pod, for the last 10 minutes of the run or longer.",
     ),
     Measure("neverReady", "never ready", _WAIT, "pods", LOWER, "Pods that were not ready by their end."),
     Measure("sloMisses", "objectives missed", _SERVICE, "count", LOWER, "Entries of spec.slo that were not met."),
@@ -138,6 +138,7 @@ MEASURES: Final[tuple[Measure, ...]] = (
         "sloMissedTime", "missed for", _SERVICE, SECONDS, LOWER, "How long objectives were missed, added up over all."
     ),
     Measure("slo.*", "{} held", _SERVICE, SHARE, HIGHER, "Share for which an objective held."),
+    Measure("unserved", "not served", _SERVICE, SHARE, LOWER, "The largest share of a demand that was not served."),
     Measure("unserved.*", "{} not served", _SERVICE, SHARE, LOWER, "Share of a demand that was not served in the run."),
     Measure("latency.*", "{} latency", _SERVICE, SECONDS, LOWER, "Mean latency of the served requests of a demand."),
     Measure(

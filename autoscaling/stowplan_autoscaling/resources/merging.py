@@ -9,7 +9,7 @@ other.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, Final, get_origin
 
 from pydantic import BaseModel
 
@@ -28,7 +28,7 @@ def merged(value: Any, patch: Any, model: type[BaseModel] | None = None) -> Any:
     """The value with the patch. `model`: of the mapping, if it has one. Neither argument is changed."""
     if isinstance(patch, dict):
         key = _key_of(value)
-        if key and all(entry is None or isinstance(entry, dict) for entry in patch.values()):
+        if key and _is_by_name(patch):
             return _merged_list(value, patch, key, model)
         return _merged_mapping(value if isinstance(value, dict) else {}, patch, model)
     if isinstance(patch, list):
@@ -70,8 +70,24 @@ def _merged_mapping(value: Mapping[str, Any], patch: Mapping[str, Any], model: t
             result.pop(name, None)
         else:
             inner = None if model is None else model_of_field(model, name)
-            result[name] = merged(result.get(name), entry, inner)
+            if not result.get(name) and _is_by_name(entry) and _is_named_list(model, name):
+                result[name] = _merged_list([], entry, "name", inner)
+            else:
+                result[name] = merged(result.get(name), entry, inner)
     return result
+
+
+def _is_by_name(patch: Any) -> bool:
+    """Whether it can be a list that is written as a mapping from names."""
+    return isinstance(patch, dict) and all(entry is None or isinstance(entry, dict) for entry in patch.values())
+
+
+def _is_named_list(model: type[BaseModel] | None, name: str) -> bool:
+    """Whether a field is a list of things with names; one without entries does not show it."""
+    inner = None if model is None else model_of_field(model, name)
+    if model is None or inner is None or "name" not in inner.model_fields:
+        return False
+    return any(field.alias == name and get_origin(field.annotation) is tuple for field in model.model_fields.values())
 
 
 def _merged_list(value: list[Any], patch: Mapping[str, Any], key: str, model: type[BaseModel] | None) -> list[Any]:

@@ -9,7 +9,7 @@ from typing import Any, Final
 from stowplan_autoscaling.cluster.kubelet.allocatable import allocatable
 from stowplan_autoscaling.inputs.decode import field_path
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, ZONE_LABEL
+from stowplan_autoscaling.supply.pools import ARCH_LABEL, INSTANCE_TYPE_LABEL, OS_LABEL, ZONE_LABEL, platform_labels
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
 from .cluster import NodeGroup, Reservations
@@ -52,8 +52,7 @@ def nodes_of(group: NodeGroup, field: str) -> Iterator[dict[str, Any]]:
 
 def _labels(group: NodeGroup, name: str, index: int) -> dict[str, str]:
     labels = {
-        "kubernetes.io/arch": "amd64",
-        "kubernetes.io/os": "linux",
+        **platform_labels(group.labels.get(ARCH_LABEL, "amd64"), group.labels.get(OS_LABEL, "linux")),
         "kubernetes.io/hostname": name,
         GROUP_LABEL: group.name,
     }

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
 from stowplan_autoscaling.inputs.collect import Collector, Place
 from stowplan_autoscaling.inputs.decode import KINDS
-from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 
+from .api_fields import check_fields
 from .candidates import Candidate, PatchTarget, Requests
+from .cluster import WorkloadsSpec
 from .findings import near
 from .manifests import Manifest
 from .merging import merged
@@ -40,7 +42,35 @@ def patched(objects: Sequence[Manifest], candidate: Candidate, field: str) -> li
     for before, after in zip(objects, result, strict=True):
         if after is not before and after.kind in KINDS and not after.dumped:
             Collector().add(after.value, Place(after.place), after.kind, after.api_version)
+        if after is not before and after.dumped and _unknown_field(before) is None:
+            # A dump may have fields of another version; a patch may not bring any.
+            error = _unknown_field(after)
+            if error is not None:
+                raise InputError.of(after.place, after.described, error)
     return result
+
+
+def other_work(candidate: Candidate, workloads: WorkloadsSpec, field: str) -> Iterator[str]:
+    """Warnings: a Job of which nothing else is said uses what it requests, so that asking for less costs it nothing."""
+    tasks = {str(task.target): task for task in workloads.tasks}
+    for index, requests in enumerate(candidate.requests):
+        if requests.target.kind not in {"Job", "CronJob"}:
+            continue
+        task = tasks.get(str(requests.target))
+        for name in ("cpu", "memory"):
+            if getattr(requests, name) is not None and getattr(task, name, None) is None:
+                yield (
+                    f"{field}.requests[{index}].{name}: changes what {requests.target} uses, too: say what it needs "
+                    f"in spec.workloads.tasks[].{name}"
+                )
+
+
+def _unknown_field(manifest: Manifest) -> FieldError | None:
+    try:
+        check_fields(manifest.kind, manifest.value)
+    except FieldError as error:
+        return error
+    return None
 
 
 def _position(objects: Sequence[Manifest], target: PatchTarget, field: str) -> int:

@@ -15,11 +15,8 @@ from stowplan_autoscaling.cluster.kubelet.allocatable import allocatable
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.prices import CatalogType
 from stowplan_autoscaling.supply.pools import (
-    CAPACITY_TYPE_LABEL,
-    INSTANCE_TYPE_LABEL,
     ON_DEMAND,
     SPOT,
-    ZONE_LABEL,
     MachineType,
     Offer,
     Pool,
@@ -28,10 +25,12 @@ from stowplan_scheduler.quantity import parse_quantity
 
 from .base import duplicate
 from .findings import near
+from .known import labels_of_node
 from .manifests import Manifest
 from .node_groups import GROUP_LABEL, MAX_PODS, allocatable_of
 from .node_labels import check_labels, check_taints, check_value
 from .node_pools import NEVER, InstanceType, NodePool
+from .pool_members import offering_of
 from .simulation import SimulationSpec
 from .values import parse_duration
 
@@ -43,16 +42,6 @@ _KWOK_RESERVED: Final = {"cpu": "100m", "memory": "10Mi"}
 
 KARPENTER_ZONE: Final = "zone-a"
 """Of machines of a pool without zones: Karpenter knows no machine without one."""
-
-_SPOT_LABELS: Final = frozenset(
-    {
-        (CAPACITY_TYPE_LABEL, SPOT),
-        ("eks.amazonaws.com/capacityType", "SPOT"),
-        ("cloud.google.com/gke-spot", "true"),
-        ("kubernetes.azure.com/scalesetpriority", "spot"),
-    }
-)
-"""How Karpenter, EKS, GKE and AKS mark a spot node."""
 
 _DURATIONS: Final = ("consolidate_after", "expire_after")
 
@@ -106,7 +95,7 @@ def _changes(
 def node_offers(
     spec: SimulationSpec, catalog: Mapping[str, MachineType], price_of: PriceOf, objects: Sequence[Manifest]
 ) -> dict[str, Offer]:
-    """What the nodes beside those of pools are bought as, by name; those without a price are left out.
+    """What the nodes among the objects are bought as, by name; those without a price are left out.
 
     The price is that of the node's group, or that of the instance type, zone and terms which its labels name.
     """
@@ -116,9 +105,8 @@ def node_offers(
     for node in objects:
         if node.kind != "Node":
             continue
-        labels = node.value["metadata"].get("labels") or {}
-        name, zone = labels.get(INSTANCE_TYPE_LABEL, ""), labels.get(ZONE_LABEL, "")
-        terms = ON_DEMAND if _SPOT_LABELS.isdisjoint(labels.items()) else SPOT
+        labels = labels_of_node(node)
+        name, zone, terms = offering_of(labels)
         price = of_groups.get(labels.get(GROUP_LABEL, ""))
         if price is None:
             price = price_of(name, zone, terms)

@@ -51,6 +51,7 @@ from .tallies import (
     WaitingTally,
     WorkloadTally,
 )
+from .workload_findings import workload_findings
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.resources import LoadedSimulation
@@ -102,6 +103,7 @@ class RunHeader:
     objectives: tuple[tuple[str, float], ...] = ()
     pending: tuple[tuple[str, PendingObjective], ...] = ()
     prices: PriceBook = NO_PRICES
+    has_pools: bool = False
     loops: tuple[LoopReport, ...] = ()
     sold_out: tuple[tuple[float, float], ...] = ()
     registration_limit: float = REGISTRATION_LIMIT / _NANO
@@ -125,6 +127,7 @@ class RunHeader:
             sold_out=_sold_out(loaded),
             registration_limit=spec.supply.registration_limit / _NANO,
             prices=loaded.prices,
+            has_pools=bool(loaded.pools),
             objectives=tuple((objective.name, objective.share) for objective in spec.slo),
             pending=tuple(
                 (
@@ -171,7 +174,7 @@ class Recorder:
         self._scheduling = SchedulingTally()
         self._waiting = WaitingTally()
         self._pools: dict[str, PoolTally] = {}
-        self._cost = CostTally(header.prices, duration)
+        self._cost = CostTally(header.prices, duration, has_pools=header.has_pools)
         self._supply = SupplyFindings(header.sold_out, header.registration_limit)
         self._loops = {about.loop: LoopTally(about) for about in header.loops}
         self._later: dict[type[Row], tuple[list[Any], Callable[[list[Any]], None]]] = {
@@ -356,6 +359,8 @@ class Recorder:
         if not complete and not stopped:
             stopped = f"at {format_duration(round(seconds * 1000) * 1_000_000)} of the run"
         objectives: tuple[ObjectiveReport, ...] = tuple(tally.report() for tally in self._objectives.values())
+        workloads = tuple(self._workloads[name].report(seconds) for name in sorted(self._workloads))
+        autoscalers = tuple(self._autoscalers[name].report(seconds) for name in sorted(self._autoscalers))
         return RunReport(
             schema=SCHEMA,
             complete=complete,
@@ -365,10 +370,10 @@ class Recorder:
             inputs=self.header.inputs,
             warnings=self.header.warnings,
             cluster=self._cluster.report(seconds, [self._nodes[name].report(seconds) for name in sorted(self._nodes)]),
-            workloads=tuple(self._workloads[name].report(seconds) for name in sorted(self._workloads)),
+            workloads=workloads,
             services=tuple(tally.report(seconds) for tally in self._services.values()),
             objectives=objectives,
-            autoscalers=tuple(self._autoscalers[name].report(seconds) for name in sorted(self._autoscalers)),
+            autoscalers=autoscalers,
             waiting=self._waiting.report(),
             scheduling=self._scheduling.report(),
             contention=ContentionReport(
@@ -385,6 +390,7 @@ class Recorder:
             findings=(
                 *(found for name in sorted(self._pools) for found in self._pools[name].findings(seconds)),
                 *self._supply.texts(seconds),
+                *workload_findings(workloads, autoscalers),
             ),
         )
 

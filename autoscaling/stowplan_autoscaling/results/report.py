@@ -62,7 +62,10 @@ class Level(ReportPart, frozen=True, kw_only=True):
 
 
 class WorkloadReport(ReportPart, frozen=True, kw_only=True):
-    """One workload. `curve`: ready pods, the mean of each sixtieth of the run; shorter if it was stopped."""
+    """One workload. `curve`: ready pods, the mean of each sixtieth of the run; shorter if it was stopped.
+
+    `never_made`: replicas without a pod at the end, if there have been such for ten minutes.
+    """
 
     workload: str
     replicas: Level
@@ -70,6 +73,7 @@ class WorkloadReport(ReportPart, frozen=True, kw_only=True):
     pending: Level
     cpu_used: Level
     pods_created: int
+    never_made: int = 0
     throttled_core_seconds: float
     oom_kills: int
     evictions: int

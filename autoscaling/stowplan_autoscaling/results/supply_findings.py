@@ -19,7 +19,7 @@ WORTH_TELLING: Final = 60.0
 """Pods that no pool can take are a finding once one of them has waited for so many seconds."""
 STUCK: Final = 600.0
 """A pod is stuck that has no node at the end of a run, so many seconds or more after it was made."""
-_MOST_WORKLOADS: Final = 3
+_MOST_NAMES: Final = 3
 _MOST_POOLS: Final = 3
 _NANO: Final = 10**9
 
@@ -159,9 +159,7 @@ class SupplyFindings:
     def _stuck(self, until: float) -> Iterable[str]:
         stuck = [row for row in self._left if until - row.created >= STUCK]
         if stuck:
-            names = sorted({row.workload or "no workload" for row in stuck})
-            more = len(names[_MOST_WORKLOADS:])
-            whose = ", ".join(names[:_MOST_WORKLOADS]) + f" and {more} more" * bool(more)
+            whose = some_of(sorted({row.workload or "no workload" for row in stuck}))
             yield (
                 f"pods of {whose} are stuck without a node at the end: {len(stuck):,} in all, the longest for "
                 f"{_minutes(until - min(row.created for row in stuck))}; attempts.csv and supply.csv say why"
@@ -182,6 +180,12 @@ class SupplyFindings:
 
     def _was_refused(self, begin: float, end: float) -> bool:
         return any(begin <= seconds <= end for seconds in self._refused)
+
+
+def some_of(names: Sequence[str]) -> str:
+    """The first few, and how many more there are."""
+    more = len(names[_MOST_NAMES:])
+    return ", ".join(names[:_MOST_NAMES]) + f" and {more} more" * bool(more)
 
 
 def _minutes(seconds: float) -> str:

@@ -158,8 +158,10 @@ class Paid:
 class CostTally:
     """What nodes cost, each at its own price, and what the book's commitments make of that."""
 
-    def __init__(self, book: PriceBook, duration: float) -> None:
+    def __init__(self, book: PriceBook, duration: float, *, has_pools: bool = False) -> None:
+        """`has_pools`: there is something to buy, so that buying nothing has a cost, too."""
         self._book = book
+        self._is_known = has_pools or bool(book.commitments)
         self._running: Counter[Offering] = Counter()
         self._prices: dict[Offering, float] = {}
         self._saved = Held()
@@ -224,7 +226,7 @@ class CostTally:
     def report(self, until: float) -> CostReport | None:
         """What it comes to; None if nothing has a price."""
         sums = self._all(until)
-        if not any(price for _, _, _, price in sums) and not self._book.commitments:
+        if not any(price for _, _, _, price in sums) and not self._is_known:
             return None
         commitments = self._saved.level(until).mean * until / _HOUR
         parts: tuple[dict[str, float], ...] = ({}, {}, {})

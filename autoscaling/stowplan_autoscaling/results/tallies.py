@@ -28,6 +28,7 @@ from .report import (
     WaitingReport,
     WorkloadReport,
 )
+from .supply_findings import STUCK
 
 
 def _share(part: float, whole: float) -> float:
@@ -73,7 +74,9 @@ class WorkloadTally:
         self._name = name
         self._replicas, self._ready, self._pending, self._cpu = Held(), Held(), Held(), Held()
         self._curve = Curve(duration)
-        self._created = 0
+        self._created = self._lacking = 0
+        self._complete_at = 0.0
+        """When all its replicas had a pod last."""
         self._counts: Counter[str] = Counter()
         self._throttled = 0.0
         self._waiting = WaitingTally()
@@ -86,6 +89,8 @@ class WorkloadTally:
         self._pending.follow(times, pending)
         self._cpu.follow(times, cpu)
         self._curve.follow(times, ready)
+        self._lacking = rows[-1].replicas - rows[-1].pods
+        self._complete_at = next((row.seconds for row in reversed(rows) if row.pods >= row.replicas), self._complete_at)
 
     def take_pods(self, rows: Sequence[PodRecord]) -> None:
         """Pods at their end."""
@@ -108,6 +113,7 @@ class WorkloadTally:
             pending=self._pending.level(until),
             cpu_used=self._cpu.level(until),
             pods_created=self._created,
+            never_made=max(self._lacking, 0) if until - self._complete_at >= STUCK else 0,
             throttled_core_seconds=rounded(self._throttled),
             oom_kills=self._counts["oom_kills"],
             evictions=self._counts["evictions"],

@@ -27,7 +27,7 @@ REGISTRATION_LIMIT: Final = 15 * MINUTE
 
 
 class Machine:
-    """One machine; `node` is the name of its Node, `number` counts the machines of its pool.
+    """One machine; `node` is the name of its Node.
 
     Times in nanoseconds of the virtual clock, None for what has not come: launched (from here on it is paid for),
     registered (its Node exists), ready (it takes pods), disrupted (somebody began to empty it), deleting (the provider
@@ -35,16 +35,15 @@ class Machine:
     """
 
     __slots__ = (
-        "began", "deleting", "disrupted", "end", "ended", "launched", "node", "number", "offer", "pool", "ready",
+        "began", "deleting", "disrupted", "end", "ended", "launched", "node", "offer", "pool", "ready",
         "registered", "requested", "type",
     )  # fmt: skip
 
-    def __init__(self, pool: Pool, type: MachineType, offer: Offer, number: int, requested: int, began: str) -> None:
+    def __init__(self, pool: Pool, type: MachineType, offer: Offer, node: str, requested: int, began: str) -> None:
         self.pool = pool
         self.type = type
         self.offer = offer
-        self.number = number
-        self.node = f"{pool.name}-{number}"
+        self.node = node
         self.requested = requested
         self.began = began
         self.launched: int | None = None

@@ -77,8 +77,7 @@ class Pool:
     def labels(self, machine: MachineType, offer: Offer) -> dict[str, str]:
         """The labels of such a node, all but its host name."""
         labels = {
-            ARCH_LABEL: machine.architecture,
-            OS_LABEL: machine.os,
+            **platform_labels(machine.architecture, machine.os),
             INSTANCE_TYPE_LABEL: machine.name,
             POOL_LABEL: self.name,
             KARPENTER_POOL_LABEL: self.name,
@@ -107,6 +106,11 @@ class Pool:
         choices = [(offer.price, machine.name, offer, machine) for machine in self.types for offer in machine.offers]
         _, _, offer, machine = min(choices, key=lambda each: (each[0], each[1], each[2].capacity_type, each[2].zone))
         return machine, offer
+
+
+def platform_labels(architecture: str, os: str) -> dict[str, str]:
+    """As kubelet sets them, the old names too (initialNode in pkg/kubelet/kubelet_node_status.go, v1.37.2)."""
+    return {ARCH_LABEL: architecture, OS_LABEL: os, f"beta.{ARCH_LABEL}": architecture, f"beta.{OS_LABEL}": os}
 
 
 def _taints(given: Iterable[TaintSpec]) -> tuple[Taint, ...]:

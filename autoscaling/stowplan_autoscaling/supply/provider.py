@@ -103,11 +103,15 @@ class Provider:
 
     # ---- requests ----------------------------------------------------------------------------
 
-    def add_initial(self, pool: Pool, type: MachineType, offer: Offer) -> Machine:
-        """A machine that has been there before the run, with its Node."""
-        machine = self._new(pool, type, offer, INITIAL)
+    def add_initial(self, pool: Pool, type: MachineType, offer: Offer, given: Node | None = None) -> Machine:
+        """A machine that has been there before the run, with its Node: `given` gets what the pool's have, too."""
+        machine = self._new(pool, type, offer, INITIAL, "" if given is None else given.metadata.name)
         machine.launched = machine.registered = machine.ready = self._kernel.now
-        self._server.create("Node", node_of(pool, type, offer, machine.node, ready=True))
+        node = node_of(pool, type, offer, machine.node, ready=True)
+        if given is not None:
+            metadata = replace(given.metadata, labels={**node.metadata.labels, **given.metadata.labels})
+            node = replace(given, metadata=metadata, spec=replace(given.spec, provider_id=node.spec.provider_id))
+        self._server.create("Node", node)
         self._tell(machine)
         self._plan_interruption(machine)
         return machine
@@ -148,13 +152,16 @@ class Provider:
         """Keys of the pods that the kubelet of a machine looks after."""
         return self._kubelets.pods_on(node)
 
-    def _new(self, pool: Pool, type: MachineType, offer: Offer, began: str) -> Machine:
+    def _new(self, pool: Pool, type: MachineType, offer: Offer, began: str, name: str = "") -> Machine:
+        machine = Machine(pool, type, offer, name or self._next_name(pool), self._kernel.now, began)
+        self.machines[machine.node] = machine
+        return machine
+
+    def _next_name(self, pool: Pool) -> str:
         while True:
             number = self._numbers[pool.name] = self._numbers.get(pool.name, 0) + 1
-            machine = Machine(pool, type, offer, number, self._kernel.now, began)
-            if machine.node not in self._taken:
-                self.machines[machine.node] = machine
-                return machine
+            if (name := f"{pool.name}-{number}") not in self._taken:
+                return name
 
     # ---- what becomes of them ----------------------------------------------------------------
 

@@ -35,11 +35,11 @@ class Played:
         return [event.seconds for event in self.sink.events if event.reason == reason]
 
 
-def play(folder: Path, simulation: dict[str, Any]) -> Played:
+def play(folder: Path, simulation: dict[str, Any], candidate: str = "") -> Played:
     """Run it to its end."""
     folder.mkdir(exist_ok=True)
     sink = MemorySink()
-    run = Run(load_simulation(write(folder, simulation)), None, None, sink)
+    run = Run(load_simulation(write(folder, simulation), candidate=candidate), None, None, sink)
     return Played(run.go(), sink, run)
 
 

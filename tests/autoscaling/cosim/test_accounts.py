@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from autoscaling.cosim.scenes import daemon_set, deployment, node, play, scene
+from autoscaling.cosim.scenes import daemon_set, deployment, hpa, node, play, scene, steps, visits
 from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.results import ClusterSample, PodRecord
 
@@ -113,3 +113,61 @@ def test_one_preemption_of_three_pods_counts_as_that(tmp_path: Path, latency: st
     document = scene(deployment(replicas=4), urgent, cpu="4", controllers={"watchLatency": latency})
     report = play(tmp_path, document).report
     assert (report.scheduling.preemptions, report.contention.preempted) == (1, 3)
+
+
+def test_a_pool_that_buys_nothing_costs_nothing(tmp_path: Path) -> None:
+    """Which is not the same as a cost that nobody knows."""
+    cost = play(tmp_path, pooled(deployment(replicas=0))).report.cost
+    assert cost is not None
+    assert cost.total == 0
+
+
+def test_work_that_is_evicted_is_not_done(tmp_path: Path) -> None:
+    """A Job of an hour, on nodes that expire after five minutes: its two tries fail."""
+    template = {"spec": {**job("1")["spec"], "backoffLimit": 1}}
+    jobs = {"namespace": "shop", "arrivals": "Even", "runTime": {"median": "1h"}, "template": template}
+    demand = {"name": "long", "series": {**steps(("0s", 1), ("70s", 0)), "per": "1m"}, "jobs": jobs}
+    played = play(tmp_path, pooled(demand=[demand], pool={"disruption": {"expireAfter": "5m"}}, duration="20m"))
+    assert [row.end for row in played.rows(PodRecord)] == ["Evicted", "Evicted"]
+    (service,) = played.report.services
+    assert (service.offered, service.served, service.failed) == pytest.approx((1, 0, 1))
+
+
+def test_pods_with_other_requests_meet_the_same_luck(tmp_path: Path) -> None:
+    """Though the hash of the template is in their names."""
+    waits = []
+    for cpu in ("100m", "99m"):
+        startups = [{"target": {"namespace": "shop", "name": "web"}, "median": "30s", "sigma": "1"}]
+        web = deployment(replicas=5, resources={"requests": {"cpu": cpu}}, readinessProbe={"tcpSocket": {"port": 80}})
+        played = play(tmp_path, scene(web, kubelet={"startups": startups}))
+        waits.append([row.ready for row in played.pods("Deployment shop/web")])
+    assert waits[0] == waits[1]
+    assert len(set(waits[0])) > 3
+
+
+def test_replicas_that_a_quota_refuses_are_a_finding(tmp_path: Path) -> None:
+    metadata = {"name": "few", "namespace": "shop"}
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": metadata, "spec": {"hard": {"pods": "2"}}}
+    early, late = (
+        play(tmp_path, scene(deployment(replicas=12), quota, duration=time)).report for time in ("9m", "11m")
+    )
+    assert (early.workloads[0].never_made, early.findings) == (0, ())
+    assert late.workloads[0].never_made == 10
+    assert late.findings[0].startswith("replicas of Deployment shop/web were never made: 10 at the end")
+
+
+@pytest.mark.parametrize(("outage", "findings"), [("2m", 0), ("30m", 1)])
+def test_an_autoscaler_that_is_blind_for_long_is_a_finding(tmp_path: Path, outage: str, findings: int) -> None:
+    metrics = {"outages": [{"at": "10m", "duration": outage, "api": "Resource", "effect": "Error"}]}
+    document = scene(deployment(), hpa(), demand=[visits(steps(("0s", 40)))], metrics=metrics, duration="1h")
+    assert sum("shop/web could not read" in each for each in play(tmp_path, document).report.findings) == findings
+
+
+@pytest.mark.parametrize(("said", "warnings"), [({}, 1), ({"cpu": "1"}, 0)])
+def test_requests_that_are_also_the_work_of_a_job_are_a_warning(
+    tmp_path: Path, said: dict[str, str], warnings: int
+) -> None:
+    target = {"kind": "Job", "namespace": "shop", "name": "job"}
+    document = scene(job("1"), candidates=[{"name": "x", "requests": [{"target": target, "cpu": "100m"}]}])
+    document["spec"]["workloads"]["tasks"] = [{"target": target, "runTime": {"median": "1m"}, **said}]
+    assert len(play(tmp_path, document, "x").report.warnings) == warnings

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from autoscaling.cosim.scenes import daemon_set, deployment, node, play
+from autoscaling.cosim.scenes import daemon_set, deployment, node, play, scene
 from autoscaling.cosim.test_supply import ENGINES, TYPES, WEB, pooled
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.results import NodeRecord
@@ -136,3 +136,16 @@ def test_pods_that_wait_to_the_end_are_a_finding_whatever_the_reason(tmp_path: P
     played = play(tmp_path, pooled(large, daemon_set(), engine=engine, duration="20m"))
     (finding,) = played.report.findings
     assert finding.startswith(f"pods of {WEB} are stuck without a node at the end: 2 in all, the longest for 20 min")
+
+
+def test_a_candidate_can_add_the_first_pool_by_its_name(tmp_path: Path) -> None:
+    candidates = [{"name": "x", "spec": {"nodePools": {"more": {"instanceTypes": ["m4"]}}}}]
+    document = pooled(deployment(replicas=5), node("own"), candidates=candidates)
+    del document["spec"]["nodePools"]
+    assert [each.node for each in play(tmp_path, document, "x").rows(NodeRecord)] == ["more-1"]
+
+
+def test_nodes_have_the_old_labels_that_kubelet_still_sets(tmp_path: Path) -> None:
+    old = asking(deployment(), nodeSelector={"beta.kubernetes.io/os": "linux", "beta.kubernetes.io/arch": "amd64"})
+    for document in (scene(old), pooled(old)):
+        assert play(tmp_path, document).pods(WEB)[0].end == "Running"

@@ -105,10 +105,10 @@ def test_without_goals_it_is_about_waiting_and_objectives(tmp_path: Path) -> Non
     """And about cost, where there are prices."""
     slo = [{"name": "fast", "demand": "visits", "latency": "1s"}]
     names = [goal.metric for goal in plan_of(written(tmp_path, goals=[], slo=slo)).goals]
-    assert names == ["waiting.p95", "stuck", "sloMisses"]
+    assert names == ["waiting.p95", "stuck", "sloMisses", "unserved"]
     priced = {"nodeGroups": [{"name": "plain", "count": 2, "capacity": {"cpu": "4", "memory": "8Gi"}, "price": "0.2"}]}
     plan = plan_of(written(tmp_path, goals=[], cluster=priced, candidates=[{"name": "today"}]))
-    assert [goal.metric for goal in plan.goals] == ["cost", "waiting.p95", "stuck"]
+    assert [goal.metric for goal in plan.goals] == ["cost", "waiting.p95", "stuck", "unserved"]
 
 
 def test_a_comparison_has_bands_differences_and_a_verdict(finished: tuple[Plan, Path]) -> None:
@@ -238,7 +238,7 @@ def test_prices_of_the_book_and_its_commitments_count(tmp_path: Path) -> None:
     assert report.verdict.recommended == "committed"
     assert [(each.path, each.mattered) for each in report.settings] == [("prices.file", ("cost",))]
     served = report.candidates[0].metrics["costPerThousand.visits"].median
-    assert report.candidates[1].metrics["costPerThousand.visits"].median == pytest.approx(0.75 * served, rel=1e-4)
+    assert report.candidates[1].metrics["costPerThousand.visits"].median == pytest.approx(0.75 * served, abs=1e-6)
 
 
 def test_findings_are_named_with_their_seeds(tmp_path: Path, finished: tuple[Plan, Path]) -> None:

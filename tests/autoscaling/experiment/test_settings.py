@@ -100,3 +100,15 @@ def test_settings_that_only_change_together_share_their_effect() -> None:
 def test_metrics_that_are_no_goal_do_not_count() -> None:
     """There would be one that moved by chance."""
     assert effects_of(SETTINGS, [step("b", "a", 2)], ["waiting.p95"]) == ()
+
+
+def test_of_several_values_of_a_setting_the_one_counts_that_did_most() -> None:
+    settings = {name: {"x": name} for name in "abc"}
+    (effect,) = effects_of(settings, [step("b", "a", 0), step("c", "a", -5), step("a", "c", 5)], ["cost"])
+    assert (effect.difference.candidate, effect.difference.outcome) == ("c", "better")
+
+
+def test_a_setting_that_never_changes_alone_is_not_forgotten() -> None:
+    settings = {**SETTINGS, "c": {"x": "3", "y": "2", "z": "0"}}
+    effects = effects_of(settings, [step("b", "a", -1), step("c", "a", -6), step("c", "b", -5)], ["cost"])
+    assert [effect.settings for effect in effects] == [("x", "y"), ("x",)]

@@ -264,3 +264,15 @@ def test_the_larger_half_of_the_seeds_is_named(costs: list[float], found: tuple[
     difference = paired("a", "b", "cost", [(cost, 10.0) for cost in costs], better="lower", tolerance=0.0)
     assert difference is not None
     assert majority(difference) == found
+
+
+def test_nines_are_told_apart() -> None:
+    """In words, and by the tolerance: that of an objective is a share of what missed it."""
+    assert [amount(each, "share") for each in (0.99854, 0.999, 0.99999, 1)] == [
+        "99.854 %",
+        "99.9 %",
+        "99.999 %",
+        "100.0 %",
+    ]
+    assert step(-0.0004, "share") == "-0.04 pp"
+    assert Goal(metric="slo.fast", tolerance="10%").tolerance_of(0.98) == pytest.approx(0.002)

@@ -201,7 +201,7 @@ class Kubelets:
         for key in self._bound.get(state.name, {}):
             pod: ClusterPod | None = self.server.find("Pod", key)
             if pod is not None and pod.status.phase not in ENDED:
-                resume(self._worker(key, state), pod, self._application_of(pod))
+                resume(self._worker(pod, state), pod, self._application_of(pod))
 
     def _forget_workers(self, state: NodeState) -> None:
         for key in state.workers:
@@ -246,14 +246,15 @@ class Kubelets:
         state = self._nodes.get(node)
         if state is None or not is_new or pod.status.phase in ENDED:
             return
-        worker = self._worker(key, state)
+        worker = self._worker(pod, state)
         if pod.status.phase == RUNNING:
             adopt(worker, pod, self._application_of(pod))
         else:
             worker.begin(pod, self._application_of(pod))
 
-    def _worker(self, key: str, state: NodeState) -> PodWorker:
-        worker = self._workers[key] = state.workers[key] = PodWorker(self, state, self.timelines[key])
+    def _worker(self, pod: ClusterPod, state: NodeState) -> PodWorker:
+        key = pod.key
+        worker = self._workers[key] = state.workers[key] = PodWorker(self, state, self.timelines[key], pod.luck)
         return worker
 
     def _pod_is_gone(self, key: str, pod: ClusterPod) -> None:

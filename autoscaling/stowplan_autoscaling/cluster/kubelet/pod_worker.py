@@ -50,6 +50,7 @@ class PodWorker:
         "_failed",
         "_grace",
         "_look_planned",
+        "_luck",
         "_pending",
         "_retry",
         "_pulling",
@@ -71,7 +72,8 @@ class PodWorker:
         "timeline",
     )
 
-    def __init__(self, env: Kubelets, node: NodeState, timeline: PodTimeline) -> None:
+    def __init__(self, env: Kubelets, node: NodeState, timeline: PodTimeline, luck: str) -> None:
+        self._luck = luck
         self.env = env
         self.node = node
         self.key = timeline.key
@@ -453,10 +455,10 @@ class PodWorker:
 
     def uniform(self, purpose: str, each: ContainerState | None = None) -> float:
         """One number that belongs to the pod, or to one start of one of its containers."""
-        key = self.key if each is None else f"{self.key}/{each.name}/{each.starts}"
+        key = self._luck if each is None else f"{self._luck}/{each.name}/{each.starts}"
         return self.env.streams.uniform(f"kubelet/{purpose}", key)
 
     def next_uniform(self, purpose: str) -> float:
         """The pod's next number, for waits that come again and again."""
         self._draws += 1
-        return self.env.streams.uniform(f"kubelet/{purpose}", f"{self.key}/{self._draws}")
+        return self.env.streams.uniform(f"kubelet/{purpose}", f"{self._luck}/{self._draws}")
