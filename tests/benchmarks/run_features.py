@@ -20,8 +20,12 @@ def limits(spec: Spec) -> None:
 
 
 def objectives(spec: Spec) -> None:
-    """Each service has one of latency."""
-    spec["slo"] = [{"name": each["name"], "demand": each["name"], "latency": "300ms"} for each in spec["demand"]]
+    """Each service has one of latency, as far as a simulation takes them."""
+    spec["slo"] = [
+        {"name": each["name"], "demand": each["name"], "latency": "300ms"}
+        for each in spec["demand"][:256]
+        if "web" in each
+    ]
 
 
 def spread(spec: Spec) -> None:
@@ -43,7 +47,7 @@ def anti_affinity(spec: Spec) -> None:
 def start_up(spec: Spec) -> None:
     """Applications compute for some twelve seconds before they are ready."""
     for each in spec["demand"]:
-        each["web"]["startup"] = {"cpu": "400m"}
+        (each.get("web") or each["worker"])["startup"] = {"cpu": "400m"}
     spec["kubelet"] = {"startups": [{"target": dict(each["target"]), "median": "12s"} for each in spec["demand"]]}
 
 
@@ -54,20 +58,59 @@ def memory_metric(spec: Spec) -> None:
         each["spec"]["metrics"].append({"type": "Resource", "resource": {"name": "memory", "target": target}})
 
 
+def _rates(spec: Spec, kind: str) -> None:
+    sources = spec.setdefault("metrics", {}).setdefault("sources", [])
+    # A simulation has 256 sources at most.
+    for each, demand in zip(_objects(spec, "HorizontalPodAutoscaler"), spec["demand"][:128], strict=False):
+        name = demand["name"]
+        sources.append({"type": kind, "name": name, "demand": name, "value": "Rate"})
+        target = {"type": "AverageValue", "averageValue": "64"}
+        each["spec"]["metrics"].append({"type": kind, kind.lower(): {"metric": {"name": name}, "target": target}})
+
+
+def pods_metric(spec: Spec) -> None:
+    """Autoscalers look at the requests of each pod beside cpu."""
+    _rates(spec, "Pods")
+
+
+def external_metric(spec: Spec) -> None:
+    """Autoscalers look at the requests of the load balancer beside cpu."""
+    _rates(spec, "External")
+
+
+def queues(spec: Spec) -> None:
+    """Every other service fetches its work from a queue."""
+    for each in spec["demand"][::2]:
+        web = each.pop("web")
+        each["worker"] = {"cpuPerMessage": web["cpuPerRequest"], "concurrency": 8, "memory": web["memory"]}
+
+
+def drift(spec: Spec) -> None:
+    """After five minutes all nodes are to be replaced."""
+    for pool in spec["nodePools"]:
+        pool["changes"] = [{"at": "5m", "labels": {"example.com/image": "2"}}]
+
+
 def cluster_autoscaler(spec: Spec) -> None:
     """The other engine, with groups of the cheaper type."""
     spec["supply"] = {"clusterAutoscaler": {}}
     for pool in spec["nodePools"]:
         pool.update(instanceTypes=["c16"], max=2000)
         del pool["disruption"]
+        pool.pop("changes", None)
 
 
 FEATURES: dict[str, Callable[[Spec], None]] = {
+    "queues": queues,
     "limits": limits,
     "objectives": objectives,
     "spread": spread,
     "anti-affinity": anti_affinity,
     "start-up": start_up,
     "memory-metric": memory_metric,
+    "pods-metric": pods_metric,
+    "external-metric": external_metric,
+    "drift": drift,
     "cluster-autoscaler": cluster_autoscaler,
 }
+"""They are applied in this order."""

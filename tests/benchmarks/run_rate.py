@@ -204,7 +204,7 @@ def measure(size: Size, hours: float, folder: Path, features: Sequence[str] = ()
     folder.mkdir(parents=True, exist_ok=True)
     source, results = folder / "simulation.yaml", folder / "results"
     document = simulation(size)
-    for feature in features:
+    for feature in sorted(set(features), key=list(FEATURES).index):
         FEATURES[feature](document["spec"])
     source.write_text(yaml.safe_dump(document, sort_keys=False))
     arguments = ["simulate", "-f", str(source), "--results", str(results), "-o", "json", "-q"]

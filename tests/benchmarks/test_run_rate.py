@@ -37,11 +37,12 @@ def test_the_target_shrinks_with_the_hours_and_memory_counts_too() -> None:
     assert line(20.0, 2001).endswith("(target 20 s and 2000 MB missed)")
 
 
-def test_a_small_cluster_runs_with_all_features_and_has_no_target_then(tmp_path: Path) -> None:
-    """Nothing of what they add is refused or passed over with a warning."""
-    found = measure(SMALL, 0.1, tmp_path, list(FEATURES))
+@pytest.mark.parametrize("without", ["cluster-autoscaler", "spread"])
+def test_a_small_cluster_runs_with_all_features_and_has_no_target_then(tmp_path: Path, without: str) -> None:
+    """Nothing of what they add is refused or passed over with a warning; but these two do not go together."""
+    found = measure(SMALL, 0.1, tmp_path, [each for each in FEATURES if each != without])
     summary = json.loads((tmp_path / "results/summary.json").read_text())
-    assert (summary["warnings"], len(summary["objectives"])) == ([], 2)
+    assert (summary["warnings"], len(summary["objectives"])) == ([], 1)
     assert found.text("a", SMALL, ["limits", "spread"]).endswith("MB (with limits, spread)")
 
 

@@ -133,6 +133,18 @@ class Group:
             return self.service.wanted
         return float(sum(part.sum() for part in self.demands))
 
+    def served_by(self, entry: Entry, row: int, now: float) -> float:
+        """Requests of an entry that one pod has served. Each pod is asked at a time of its own, and for most of them
+        the model need not move.
+        """
+        service, since = self.service, entry.model.now
+        if since < now and service is not None and service.served == self._served[0]:
+            more = service.fleet.foreseen(service.number, row, now)
+            if more is not None:
+                return entry.served_by.item(row) + more
+        self.advance(max(now, *(each.model.now for each in self.entries)))
+        return entry.served_by.item(row)
+
     @property
     def cpu_seconds(self) -> Floats:
         """Core seconds that each pod has used."""

@@ -216,19 +216,20 @@ class MetricsEngine:
             entry.model.advance(seconds)
 
     def _exposes_pod(self, key: str, sources: list[MetricSource]) -> Callable[[int], Iterable[Exposed]]:
+        entries = [self._loads.entries[source.demand] for source in sources]
+        group = self._loads.groups[str(entries[0].demand.target)]
+
         def expose(now: int) -> Iterable[Exposed]:
-            seconds = self._world.since_start(now)
-            for source in sources:
-                entry = self._loads.entries[source.demand]
-                group = self._loads.groups[str(entry.demand.target)]
-                row = group.columns.rows.get(key)
-                if row is None:
-                    continue
-                if entry.model.now < seconds:
-                    group.advance(seconds)
-                yield Exposed(
-                    series_of(source), _value_of_pod(entry, source.value, row), tuple(sorted(source.labels.items()))
-                )
+            row = group.columns.rows.get(key)
+            if row is None:
+                return
+            for source, entry in zip(sources, entries, strict=True):
+                if source.value == "Rate":
+                    value = group.served_by(entry, row, self._world.since_start(now))
+                else:
+                    self._bring(entry, now)
+                    value = _value_of_pod(entry, source.value, row)
+                yield Exposed(series_of(source), value, tuple(sorted(source.labels.items())))
 
         return expose
 
@@ -291,8 +292,6 @@ def _value(entry: Entry, what: str) -> float:
 
 def _value_of_pod(entry: Entry, what: str, row: int) -> float:
     model = entry.model
-    if what == "Rate":
-        return float(entry.served_by[row])
     if isinstance(model, WorkQueue):
         return _value(entry, what) / max(len(model.pods), 1)
     response = model.sample().response

@@ -387,6 +387,14 @@ class Fleet(FleetCapacity):
             self._measured = found
         return found
 
+    def foreseen(self, number: int, pod: int, then: float) -> float | None:
+        """Requests that a pod of a service will serve until then, if all go through; None where `advance` must tell."""
+        now = self.now.item(number)
+        loads = self._lines.ends(number, now, then)
+        if loads is None or not self.calm.item(number) or max(loads) > self.easy.item(number):
+            return None
+        return (then - now) * sum(loads) / 2 * self.share.item(self.first.item(number) + pod)
+
     def shares_above(self, part: Part, seconds: Floats) -> Floats:
         """By service: the share of the requests served now that take longer than its `seconds`; 0 if none is."""
         self.refresh(part.numbers)

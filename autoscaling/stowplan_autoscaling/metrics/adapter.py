@@ -199,13 +199,11 @@ class PrometheusAdapter:
 
     def _values(self, rule: Rule, namespace: str, names: Sequence[str], wanted: LabelQuery, now: int) -> dict[str, int]:
         """The metric of each object that has one, in milli units."""
-        found: dict[str, int] = {}
-        for name in names:
-            samples = self._samples(rule, {"namespace": namespace, rule.label: name}, wanted, now)
-            values = aggregated("sum" if rule.aggregate == "none" else rule.aggregate, [s.value for s in samples])
-            if values:
-                found[name] = milli(values[0])
-        return found
+        by_name: dict[str, list[float]] = {}
+        for sample in self._samples(rule, {"namespace": namespace}, wanted, now):
+            by_name.setdefault(sample.labels.get(rule.label, ""), []).append(sample.value)
+        how = "sum" if rule.aggregate == "none" else rule.aggregate
+        return {name: milli(aggregated(how, by_name[name])[0]) for name in names if name in by_name}
 
     def _external_samples(self, rule: Rule, namespace: str, selector: LabelSelector | None, now: int) -> list[Sampled]:
         return self._samples(rule, {"namespace": namespace} if rule.namespaced else {}, _query(selector), now)

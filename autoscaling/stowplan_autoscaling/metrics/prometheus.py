@@ -114,7 +114,7 @@ _Identity = tuple[tuple[str, str], ...]
 
 
 class _Target:
-    __slots__ = ("expose", "interval", "labels", "luck", "present", "removed", "scrapes", "stale_at")
+    __slots__ = ("expose", "interval", "is_marked", "labels", "luck", "present", "removed", "scrapes", "stale_at")
 
     def __init__(self, luck: str, labels: Mapping[str, str], expose: Expose, interval: int) -> None:
         self.luck = luck
@@ -122,7 +122,7 @@ class _Target:
         self.expose = expose
         self.interval = interval
         self.present: dict[tuple[str, _Identity], Series] = {}
-        self.removed = False
+        self.removed = self.is_marked = False
         self.stale_at: int | None = None
         self.scrapes = 0
 
@@ -143,7 +143,6 @@ class Prometheus:
         self._sequence = 0
         self._names: dict[str, dict[_Identity, Series]] = {}
         self._by_label: dict[tuple[str, str, str], dict[_Identity, Series]] = {}
-        self._forgotten: list[tuple[str, Series]] = []
 
     # ---- targets
 
@@ -228,28 +227,26 @@ class Prometheus:
         if target.stale_at is None:
             target.stale_at = now
             self._plan(now + target.interval + target.interval // 10, target)
-        elif target.present:
+        elif not target.is_marked:
             if self.config.markers:
                 for series in target.present.values():
                     series.append(target.stale_at, STALE, now, self.config.retention)
-            self._forgotten.extend((name, series) for (name, _), series in target.present.items())
-            target.present = {}
+            target.is_marked = True
             self._plan(now + self.config.retention, target)
         else:
-            self._forget(now)
+            self._forget(target, now)
 
-    def _forget(self, now: int) -> None:
-        """Drop the series of dropped targets that are past retention."""
-        kept: list[tuple[str, Series]] = []
-        for name, series in self._forgotten:
-            if series.times[-1] > now - self.config.retention:
-                kept.append((name, series))
-                continue
+    def _forget(self, target: _Target, now: int) -> None:
+        """Drop the series of a dropped target, but for those that another one has carried on."""
+        for (name, _), series in target.present.items():
             identity = tuple(sorted(series.labels.items()))
-            self._names[name].pop(identity, None)
+            if series.times[-1] > now - self.config.retention or self._names[name].get(identity) is not series:
+                continue
+            del self._names[name][identity]
             for key, text in identity:
-                self._by_label[name, key, text].pop(identity, None)
-        self._forgotten = kept
+                del self._by_label[name, key, text][identity]
+                if not self._by_label[name, key, text]:
+                    del self._by_label[name, key, text]
 
     def _series(self, name: str, common: Mapping[str, str], own: Iterable[tuple[str, str]]) -> Series:
         labels = {**dict(own), **common}

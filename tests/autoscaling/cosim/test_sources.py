@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
 from autoscaling.cosim.scenes import Played, deployment, hpa, play, scene, steps, visits
+from stowplan_autoscaling.demand import Fleet
 from stowplan_autoscaling.results import AutoscalerSample
 
 
@@ -78,3 +80,20 @@ def test_how_old_an_external_metric_is_at_a_sync_hangs_on_the_seed(tmp_path: Pat
         ages.add(round(age, 2))
     assert len(ages) == 4
     assert max(ages) < 15
+
+
+def test_requests_of_a_pod_that_are_foreseen_are_those_that_it_serves(tmp_path: Path) -> None:
+    """The load rises beyond what the pods can do and falls to nothing; another source reads the service in between."""
+    series = {**steps(("0s", 20), ("12m", 0)), "spikes": [{"at": "1m", "rise": "4m", "duration": "9m", "height": 900}]}
+    simulation = scene(
+        deployment(resources={"limits": {"cpu": "1"}}),
+        hpa(metrics=[metric("rps", 40, "Pods")], most=6),
+        demand=[visits(series)],
+        metrics={"sources": [source("rps", "Pods"), source("all")], "prometheus": {"scrapeInterval": "10s"}},
+        duration="20m",
+    )
+    quick = [row.value for row in play(tmp_path, simulation).rows(AutoscalerSample)]
+    with patch.object(Fleet, "foreseen", return_value=None):
+        plain = [row.value for row in play(tmp_path, simulation).rows(AutoscalerSample)]
+    assert quick == pytest.approx(plain, abs=0.002)
+    assert (max(filter(None, quick)), quick[-1]) == pytest.approx((100, 0), abs=0.01)

@@ -46,6 +46,13 @@ class Lines:
         value = self.at(numbers, times)
         return value, self._slope[numbers], self.end[numbers]
 
+    def ends(self, number: int, a: float, b: float) -> tuple[float, float] | None:
+        """The values of one at two times; None unless its present piece goes on beyond both."""
+        if b >= self.end.item(number):
+            return None
+        start, value, slope = self._start.item(number), self._value.item(number), self._slope.item(number)
+        return value + slope * (a - start), value + slope * (b - start)
+
     def _turn(self, numbers: Ints, times: Floats) -> None:
         """Take up the pieces that hold at these times."""
         over = self.end[numbers] <= times
