@@ -261,6 +261,8 @@ class Assembly:
         end = finished_condition(new)
         if end is None or finished_condition(old) is not None:
             return
+        if end.type != COMPLETE and self.world.has_begun:
+            self.world.recorder.count("jobs_failed")
         workload = self.book.job_groups.get(f"{new.metadata.namespace}/{new.metadata.name}")
         for stream in self.streams.values():
             if stream.workload == workload:

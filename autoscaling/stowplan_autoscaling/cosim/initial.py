@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Collection
 from typing import TYPE_CHECKING, Any, Final
 
@@ -46,7 +45,7 @@ def create_objects(world: World, *, only: Collection[str] = (), without: Collect
         manifest
         for manifest in sorted(world.simulation.objects, key=lambda each: _rank(each.kind))
         if manifest.kind not in {"ScaledObject", *without} and (not only or manifest.kind in only)
-        if manifest.kind != "Node" or manifest.name not in world.simulation.members
+        if not world.simulation.is_machine(manifest)
     ]
     objects = _in_the_past([_object(manifest) for manifest in chosen], world.kernel.now)
     for manifest, obj in zip(chosen, objects, strict=True):
@@ -58,15 +57,13 @@ def create_objects(world: World, *, only: Collection[str] = (), without: Collect
 
 def add_initial_nodes(simulation: LoadedSimulation, provider: Provider) -> None:
     """The nodes that pools begin with: those that are given; the rest of the cheapest type, dealt to the zones."""
-    members = simulation.members
-    for manifest in simulation.of("Node"):
-        if manifest.name in members:
-            provider.add_initial(*members[manifest.name], typed_object(manifest))
-    given = Counter(member.pool.name for member in members.values())
+    nodes = {manifest.name: manifest for manifest in simulation.of("Node")}
     for pool in simulation.pools:
+        for name, (machine, offer) in pool.given.items():
+            provider.add_initial(pool, machine, offer, typed_object(nodes[name]))
         machine, cheapest = pool.cheapest()
         offers = [offer for offer in machine.offers if offer.capacity_type == cheapest.capacity_type]
-        for number in range(given[pool.name], pool.spec.first_count):
+        for number in range(len(pool.given), pool.spec.first_count):
             provider.add_initial(pool, machine, offers[number % len(offers)])
 
 

@@ -103,7 +103,7 @@ class NodePools:
         """The run begins: nodes that are no machine of a pool are paid for from now on."""
         simulation = self._world.simulation
         for manifest in simulation.of("Node"):
-            if manifest.name in simulation.members:
+            if simulation.is_machine(manifest):
                 continue
             labels = labels_of_node(manifest)
             offer = simulation.node_offers.get(manifest.name, _FREE)

@@ -124,6 +124,7 @@ def _values(folder: str, report: RunReport, targets: Mapping[str, str]) -> Itera
     yield "preempted", contention.preempted
     yield "oomKills", contention.oom_kills
     yield "throttled", contention.throttled_core_seconds
+    yield "jobsFailed", contention.jobs_failed
     yield "nodesLost", contention.nodes_lost
     if report.pools:
         yield "interrupted", sum(pool.interrupted for pool in report.pools)

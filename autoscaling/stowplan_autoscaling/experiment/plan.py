@@ -114,6 +114,7 @@ def _usual_goals(loaded: LoadedSimulation) -> tuple[Goal, ...]:
     """
     has_prices = bool(loaded.pools or loaded.node_offers)
     names = [*(["cost"] if has_prices else []), "waiting.p95", "stuck", *(["sloMisses"] if loaded.spec.slo else [])]
+    names += ["jobsFailed"] if loaded.of("Job", "CronJob") else []
     # What is under way at the end counts as not served: a percentage point more of that says nothing.
     served = [Goal(metric="unserved", tolerance="0.01")] if loaded.spec.demand else []
     return (*(Goal(metric=name) for name in names), *served)

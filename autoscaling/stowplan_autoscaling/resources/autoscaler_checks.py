@@ -26,8 +26,8 @@ RESOURCES: Final = ("cpu", "memory")
 
 
 def autoscaler_of(manifest: Manifest) -> HorizontalPodAutoscaler:
-    """The HPA of a manifest, autoscaling/v1 as v2. Raises InputError for what does not decode."""
-    value = without_nulls(manifest.value)
+    """The HPA of a manifest, autoscaling/v1 as v2, without its status. Raises InputError for what does not decode."""
+    value = without_nulls({**manifest.value, "status": None})
     if manifest.api_version == "autoscaling/v1":
         value = _from_v1(value)
     try:

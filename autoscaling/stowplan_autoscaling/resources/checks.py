@@ -14,8 +14,9 @@ from stowplan_scheduler.timestamps import format_time, parse_time
 
 from .autoscaler_checks import check_autoscaler, check_scaled_object_of, rivals
 from .demand import Demand, RunTime
+from .dumps import owner_of
 from .fault_checks import check_faults
-from .findings import near
+from .findings import near, some_of
 from .known import SCALABLE, Known, at_least, unique, within
 from .manifests import Manifest
 from .simulation import SimulationSpec
@@ -89,9 +90,11 @@ def _check_tasks(spec: SimulationSpec, objects: Sequence[Manifest], known: Known
         known.need(task.target, ("Job", "CronJob"), f"spec.workloads.tasks[{index}].target")
         _check_run_time(task.run_time, f"spec.workloads.tasks[{index}].runTime")
     said = {str(task.target) for task in spec.workloads.tasks}
-    for manifest in objects:
-        if manifest.kind in {"Job", "CronJob"} and not manifest.dumped and manifest.described not in said:
-            yield f"{manifest.described}: spec.workloads.tasks does not say how long its pods run: a minute is assumed"
+    # The Jobs of a CronJob go by its name.
+    jobs = [each for each in objects if each.kind in {"Job", "CronJob"} and owner_of(each) not in said]
+    unsaid = [each.described for each in jobs if each.described not in said]
+    if unsaid:
+        yield f"{some_of(unsaid)}: spec.workloads.tasks does not say how long its pods run: a minute is assumed"
 
 
 def _check_run_time(run: RunTime, field: str) -> None:

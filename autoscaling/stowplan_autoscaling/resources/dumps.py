@@ -6,66 +6,102 @@ finished Jobs again, and roll out all pods whose ControllerRevisions they do not
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any, Final
+
+import msgspec
 
 from stowplan_autoscaling.cluster.admission import Admission
 from stowplan_autoscaling.cluster.objects.batch import COMPLETE, FAILED
 from stowplan_autoscaling.cluster.pods import ENDED
+from stowplan_autoscaling.inputs.decode import explain, without_nulls
+from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.workloads import REVISION_HASH_LABEL, template_hash
+from stowplan_scheduler.objects import ObjectMeta, PodStatus, controller_of
+from stowplan_scheduler.timestamps import TimestampError, parse_time
 
+from .autoscaler_checks import autoscaler_of
+from .findings import some_of
+from .known import SCALABLE
 from .manifests import Manifest
 from .merging import merged
 from .typed import typed_object
 
 _WITH_REVISIONS: Final = ("DaemonSet", "StatefulSet")
-_OWNERS: Final = (*_WITH_REVISIONS, "ReplicaSet", "ReplicationController", "Job")
+_HPA: Final = "HorizontalPodAutoscaler"
 
 
-def resumed(objects: Sequence[Manifest]) -> list[Manifest]:
-    """The objects without what is over, with the priority classes that pods show, and with pods that are up to date.
+class _Outline(msgspec.Struct):
+    """What is read here of objects of any kind: their conditions are like those of a pod."""
 
-    Raises InputError.
+    metadata: ObjectMeta
+    status: PodStatus = PodStatus()
+
+
+def resumed(objects: Sequence[Manifest]) -> tuple[list[Manifest], list[str]]:
+    """The objects without what is over, with the priority classes that pods show and with pods that are up to date;
+    and warnings about what a run cannot carry on. Raises InputError.
     """
-    left = [each for each in objects if not (each.dumped and _is_over(each))]
+    scaled = {each.described for each in objects if each.kind == "ScaledObject"}
+    foreign = [each.described for each in objects if _scales_another_kind(each)]
+    left = [
+        each
+        for each in objects
+        # KEDA makes its HPAs anew.
+        if not (_is_over(each) or each.described in foreign or (each.kind == _HPA and owner_of(each) in scaled))
+    ]
     revisions = {each.described: _revision(each) for each in left if each.dumped and each.kind in _WITH_REVISIONS}
+    pods: list[tuple[Manifest, str]] = []
     for index, each in enumerate(left):
-        revision = revisions.get(_owner(each))
-        if revision is not None:
-            patch = {"metadata": {"labels": {REVISION_HASH_LABEL: revision}}}
-            left[index] = replace(each, value=merged(each.value, patch))
-    return [*left, *_priority_classes(left)]
+        if each.kind == "Pod":
+            _check_times(each)
+            pods.append((each, owner := owner_of(each)))
+            if owner in revisions:
+                patch = {"metadata": {"labels": {REVISION_HASH_LABEL: revisions[owner]}}}
+                left[index] = replace(each, value=merged(each.value, patch))
+    warnings = [*_about(foreign, "autoscalers of kinds that are not simulated are left out, {}"), *_doubts(left, pods)]
+    return [*left, *_priority_classes(left)], warnings
 
 
-def without_owners(objects: Sequence[Manifest]) -> Iterator[str]:
-    """A warning if controllers of dumped pods are not among the objects."""
-    missing = sorted(set(map(_owner, objects)) - {"", *(each.described for each in objects)})
-    if missing:
-        more = f" and {len(missing) - 1:,} more" if len(missing) > 1 else ""
-        yield (
-            f"the dump has pods without their controller, {missing[0]}{more}: nobody replaces them, and a Deployment "
-            "makes others beside them; dump replicasets, statefulsets, daemonsets and jobs, too"
-        )
+def owner_of(manifest: Manifest) -> str:
+    """The controller of a dumped object, as `Manifest.described` says it; "" for none, or a node. Raises InputError."""
+    owner = controller_of(_outline(manifest).metadata) if manifest.dumped else None
+    return "" if owner is None or owner.kind == "Node" else f"{owner.kind} {manifest.namespace}/{owner.name}"
+
+
+def _outline(manifest: Manifest) -> _Outline:
+    value = without_nulls({part: manifest.value.get(part) for part in ("metadata", "status")})
+    try:
+        return msgspec.convert(value, _Outline)
+    except msgspec.ValidationError as error:
+        raise InputError.of(manifest.place, manifest.described, explain(error, value)) from None
 
 
 def _is_over(manifest: Manifest) -> bool:
-    if manifest.kind not in {"Pod", "Job"}:
+    if not manifest.dumped or manifest.kind not in {"Pod", "Job"}:
         return False
-    status = manifest.value.get("status") or {}
+    found = _outline(manifest)
     if manifest.kind == "Pod":
-        return status.get("phase") in ENDED or bool(manifest.value["metadata"].get("deletionTimestamp"))
-    conditions = status.get("conditions") or ()
-    return any(each.get("type") in {COMPLETE, FAILED} and each.get("status") == "True" for each in conditions)
+        return found.status.phase in ENDED or bool(found.metadata.deletion_timestamp)
+    return any(each.type in {COMPLETE, FAILED} and each.status == "True" for each in found.status.conditions)
 
 
-def _owner(manifest: Manifest) -> str:
-    """The controller of a dumped pod, as `Manifest.described` says it; "" if it is none that is simulated."""
-    if manifest.dumped and manifest.kind == "Pod":
-        for owner in manifest.value["metadata"].get("ownerReferences") or ():
-            if owner.get("controller") and owner.get("kind") in _OWNERS:
-                return f"{owner['kind']} {manifest.namespace}/{owner.get('name')}"
-    return ""
+def _scales_another_kind(manifest: Manifest) -> bool:
+    is_read = manifest.dumped and manifest.kind == _HPA
+    return is_read and autoscaler_of(manifest).spec.scale_target_ref.kind not in SCALABLE
+
+
+def _check_times(pod: Manifest) -> None:
+    times = {"metadata.creationTimestamp": pod.value["metadata"].get("creationTimestamp")}
+    for index, each in enumerate((pod.value.get("status") or {}).get("conditions") or ()):
+        times[f"status.conditions[{index}].lastTransitionTime"] = each.get("lastTransitionTime")
+    for field, text in times.items():
+        try:
+            if isinstance(text, str) and text:
+                parse_time(text)
+        except TimestampError:
+            raise pod.error(field, f"{shown(text)}: must be a time such as 2026-01-05T00:00:00Z") from None
 
 
 def _revision(manifest: Manifest) -> str:
@@ -91,3 +127,39 @@ def _priority_classes(objects: Sequence[Manifest]) -> Iterator[Manifest]:
                 name=name,
                 value={"metadata": {"name": name}, **value},
             )
+
+
+# ---- warnings ------------------------------------------------------------------------------------------------------
+
+
+def _doubts(objects: Sequence[Manifest], pods: Sequence[tuple[Manifest, str]]) -> Iterator[str]:
+    """`pods`: each with its owner. What gets lost at an eviction would look like a saving."""
+    templates = {each.described: (each.value.get("spec") or {}).get("template") or {} for each in objects}
+    yield from _about(
+        (owner for _, owner in pods if owner and owner not in templates),
+        "pods without their controller, {}: nobody replaces one that is evicted, and a Deployment without its "
+        "ReplicaSets makes others beside them",
+    )
+    yield from _about(
+        (owner for pod, owner in pods if owner in templates and _containers(pod.value) - _containers(templates[owner])),
+        "pods of {} have containers that their template lacks: no webhook gives them to new pods here",
+    )
+    yield from _about(
+        (each.described for each in objects if each.dumped and each.kind == "Node" and _is_unready(each)),
+        "nodes that are not ready stay so, {}: they use up Karpenter's budgets of disruption",
+    )
+
+
+def _about(names: Iterable[str], text: str) -> Iterator[str]:
+    found = sorted(set(names))
+    if found:
+        yield f"the dump: {text.format(some_of(found))}"
+
+
+def _containers(pod: dict[str, Any]) -> set[str]:
+    spec = pod.get("spec") or {}
+    return {each.get("name") for part in ("initContainers", "containers") for each in spec.get(part) or ()}
+
+
+def _is_unready(node: Manifest) -> bool:
+    return any(each.type == "Ready" and each.status != "True" for each in _outline(node).status.conditions)

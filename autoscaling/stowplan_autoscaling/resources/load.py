@@ -30,7 +30,7 @@ from . import checks
 from .api_fields import check_fields
 from .base import duplicate
 from .candidates import BY_CANDIDATES, Candidate, own_changes, with_candidates_as_given, without_effect
-from .dumps import resumed, without_owners
+from .dumps import resumed
 from .findings import field_error, near
 from .loads import Clock, Load, job_of, load_of
 from .manifests import Files, Manifest, Manifests
@@ -39,7 +39,7 @@ from .node_groups import nodes_of
 from .node_labels import check_group
 from .patching import other_work, patched
 from .pool_loading import catalog_types, node_offers, pools_of
-from .pool_members import Member, members_of
+from .pool_members import strangers
 from .pool_use import groups_over_zones, unusable_pools
 from .price_use import doubtful_prices, unused_prices
 from .simulation import API_VERSION, KIND, Simulation, SimulationSpec
@@ -72,8 +72,6 @@ class LoadedSimulation:
     files: str = ""
     pools: tuple[Pool, ...] = ()
     node_offers: Mapping[str, Offer] = field(default_factory=dict)
-    members: Mapping[str, Member] = field(default_factory=dict)
-    """The nodes among `objects` that are machines of pools, by name."""
     prices: PriceBook = NO_PRICES
     candidate: str = ""
     third_party: Mapping[str, PluginFactory] = field(default_factory=dict)
@@ -87,6 +85,10 @@ class LoadedSimulation:
     def spec(self) -> SimulationSpec:
         """What is simulated."""
         return self.simulation.spec
+
+    def is_machine(self, manifest: Manifest) -> bool:
+        """Whether one of its objects is a node of a pool."""
+        return manifest.kind == "Node" and any(manifest.name in pool.given for pool in self.pools)
 
     def of(self, *kinds: str) -> tuple[Manifest, ...]:
         """The objects of some kinds, in order."""
@@ -231,8 +233,7 @@ def _loaded(
     spec = simulation.spec
     manifests = Manifests(files, source)
     _add_objects(manifests, spec)
-    manifests.objects = resumed(manifests.objects)
-    warnings = list(without_owners(manifests.objects))
+    manifests.objects, warnings = resumed(manifests.objects)
     if candidate is not None:
         index = spec.candidates.index(candidate)
         before = manifests.objects
@@ -251,10 +252,9 @@ def _loaded(
         if entry.jobs is not None:
             typed_object(manifests.check(job_of(entry), f"spec.demand[{index}].jobs.template"))
     catalog, prices = _catalog(spec, files), _prices(spec, files)
-    pools = pools_of(spec, catalog, prices.price)
+    pools = pools_of(spec, catalog, prices.price, manifests.objects)
     warnings.extend(unused_prices(prices, (base, spec), catalog, manifests.objects))
-    members, strangers = members_of(pools, manifests.objects)
-    warnings.extend(strangers)
+    warnings.extend(strangers(pools, manifests.objects))
     offers = node_offers(spec, catalog, prices.price, manifests.objects)
     warnings.extend(doubtful_prices(prices, pools, offers, manifests.objects))
     warnings.extend(unusable_pools(pools, manifests.objects, spec.demand))
@@ -271,7 +271,6 @@ def _loaded(
         loads=loads,
         pools=pools,
         node_offers=offers,
-        members=members,
         warnings=tuple(warnings),
         digest=_digest(simulation, files, candidate),
         files=sha256("\n".join(files.digests).encode()).hexdigest(),

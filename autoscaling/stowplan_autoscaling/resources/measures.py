@@ -147,6 +147,7 @@ MEASURES: Final[tuple[Measure, ...]] = (
     Measure("preempted", "preempted", _RISK, "pods", LOWER, "Pods that were removed for others of higher priority."),
     Measure("oomKills", "OOM kills", _RISK, "count", LOWER, "Containers that were killed for memory."),
     Measure("throttled", "throttled", _RISK, "core s", LOWER, "Core seconds that containers wanted and did not get."),
+    Measure("jobsFailed", "Jobs failed", _RISK, "count", LOWER, "Jobs that were given up."),
     Measure("nodesLost", "nodes lost", _RISK, "nodes", LOWER, "Nodes that fell silent."),
     Measure("interrupted", "spot interruptions", _RISK, "nodes", LOWER, "Nodes that the provider took back."),
     Measure(

@@ -30,7 +30,7 @@ from .manifests import Manifest
 from .node_groups import GROUP_LABEL, MAX_PODS, allocatable_of
 from .node_labels import check_labels, check_taints, check_value
 from .node_pools import NEVER, InstanceType, NodePool
-from .pool_members import offering_of
+from .pool_members import Labels, completed, members_of, offering_of
 from .simulation import SimulationSpec
 from .values import parse_duration
 
@@ -46,7 +46,9 @@ KARPENTER_ZONE: Final = "zone-a"
 _DURATIONS: Final = ("consolidate_after", "expire_after")
 
 
-def pools_of(spec: SimulationSpec, catalog: Mapping[str, MachineType], price_of: PriceOf) -> tuple[Pool, ...]:
+def pools_of(
+    spec: SimulationSpec, catalog: Mapping[str, MachineType], price_of: PriceOf, objects: Sequence[Manifest] = ()
+) -> tuple[Pool, ...]:
     """The pools of a simulation. `catalog`: the types of spec.instanceTypesFile. Raises FieldError."""
     types = _types(spec, catalog)
     names = [group.name for group in spec.cluster.node_groups]
@@ -58,7 +60,9 @@ def pools_of(spec: SimulationSpec, catalog: Mapping[str, MachineType], price_of:
         names.append(pool.name)
         _check_engine(pool, spec, field)
         _check_durations(pool, field)
-        made = _pool(pool, spec, types, price_of, field)
+        members = members_of(pool.name, objects)
+        made = _pool(completed(pool, members.values(), types.values()), spec, types, price_of, field)
+        made = replace(made, given=_given(made, members, types, price_of))
         found.append(replace(made, changes=tuple(_changes(made, spec, types, price_of, field))))
         _check_limits(found[-1], field)
     _check_stock_outs(spec, [replace(pool, types=pool.all_types) for pool in found], types)
@@ -80,6 +84,20 @@ def _pool(
         message = f"{len(machines)} types: nodes of one pool are alike for the Cluster Autoscaler: give it one"
         raise FieldError(f"{field}.instanceTypes", message)
     return Pool(spec=pool, types=machines)
+
+
+def _given(
+    pool: Pool, members: Mapping[str, Labels], types: Mapping[str, MachineType], price_of: PriceOf
+) -> dict[str, tuple[MachineType, Offer]]:
+    """The members whose type and price are known."""
+    found: dict[str, tuple[MachineType, Offer]] = {}
+    for node, labels in members.items():
+        name, zone, terms = offering_of(labels)
+        zone = zone or pool.cheapest()[1].zone
+        price = _price(types[name], zone, terms, price_of) if name in types else None
+        if price is not None:
+            found[node] = types[name], Offer(zone, terms, price)
+    return found
 
 
 def _changes(
@@ -109,9 +127,7 @@ def node_offers(
         name, zone, terms = offering_of(labels)
         price = of_groups.get(labels.get(GROUP_LABEL, ""))
         if price is None:
-            price = price_of(name, zone, terms)
-        if price is None and name in types:
-            price = _list_price(types[name], zone, terms)
+            price = _price(types[name], zone, terms, price_of) if name in types else price_of(name, zone, terms)
         if price is not None:
             found[node.name] = Offer(zone, terms, price)
     return found
@@ -188,8 +204,7 @@ def _with_offers(
     offers = []
     for zone in zones:
         for capacity_type in pool.capacity_types:
-            price = price_of(machine.name, zone, capacity_type)
-            price = _list_price(machine, zone, capacity_type) if price is None else price
+            price = _price(machine, zone, capacity_type, price_of)
             if price is not None:
                 offers.append(Offer(zone, capacity_type, price))
     if not offers:
@@ -202,8 +217,11 @@ def _with_offers(
     return replace(machine, offers=tuple(offers))
 
 
-def _list_price(machine: MachineType, zone: str, capacity_type: str) -> float | None:
-    """Of the type itself: in that zone, or in any."""
+def _price(machine: MachineType, zone: str, capacity_type: str, price_of: PriceOf) -> float | None:
+    """That of the book, else of the type itself: in that zone, or in any."""
+    price = price_of(machine.name, zone, capacity_type)
+    if price is not None:
+        return price
     fitting = [offer for offer in machine.offers if offer.capacity_type == capacity_type and offer.zone in {zone, ""}]
     fitting = fitting or [offer for offer in machine.offers if offer.capacity_type == capacity_type]
     return min((offer.price for offer in fitting), default=None)
@@ -237,7 +255,7 @@ def _check_limits(pool: Pool, field: str) -> None:
         ]
         for machine in pool.all_types
     ]
-    if all(beyond) and not pool.spec.first_count:
+    if all(beyond) and not (pool.spec.first_count or pool.given):
         raise FieldError(f"{field}.limits", f"the pool can never have a node: {beyond[0][0]}")
 
 

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Mapping, Sequence
-from typing import Final, NamedTuple
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from typing import Final
 
 from stowplan_autoscaling.prices import Offering
 from stowplan_autoscaling.supply.pools import (
@@ -13,15 +12,17 @@ from stowplan_autoscaling.supply.pools import (
     KARPENTER_POOL_LABEL,
     ON_DEMAND,
     POOL_LABEL,
+    REGION_LABEL,
     SPOT,
     ZONE_LABEL,
     MachineType,
-    Offer,
     Pool,
 )
 
+from .findings import some_of
 from .known import labels_of_node
 from .manifests import Manifest
+from .node_pools import NodePool
 
 _POOL_LABELS: Final = (
     POOL_LABEL,
@@ -40,46 +41,54 @@ _SPOT_LABELS: Final = frozenset(
 )
 
 
-class Member(NamedTuple):
-    """What a node is to its pool."""
+_OF_MACHINES: Final = ("kubernetes.io", "karpenter.", "topology.", "stowplan.io")
+"""Labels with one of these in their names follow from the machine or its place; the region is the same for all."""
 
-    pool: Pool
-    machine: MachineType
-    offer: Offer
+Labels = Mapping[str, str]
 
 
-def offering_of(labels: Mapping[str, str]) -> Offering:
+def offering_of(labels: Labels) -> Offering:
     """What a node was bought as, as Karpenter, EKS, GKE and AKS say it."""
     terms = ON_DEMAND if _SPOT_LABELS.isdisjoint(labels.items()) else SPOT
     return Offering(labels.get(INSTANCE_TYPE_LABEL, ""), labels.get(ZONE_LABEL, ""), terms)
 
 
-def members_of(pools: Sequence[Pool], objects: Sequence[Manifest]) -> tuple[dict[str, Member], list[str]]:
-    """The members by name of the node, and warnings about nodes that their pool could not have bought."""
-    by_name = {pool.name: pool for pool in pools}
-    found: dict[str, Member] = {}
-    strangers: Counter[tuple[str, Offering]] = Counter()
-    for manifest in objects:
-        labels = labels_of_node(manifest)
-        pool = next((by_name[labels[key]] for key in _POOL_LABELS if labels.get(key) in by_name), None)
-        if pool is None:
-            continue
-        offering = offering_of(labels)
-        member = _member(pool, offering)
-        if member is None:
-            strangers[pool.name, offering] += 1
-        else:
-            found[manifest.name] = member
-    return found, [
-        f"spec.nodePools: {name} has no {kind or 'machine without a type'} {terms} in {zone or 'no zone'}: nodes like "
-        f"that with its name stay as they are ({count:,}); add it to instanceTypes, capacityTypes and zones"
-        for (name, (kind, zone, terms)), count in strangers.items()
-    ]
+def members_of(name: str, objects: Sequence[Manifest]) -> dict[str, Labels]:
+    """The nodes that name a pool, with their labels; of several labels that name one the first counts."""
+    nodes = {manifest.name: labels_of_node(manifest) for manifest in objects if manifest.kind == "Node"}
+    return {
+        node: labels
+        for node, labels in nodes.items()
+        if next((labels[key] for key in _POOL_LABELS if key in labels), "") == name
+    }
 
 
-def _member(pool: Pool, offering: Offering) -> Member | None:
-    for machine in pool.types:
-        for offer in machine.offers:
-            if (machine.name, offer.zone or offering.zone, offer.capacity_type) == offering:
-                return Member(pool, machine, offer)
-    return None
+def completed(pool: NodePool, members: Collection[Labels], types: Iterable[MachineType]) -> NodePool:
+    """The pool with what its members tell of it: their zones if it names none, and the labels that they share.
+
+    Pods select nodes by these, and the Cluster Autoscaler takes new nodes to be like those that are there.
+    """
+    if not members:
+        return pool
+    of_types = {key for machine in types for key in machine.labels}
+    first, *others = members
+    shared = {
+        key: value
+        for key, value in first.items()
+        if all(each.get(key) == value for each in others) and key not in of_types
+        if key == REGION_LABEL or not any(part in key for part in _OF_MACHINES)
+    }
+    zones = pool.zones or tuple(sorted({each[ZONE_LABEL] for each in members if each.get(ZONE_LABEL)}))
+    return pool.model_copy(update={"zones": zones, "labels": {**shared, **pool.labels}})
+
+
+def strangers(pools: Sequence[Pool], objects: Sequence[Manifest]) -> Iterator[str]:
+    """A warning for each pool that could not take all the nodes which name it."""
+    for pool in pools:
+        left = [offering_of(each) for node, each in members_of(pool.name, objects).items() if node not in pool.given]
+        if left:
+            kinds = some_of(sorted({f"{each.instance_type or 'no type'} {each.capacity_type}" for each in left}))
+            yield (
+                f"spec.cluster: nodes that name {pool.name} stay as they are ({len(left):,}): {kinds} must be among "
+                "spec.instanceTypes, with a price"
+            )

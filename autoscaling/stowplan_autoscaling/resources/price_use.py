@@ -9,6 +9,7 @@ from stowplan_autoscaling.inputs.errors import shown
 from stowplan_autoscaling.prices import PriceBook
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, SPOT, Offer, Pool
 
+from .findings import some_of
 from .manifests import Manifest
 from .simulation import SimulationSpec
 
@@ -85,5 +86,4 @@ def _texts(value: Any) -> Iterator[str]:
 
 
 def _listed(names: Sequence[str]) -> str:
-    more = f" and {len(names) - _MOST_NAMES:,} more" if len(names) > _MOST_NAMES else ""
-    return ", ".join(map(shown, names[:_MOST_NAMES])) + more
+    return some_of([shown(name) for name in names], _MOST_NAMES)

@@ -1,7 +1,7 @@
 """The objects of a simulation in the types of the virtual cluster, so that a run meets none it cannot read.
 
 `typed_object` is what the run begins with. The status of an object other than a node or a pod is dropped: controllers
-write it anew.
+write it anew, but for what they cannot find out again of a dump.
 """
 
 from __future__ import annotations
@@ -45,6 +45,7 @@ OWN_READERS: Final = ("HorizontalPodAutoscaler", "ScaledObject")
 """Kinds that `autoscaler_checks.autoscaler_of` and `scaled_object_of` read."""
 
 _WITH_STATUS: Final = ("Node", "Pod")
+_REMEMBERED: Final = {"Job": ("succeeded", "failed", "completedIndexes", "failedIndexes"), "CronJob": ("active",)}
 
 
 def typed_object(manifest: Manifest) -> Any:
@@ -52,7 +53,9 @@ def typed_object(manifest: Manifest) -> Any:
     kind = TYPES.get(manifest.kind) or KINDS[manifest.kind].type
     value = without_nulls(manifest.value)
     if manifest.kind not in _WITH_STATUS:
-        value.pop("status", None)
+        status = value.pop("status", None)
+        if manifest.dumped and manifest.kind in _REMEMBERED and isinstance(status, dict):
+            value["status"] = {name: status[name] for name in _REMEMBERED[manifest.kind] if name in status}
     try:
         found = msgspec.convert(value, kind)
         if not manifest.dumped:

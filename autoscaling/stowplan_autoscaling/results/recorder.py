@@ -70,7 +70,7 @@ _MOST_ROWS: Final = 8192
 
 _Named = TypeVar("_Named", WorkloadSample, ServiceSample, AutoscalerSample, PodRecord)
 
-Count = Literal["oom_kills", "evictions", "preempted", "nodes_lost", "throttled_core_seconds"]
+Count = Literal["oom_kills", "evictions", "preempted", "nodes_lost", "jobs_failed", "throttled_core_seconds"]
 
 
 class UnfinishedError(RuntimeError):
@@ -382,6 +382,7 @@ class Recorder:
                 evictions=self._counts["evictions"],
                 preempted=self._counts["preempted"],
                 nodes_lost=self._counts["nodes_lost"],
+                jobs_failed=self._counts["jobs_failed"],
             ),
             events=dict(sorted(self._events.items())),
             pools=self._pool_reports(seconds),
@@ -390,7 +391,7 @@ class Recorder:
             findings=(
                 *(found for name in sorted(self._pools) for found in self._pools[name].findings(seconds)),
                 *self._supply.texts(seconds),
-                *workload_findings(workloads, autoscalers),
+                *workload_findings(workloads, autoscalers, self._counts["jobs_failed"]),
             ),
         )
 

@@ -233,6 +233,7 @@ class ContentionReport(ReportPart, frozen=True, kw_only=True):
     evictions: int = 0
     preempted: int = 0
     nodes_lost: int = 0
+    jobs_failed: int = 0
 
 
 class RunReport(ReportPart, frozen=True, kw_only=True):

@@ -11,6 +11,7 @@ from bisect import bisect_right
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.resources.findings import some_of
 from stowplan_autoscaling.resources.values import format_duration
 
 from .records import ClusterSample, NodeRecord, PodRecord, SupplyRecord
@@ -19,7 +20,6 @@ WORTH_TELLING: Final = 60.0
 """Pods that no pool can take are a finding once one of them has waited for so many seconds."""
 STUCK: Final = 600.0
 """A pod is stuck that has no node at the end of a run, so many seconds or more after it was made."""
-_MOST_NAMES: Final = 3
 _MOST_POOLS: Final = 3
 _NANO: Final = 10**9
 
@@ -180,12 +180,6 @@ class SupplyFindings:
 
     def _was_refused(self, begin: float, end: float) -> bool:
         return any(begin <= seconds <= end for seconds in self._refused)
-
-
-def some_of(names: Sequence[str]) -> str:
-    """The first few, and how many more there are."""
-    more = len(names[_MOST_NAMES:])
-    return ", ".join(names[:_MOST_NAMES]) + f" and {more} more" * bool(more)
 
 
 def _minutes(seconds: float) -> str:

@@ -5,16 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from stowplan_autoscaling.resources.findings import some_of
+
 from .report import AutoscalerReport, WorkloadReport
-from .supply_findings import some_of
 
 BLIND_SHARE: Final = 0.1
 BLIND_SYNCS: Final = 20
 """An autoscaler is a finding without metrics in this share of its syncs, and in so many: each has none at first."""
 
 
-def workload_findings(workloads: Sequence[WorkloadReport], autoscalers: Sequence[AutoscalerReport]) -> Iterator[str]:
-    """Replicas that were never made, and autoscalers without metrics; one sentence each."""
+def workload_findings(
+    workloads: Sequence[WorkloadReport], autoscalers: Sequence[AutoscalerReport], jobs_failed: int
+) -> Iterator[str]:
+    """Jobs that failed, replicas that were never made, and autoscalers without metrics; one sentence each."""
+    if jobs_failed:
+        yield f"Jobs have failed: {jobs_failed:,} in all; pods.csv says how their pods ended"
     short = [each for each in workloads if each.never_made]
     if short:
         yield (

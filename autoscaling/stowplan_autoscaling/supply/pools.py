@@ -21,6 +21,7 @@ SPOT: Final = "spot"
 
 POOL_LABEL: Final = "stowplan.io/node-pool"
 ZONE_LABEL: Final = "topology.kubernetes.io/zone"
+REGION_LABEL: Final = "topology.kubernetes.io/region"
 INSTANCE_TYPE_LABEL: Final = "node.kubernetes.io/instance-type"
 CAPACITY_TYPE_LABEL: Final = "karpenter.sh/capacity-type"
 KARPENTER_POOL_LABEL: Final = "karpenter.sh/nodepool"
@@ -54,12 +55,14 @@ class MachineType:
 class Pool:
     """A pool with its types, each with the offers that the pool may use, by name of the type. `spec` says the rest.
 
-    `changes`: what becomes of it during the run, by time in nanoseconds from the start of the run.
+    `changes`: what becomes of it during the run, by time in nanoseconds from the start of the run. `given`: the
+    nodes among the simulation's objects that are its machines, by name; it need not buy such ones any more.
     """
 
     spec: NodePool
     types: tuple[MachineType, ...]
     changes: tuple[tuple[int, Pool], ...] = ()
+    given: Mapping[str, tuple[MachineType, Offer]] = field(default_factory=dict)
     taints: tuple[Taint, ...] = field(init=False)
     """Those of every node."""
     startup_taints: tuple[Taint, ...] = field(init=False)
@@ -88,17 +91,23 @@ class Pool:
         return {**labels, **machine.labels, **self.spec.labels}
 
     @property
+    def may_drift(self) -> bool:
+        """Whether it can have machines that are not what it asks for."""
+        return bool(self.changes or self.given)
+
+    @property
     def all_types(self) -> tuple[MachineType, ...]:
-        """The types with the offers that the pool may use now or after any of its changes, by name of the type."""
-        if not self.changes:
+        """The types with the offers that the pool has or may use at any time, by name of the type."""
+        if not self.may_drift:
             return self.types
         found: dict[str, MachineType] = {}
-        for each in (self, *(after for _, after in self.changes)):
-            for machine in each.types:
-                known = found.get(machine.name)
-                offers = () if known is None else known.offers
-                more = tuple(offer for offer in machine.offers if offer not in offers)
-                found[machine.name] = replace(machine, offers=(*offers, *more))
+        later = (machine for _, after in self.changes for machine in after.types)
+        given = (replace(machine, offers=(offer,)) for machine, offer in self.given.values())
+        for machine in (*self.types, *later, *given):
+            known = found.get(machine.name)
+            offers = () if known is None else known.offers
+            more = tuple(offer for offer in machine.offers if offer not in offers)
+            found[machine.name] = replace(machine, offers=(*offers, *more))
         return tuple(found[name] for name in sorted(found))
 
     def cheapest(self) -> tuple[MachineType, Offer]:

@@ -131,6 +131,8 @@ def test_work_that_is_evicted_is_not_done(tmp_path: Path) -> None:
     assert [row.end for row in played.rows(PodRecord)] == ["Evicted", "Evicted"]
     (service,) = played.report.services
     assert (service.offered, service.served, service.failed) == pytest.approx((1, 0, 1))
+    assert played.report.contention.jobs_failed == 1
+    assert played.report.findings[-1].startswith("Jobs have failed: 1 in all")
 
 
 def test_pods_with_other_requests_meet_the_same_luck(tmp_path: Path) -> None:

@@ -115,8 +115,116 @@ def test_nodes_that_name_a_pool_are_its_machines(tmp_path: Path, engine: str) ->
     assert not played.report.warnings
 
 
-def test_nodes_that_their_pool_could_not_have_bought_stay_with_a_warning(tmp_path: Path) -> None:
-    report = play(tmp_path, pooled(*members("m8"), pool={"zones": ["a"]})).report
-    (warning,) = report.warnings
-    assert "general has no m8 on-demand in a" in warning
+def test_nodes_of_a_type_that_nobody_knows_stay_with_a_warning(tmp_path: Path) -> None:
+    report = play(tmp_path, pooled(*members("x9"))).report
+    assert "nodes that name general stay as they are (3): x9 on-demand" in report.warnings[0]
     assert report.cluster.nodes.final == 3
+
+
+@pytest.mark.parametrize(
+    ("engine", "pool", "left"),
+    [
+        ("karpenter", {}, ("ip-1", "m4", 0.2)),
+        ("karpenter", {"limits": {"cpu": "0"}}, ("ip-1", "m4", 0.2)),
+        ("karpenter", {"instanceTypes": ["m8"]}, ("general-1", "m8", 0.36)),
+        ("karpenter", {"capacityTypes": ["spot"]}, ("general-1", "m4", 0.1)),
+        ("clusterAutoscaler", {"instanceTypes": ["m8"]}, ("ip-1", "m4", 0.2)),
+    ],
+)
+def test_nodes_belong_to_their_pool_though_it_buys_others_now(
+    tmp_path: Path, engine: str, pool: dict[str, Any], left: tuple[str, str, float]
+) -> None:
+    """To Karpenter they have drifted then. A pool that names no zones has theirs."""
+    rows = play(tmp_path, pooled(*members("m4"), engine=engine, pool=pool, duration="1h")).rows(NodeRecord)
+    assert [(row.node, row.instance_type, row.price) for row in rows if row.ended is None] == [left]
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_new_nodes_have_the_labels_that_the_given_ones_of_their_pool_share(tmp_path: Path, engine: str) -> None:
+    shared = {"eks.amazonaws.com/nodegroup": "general", "team": "shop"}
+    web = deployment(replicas=10)
+    web["spec"]["template"]["spec"]["nodeSelector"] = shared
+    nodes = [node(name, {**shared, TYPE: "m4", "rack": name, "karpenter.k8s.aws/instance-cpu": "4"}) for name in "ab"]
+    played = play(tmp_path, pooled(*nodes, web, engine=engine))
+    assert (len(played.rows(NodeRecord)), played.report.workloads[0].ready.final) == (3, 10)
+    assert played.run.assembly.world.simulation.pools[0].spec.labels == shared
+
+
+def warnings_of(folder: Path, *objects: dict[str, Any]) -> str:
+    return "\n".join(load_simulation(write(folder, scene(*objects))).warnings)
+
+
+def test_what_a_run_cannot_carry_on_is_a_warning(tmp_path: Path) -> None:
+    workload, pod = dumped(of_kind("ReplicaSet"))
+    pod["spec"]["containers"] = [*pod["spec"]["containers"], {"name": "proxy", "image": "proxy"}]
+    assert "pods of ReplicaSet shop/web have containers that their template lacks" in warnings_of(
+        tmp_path, workload, pod
+    )
+    pod["metadata"]["ownerReferences"][0]["kind"] = "Cluster"
+    assert "without their controller, Cluster shop/web" in warnings_of(tmp_path, pod)
+    pod["metadata"]["ownerReferences"][0]["kind"] = "Node"
+    assert not warnings_of(tmp_path, pod)
+    broken = node("broken")
+    broken["metadata"]["uid"], broken["status"]["conditions"][0]["status"] = "broken", "False"
+    assert "not ready stay so, Node broken" in warnings_of(tmp_path, broken)
+    assert "Job shop/job: spec.workloads.tasks does not say" in warnings_of(tmp_path, *dumped(job("1")))
+
+
+def test_dumped_autoscalers_are_read_unless_they_are_kedas_or_scale_what_is_not_simulated(tmp_path: Path) -> None:
+    status = {
+        "conditions": [{"type": "AbleToScale", "status": "True", "lastTransitionTime": OLD}],
+        "lastScaleTime": OLD,
+    }
+    scalers: list[dict[str, Any]] = [{**hpa(name), "status": status} for name in ("web", "keda", "rollout")]
+    for each in scalers:
+        each["metadata"]["uid"] = each["metadata"]["name"]
+    scalers[1]["metadata"]["ownerReferences"] = [{"kind": "ScaledObject", "name": "keda", "controller": True}]
+    scalers[2]["spec"]["scaleTargetRef"]["kind"] = "Rollout"
+    trigger = {"type": "cpu", "metricType": "Utilization", "metadata": {"value": "50"}}
+    scaled = {
+        "apiVersion": "keda.sh/v1alpha1",
+        "kind": "ScaledObject",
+        "metadata": {"name": "keda", "namespace": "shop", "uid": "s"},
+        "spec": {"scaleTargetRef": {"name": "keda"}, "minReplicaCount": 1, "triggers": [trigger]},
+        "status": status,
+    }
+    report = play(tmp_path, scene(deployment(), deployment("keda"), *scalers, scaled)).report
+    assert [each.autoscaler for each in report.autoscalers] == ["shop/keda-hpa-keda", "shop/web"]
+    assert "HorizontalPodAutoscaler shop/rollout" in report.warnings[0]
+
+
+def test_a_job_under_way_keeps_what_it_has_done_and_holds_its_cron_job_back(tmp_path: Path) -> None:
+    """Three of four completions are done; the last one takes five minutes, in which no other Job may begin."""
+    spec = {"schedule": "1 * * * *", "concurrencyPolicy": "Forbid", "startingDeadlineSeconds": 30}
+    cron = {**job("1"), "kind": "CronJob", "spec": {**spec, "jobTemplate": {"spec": job("1")["spec"]}}}
+    cron["metadata"]["uid"] = "c"
+    cron["status"] = {"active": [{"name": "job", "uid": "job"}], "lastScheduleTime": OLD}
+    running, pod = dumped(job("1"))
+    running["metadata"]["ownerReferences"] = [
+        {"apiVersion": "batch/v1", "kind": "CronJob", "name": "job", "uid": "c", "controller": True}
+    ]
+    running["spec"]["completions"], running["status"] = 4, {"succeeded": 3, "active": 1, "startTime": OLD}
+    pod["metadata"]["finalizers"] = ["batch.kubernetes.io/job-tracking"]
+    document = scene(cron, running, pod)
+    target = {"kind": "CronJob", "namespace": "shop", "name": "job"}
+    document["spec"]["workloads"]["tasks"] = [{"target": target, "runTime": {"median": "5m"}}]
+    assert ends(tmp_path, document) == [("shop/job-0", "Succeeded")]
+
+
+def test_a_pod_keeps_its_priority_though_there_is_a_default_class_now(tmp_path: Path) -> None:
+    default = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "usual"}}
+    objects = {**default, "value": 5, "globalDefault": True}, *dumped(of_kind("ReplicaSet"), priority=0)
+    assert ends(tmp_path, scene(*objects)) == [("shop/web-0", "Running")]
+
+
+@pytest.mark.parametrize("status", ["x", {"conditions": [None]}, {"succeeded": "many"}])
+def test_a_status_that_is_none_is_an_error(tmp_path: Path, status: Any) -> None:
+    with pytest.raises(InputError, match="Job shop/job: status"):
+        warnings_of(tmp_path, {**dumped(job("1"))[0], "status": status})
+
+
+def test_a_time_that_is_none_is_an_error(tmp_path: Path) -> None:
+    _, pod = dumped(of_kind("ReplicaSet"))
+    pod["metadata"]["creationTimestamp"] = "yesterday"
+    with pytest.raises(InputError, match=r"metadata\.creationTimestamp"):
+        warnings_of(tmp_path, pod)

@@ -152,6 +152,9 @@ class Admission:
         return _Template(pod.spec, changed.spec, annotation, next(filter(None, refusals), ""))
 
     def _prioritised(self, pod: ClusterPod) -> ClusterPod:
+        if pod.created and pod.spec.priority is not None:
+            # One of a dump was admitted long ago, when classes may have been others.
+            return pod
         classes = self._server.all(_PRIORITY_CLASS).values() if self._server is not None else ()
         try:
             return cast(ClusterPod, resolve_priority(pod, classes, strict=True))

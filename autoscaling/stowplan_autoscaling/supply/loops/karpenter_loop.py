@@ -114,6 +114,8 @@ class KarpenterLoop:
             self._claim(machine, self._node_pools[machine.pool.name])
             self._claims.label(machine.node, REGISTERED, INITIALIZED)
             self._claims.initialized(machine)
+            if machine.node in machine.pool.given:
+                self._claims.mark_drifted(machine.node)
         self._drift.start()
         self._kernel.at(self._kernel.now, self._disrupt)
 

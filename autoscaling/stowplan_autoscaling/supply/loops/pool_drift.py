@@ -61,9 +61,9 @@ class PoolDrift:
         self._log = log
         self._specs = {pool.name: pool.spec for pool in pools}
         self._said: dict[tuple[str, str], str] = {}
-        self.changing = {pool.name for pool in pools if pool.changes}
-        """Names of the pools that change at some time."""
-        self.node_pools = {pool.name: node_pool_of(pool, names_types=bool(pool.changes)) for pool in pools}
+        self.changing = {pool.name for pool in pools if pool.may_drift}
+        """Names of the pools that change at some time, or may have since their nodes came."""
+        self.node_pools = {pool.name: node_pool_of(pool, names_types=pool.may_drift) for pool in pools}
         """By name."""
 
     def start(self) -> None:
