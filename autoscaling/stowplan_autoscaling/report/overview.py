@@ -124,5 +124,5 @@ def _overlay_words(curves: dict[str, CurveReport]) -> str:
     parts: list[str] = []
     for name, curve in curves.items():
         mean = sum(curve.median) / len(curve.median)
-        parts.append(f"{name} {short(mean, curve.unit)} on average")
-    return "; ".join(parts) + "."
+        parts.append(f"{name} {short(mean, curve.unit)}")
+    return "mean over time: " + "; ".join(parts) + "."

@@ -112,7 +112,7 @@ def _over_time(comparison: ComparisonReport, these: Series, choices: Sequence[st
             parts = ("requested", "used", "stranded")
             hover(made, line, [(part, f"@{resource}_{part}{index}{{0.0%}}") for part in parts])
         figures.append(made)
-        means = {part: _mean(columns[f"{resource}_{part}0"]) for part in ("requested", "used", "stranded")}
+        means = {part: _mean(these, choices[0], resource, part) for part in ("requested", "used", "stranded")}
         words.append(
             f"{pool_name(choices[0])}: on average {amount(means['requested'], 'share')} requested, "
             f"{amount(means['used'], 'share')} used, {amount(means['stranded'], 'share')} stranded."
@@ -128,19 +128,20 @@ def _over_time(comparison: ComparisonReport, these: Series, choices: Sequence[st
     return [entries, *(panel(title, "", place, said) for title, place, said in zip(titles, places, words, strict=True))]
 
 
-def _mean(values: Floats) -> float:
-    return float(np.nanmean(values)) if values.size and not np.isnan(values).all() else 0.0
+def _column(these: Series, name: str, resource: str, part: str) -> Floats:
+    return these.total(f"{resource}_{part}") if name == ALL else these.of(name, f"{resource}_{part}")
+
+
+def _mean(these: Series, name: str, resource: str, part: str) -> float:
+    """A part of all that was allocatable over the run, as in the table of metrics."""
+    whole = np.nansum(_column(these, name, resource, "allocatable"))
+    return float(np.nansum(_column(these, name, resource, part)) / whole) if whole else 0.0
 
 
 def _share(these: Series, name: str, resource: str, part: str) -> Floats:
     """A part of what is allocatable; nothing where there is no node."""
-
-    def column(what: str) -> Floats:
-        found = f"{resource}_{what}"
-        return these.total(found) if name == ALL else these.of(name, found)
-
-    whole = column("allocatable")
-    return np.divide(column(part), whole, out=np.full_like(whole, np.nan), where=whole > 0)
+    whole = _column(these, name, resource, "allocatable")
+    return np.divide(_column(these, name, resource, part), whole, out=np.full_like(whole, np.nan), where=whole > 0)
 
 
 # ---- single nodes --------------------------------------------------------------------------------------------------

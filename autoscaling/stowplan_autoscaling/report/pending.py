@@ -87,7 +87,8 @@ def build(
         limits += [f"{title} at most {seconds(limit)}" for title, limit in goals]
         shown.append((question, _words(found)))
     if not shown:
-        return section("pending", "Pending", "No run can be read.")
+        is_read = any(one.runs for one in runs)
+        return section("pending", "Pending", "No pod had to wait during the run." if is_read else "No run can be read.")
     places = documents.add(figures, [f"{question.title}: {words}" for question, words in shown])
     entries = [key(palette.of(index), one.name, "line") for index, one in enumerate(comparison.candidates)]
     if limits:

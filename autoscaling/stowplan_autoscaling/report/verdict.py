@@ -210,10 +210,11 @@ def _goal_title(goal: GoalReport, metric: MetricReport | None) -> Child:
     if goal.limit is not None:
         sign = "at least" if metric.better == "higher" else "at most"
         limit = tag("small", f"{sign} {amount(goal.limit, metric.unit)}")
+    of = " of what missed it" if goal.metric.startswith("slo.") and goal.tolerance.endswith("%") else ""
     return (
         metric.title,
         limit,
-        tag("small", f"less than {goal.tolerance} is no difference") if goal.tolerance else None,
+        tag("small", f"less than {goal.tolerance}{of} is no difference") if goal.tolerance else None,
     )
 
 

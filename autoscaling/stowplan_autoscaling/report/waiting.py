@@ -48,7 +48,7 @@ def build(runs: Sequence[CandidateRuns], pods: Mapping[str, Sequence[Pods]]) -> 
         "tail is what a target misses, so it has a bar of its own."
     )
     if not rows:
-        return section("waiting", "Why pods waited", lead, tag("p", "No pod became ready.", class_="empty"))
+        return section("waiting", "Why pods waited", lead, tag("p", "No new pod became ready.", class_="empty"))
     longest = max(float(split.sum()) for _, _, split, _ in rows)
     entries = legend(*(key(palette.WAITING[part], f"{part}: {WORDS[part]}") for part in PARTS))
     bars = [_bar(name, title, split, count, longest) for name, title, split, count in rows]

@@ -22,6 +22,7 @@ from stowplan_autoscaling.supply.pools import (
 from .findings import some_of
 from .known import labels_of_node
 from .manifests import Manifest
+from .node_groups import GROUP_LABEL
 from .node_pools import NodePool
 
 _POOL_LABELS: Final = (
@@ -54,12 +55,12 @@ def offering_of(labels: Labels) -> Offering:
 
 
 def members_of(name: str, objects: Sequence[Manifest]) -> dict[str, Labels]:
-    """The nodes that name a pool, with their labels; of several labels that name one the first counts."""
+    """The nodes that name a pool, with their labels; the first label that names one counts. Node groups stay apart."""
     nodes = {manifest.name: labels_of_node(manifest) for manifest in objects if manifest.kind == "Node"}
     return {
         node: labels
         for node, labels in nodes.items()
-        if next((labels[key] for key in _POOL_LABELS if key in labels), "") == name
+        if GROUP_LABEL not in labels and next((labels[key] for key in _POOL_LABELS if key in labels), "") == name
     }
 
 

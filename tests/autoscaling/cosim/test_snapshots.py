@@ -150,6 +150,14 @@ def test_new_nodes_have_the_labels_that_the_given_ones_of_their_pool_share(tmp_p
     assert played.run.assembly.world.simulation.pools[0].spec.labels == shared
 
 
+def test_a_node_group_stays_as_it_is_whatever_its_labels_name(tmp_path: Path) -> None:
+    document = pooled()
+    labels = {"eks.amazonaws.com/nodegroup": "general"}
+    group = {"name": "fixed", "count": 2, "capacity": {"cpu": "4"}, "instanceType": "m4", "labels": labels}
+    document["spec"]["cluster"] = {"nodeGroups": [group]}
+    assert play(tmp_path, document).report.cluster.nodes.final == 2
+
+
 def warnings_of(folder: Path, *objects: dict[str, Any]) -> str:
     return "\n".join(load_simulation(write(folder, scene(*objects))).warnings)
 

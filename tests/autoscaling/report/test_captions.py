@@ -1,0 +1,57 @@
+"""What a page says in words of real runs agrees with their numbers."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from autoscaling.cosim.scenes import deployment
+from autoscaling.cosim.test_accounts import job
+from autoscaling.cosim.test_supply import pooled
+from stowplan_autoscaling.experiment import LocalExecutor, compare, plan_of, read_comparison
+from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, ComparisonReport
+from stowplan_autoscaling.report import write_report
+from support.simulations import write
+
+
+def reported(folder: Path, document: dict[str, Any], *candidates: dict[str, Any]) -> tuple[ComparisonReport, str]:
+    document["spec"].update(seeds=1, candidates=[{"name": "today"}, *candidates])
+    compare(plan_of(write(folder, document)), str(folder / "out"), LocalExecutor(1))
+    report = read_comparison((folder / "out" / COMPARISON_FILE).read_bytes())
+    write_report(report, str(folder / "out"), str(folder / "page.html"))
+    return report, (folder / "page.html").read_text()
+
+
+def test_where_all_was_up_before_the_run_nobody_has_waited(tmp_path: Path) -> None:
+    report, page = reported(tmp_path, pooled(deployment(), settle="5m"))
+    assert report.candidates[0].metrics["waiting.p95"].median == 0
+    assert "No pod had to wait during the run." in page
+
+
+def test_shares_are_weighted_as_the_metrics_are_and_curves_of_cost_have_commitments(tmp_path: Path) -> None:
+    """One full node beside nine empty ones, which go after five minutes; twenty are paid for."""
+    (tmp_path / "prices.csv").write_text("type,price,committed\nm4,1,20\n")
+    pool = {"initial": 10, "disruption": {"consolidateAfter": "5m", "budgets": [{"nodes": "100%"}]}}
+    full = deployment(resources={"requests": {"cpu": "4"}})
+    report, page = reported(tmp_path, pooled(full, pool=pool, duration="1h", prices={"file": "prices.csv"}))
+    (today,) = report.candidates
+    said = re.findall(r"general: on average ([\d.]+) % requested", page)[0]
+    assert float(said) / 100 == pytest.approx(today.metrics["requested.cpu"].median, abs=0.01)
+    assert set(next(curve.median for curve in today.curves if curve.name == "cost")) == {20}
+    assert "20 USD/h at the end" in page
+
+
+def test_a_candidate_that_saves_by_leaving_work_undone_is_not_recommended(tmp_path: Path) -> None:
+    """Its node expires under a Job that has one try."""
+    once = job("1")
+    once["spec"]["backoffLimit"] = 0
+    document = pooled(once, duration="1h")
+    target = {"kind": "Job", "namespace": "shop", "name": "job"}
+    document["spec"]["workloads"]["tasks"] = [{"target": target, "runTime": {"median": "50m"}}]
+    short = {"name": "short", "spec": {"nodePools": {"general": {"disruption": {"expireAfter": "10m"}}}}}
+    report, page = reported(tmp_path, document, short)
+    assert (report.verdict.recommended, report.goals[0].best) == ("today", ("short",))
+    assert "Jobs have failed: 1 in all" in page
