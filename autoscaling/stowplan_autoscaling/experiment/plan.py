@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.inputs.errors import InputError
@@ -112,19 +113,23 @@ def _usual_goals(loaded: LoadedSimulation) -> tuple[Goal, ...]:
 
     And work that is left undone: it makes a cluster cheap, and need not show in a percentile of waiting.
     """
-    has_prices = bool(loaded.pools or loaded.node_offers)
-    names = [*(["cost"] if has_prices else []), "waiting.p95", "stuck", *(["sloMisses"] if loaded.spec.slo else [])]
+    cost = ["cost"] if _has_prices(loaded) else []
+    names = [*cost, "waiting.p95", "stuck", *(["sloMisses"] if loaded.spec.slo else [])]
     names += ["jobsFailed"] if loaded.of("Job", "CronJob") else []
     # What is under way at the end counts as not served: a percentage point more of that says nothing.
     served = [Goal(metric="unserved", tolerance="0.01")] if loaded.spec.demand else []
     return (*(Goal(metric=name) for name in names), *served)
 
 
+def _has_prices(loaded: LoadedSimulation) -> bool:
+    return bool(loaded.pools or loaded.node_offers or loaded.prices.commitments)
+
+
 def _check_currencies(source: str, loaded: Mapping[str, LoadedSimulation]) -> None:
-    (first, wanted), *others = [(name, each.prices.currency) for name, each in loaded.items()]
-    for name, currency in others:
+    priced = [(name, each.prices.currency) for name, each in loaded.items() if _has_prices(each)]
+    for (other, wanted), (name, currency) in pairwise(priced):
         if currency != wanted:
-            message = f"are in {currency}, those of {first} in {wanted}: all candidates must have one currency"
+            message = f"are in {currency}, those of {other} in {wanted}: all candidates must have one currency"
             raise InputError(source, f"candidate {name}", "spec.prices", message)
 
 

@@ -75,8 +75,8 @@ class WorkloadTally:
         self._replicas, self._ready, self._pending, self._cpu = Held(), Held(), Held(), Held()
         self._curve = Curve(duration)
         self._created = self._lacking = 0
-        self._complete_at = 0.0
-        """When all its replicas had a pod last."""
+        self._complete_at = duration
+        """When all its replicas had a pod last; its first sample if they never had."""
         self._counts: Counter[str] = Counter()
         self._throttled = 0.0
         self._waiting = WaitingTally()
@@ -90,7 +90,8 @@ class WorkloadTally:
         self._cpu.follow(times, cpu)
         self._curve.follow(times, ready)
         self._lacking = rows[-1].replicas - rows[-1].pods
-        self._complete_at = next((row.seconds for row in reversed(rows) if row.pods >= row.replicas), self._complete_at)
+        before = min(self._complete_at, rows[0].seconds)
+        self._complete_at = next((row.seconds for row in reversed(rows) if row.pods >= row.replicas), before)
 
     def take_pods(self, rows: Sequence[PodRecord]) -> None:
         """Pods at their end."""

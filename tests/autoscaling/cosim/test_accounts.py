@@ -9,7 +9,8 @@ import pytest
 
 from autoscaling.cosim.scenes import daemon_set, deployment, hpa, node, play, scene, steps, visits
 from autoscaling.cosim.test_supply import pooled
-from stowplan_autoscaling.results import ClusterSample, PodRecord
+from stowplan_autoscaling.results import ClusterSample, PodRecord, WorkloadSample
+from stowplan_autoscaling.results.tallies import WorkloadTally
 
 TYPE = "node.kubernetes.io/instance-type"
 
@@ -173,3 +174,19 @@ def test_requests_that_are_also_the_work_of_a_job_are_a_warning(
     document = scene(job("1"), candidates=[{"name": "x", "requests": [{"target": target, "cpu": "100m"}]}])
     document["spec"]["workloads"]["tasks"] = [{"target": target, "runTime": {"median": "1m"}, **said}]
     assert len(play(tmp_path, document, "x").report.warnings) == warnings
+
+
+def test_a_victim_that_two_pods_choose_is_preempted_once(tmp_path: Path) -> None:
+    """The second one is tried before the scheduler hears that the victim is gone."""
+    template = {"spec": {**job("1", priorityClassName="system-cluster-critical")["spec"], "parallelism": 2}}
+    urgent = {**job("1"), "kind": "CronJob", "spec": {"schedule": "2 * * * *", "jobTemplate": template}}
+    large = deployment(resources={"requests": {"cpu": "4"}})
+    startups = [{"target": {"namespace": "shop", "name": "web"}, "median": "1s", "stop": "20s"}]
+    document = scene(large, urgent, cpu="4", controllers={"watchLatency": "2s"}, kubelet={"startups": startups})
+    assert play(tmp_path, document).report.contention.preempted == 1
+
+
+def test_a_workload_that_comes_late_lacks_pods_only_from_then_on() -> None:
+    tally = WorkloadTally("Deployment shop/web", 7200)
+    tally.take([WorkloadSample(3000, "Deployment shop/web", 5, 2, 0, 0, 2, 0, 0.0, 0.0, 0, 0, 0.0)])
+    assert [tally.report(until).never_made for until in (3010, 3600)] == [0, 3]

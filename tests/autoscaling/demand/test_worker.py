@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from stowplan_autoscaling.demand.ceilings import ApiQuota, Partitions
-from stowplan_autoscaling.demand.pods import PodColumns
+from stowplan_autoscaling.demand.pods import PodColumns, Startup
 from stowplan_autoscaling.demand.series import Repeated, Series, constant, ramp, steps
 from stowplan_autoscaling.demand.worker import WorkerModel, WorkQueue
 from stowplan_autoscaling.inputs.errors import FieldError
@@ -194,3 +194,15 @@ def test_costs_without_sense_are_refused(options: dict[str, float], message: str
     with pytest.raises(FieldError) as caught:
         WorkerModel(**{"cpu_per_message": 0.1, **options})  # type: ignore[arg-type]
     assert str(caught.value) == message
+
+
+def test_start_up_work_and_warm_up_cost_a_worker_until_they_are_over() -> None:
+    """Half a core for the first 4 s; messages cost three times as much at first, and as usual from 10 s on."""
+    made = queue(constant(0), 1, startup=Startup(seconds=4, cpu=0.5), warmup=10, warmup_factor=3)
+    capacities = []
+    for now in (0, 5, 10, 20):
+        made.advance(now)
+        made.grant(np.ones(1))
+        capacities.append(made.capacity)
+    assert capacities == pytest.approx([10 / 3, 5, 10, 10])
+    assert made.cpu_seconds.tolist() == [2.0]

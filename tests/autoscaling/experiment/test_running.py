@@ -80,10 +80,6 @@ def test_a_plan_has_each_candidate_with_each_seed(tmp_path: Path) -> None:
         ),
         ({"goals": [{"metric": "latency.visit"}]}, "latency.visit: no candidate has 'visit'; did you mean visits?"),
         ({"goals": [{"metric": "nodeHours.zz"}]}, "nodeHours.zz: no candidate has 'zz'; known are plain"),
-        (
-            {"candidates": [{"name": "a"}, {"name": "b", "spec": {"prices": {"currency": "JPY"}}}]},
-            "candidate b: spec.prices: are in JPY, those of a in USD",
-        ),
         ({"seed": 2**63 - 1}, "spec.seed: 9223372036854775807: the last of 2 seeds would be too large"),
     ],
 )
@@ -92,6 +88,14 @@ def test_what_cannot_be_compared_is_refused(tmp_path: Path, fields: dict[str, An
     with pytest.raises(InputError) as caught:
         plan_of(written(tmp_path, **fields))
     assert message in str(caught.value)
+
+
+def test_candidates_that_have_prices_need_one_currency(tmp_path: Path) -> None:
+    priced = {"cluster": {"nodeGroups": {"plain": {"price": "1"}}}}
+    yen = {"name": "b", "spec": {**priced, "prices": {"currency": "JPY"}}}
+    assert len(plan_of(written(tmp_path, candidates=[{"name": "a"}, yen])).loaded) == 2
+    with pytest.raises(InputError, match=r"candidate b: spec\.prices: are in JPY, those of a in USD"):
+        plan_of(written(tmp_path, candidates=[{"name": "a", "spec": priced}, yen]))
 
 
 def test_all_candidates_are_checked_before_any_runs(tmp_path: Path) -> None:

@@ -92,6 +92,7 @@ def test_a_target_that_comes_back_in_time_keeps_its_series() -> None:
     world.prometheus.remove_target("a")
     world.prometheus.add_target("a", WEB, clock, 60 * SECOND, phase=20 * SECOND)
     assert [world.at(t) for t in (60, 80, 103, 110)] == [[40], [80], [80], [110]]
+    assert world.at(3600) == [3590], "also when the first target is forgotten"
 
 
 def test_series_of_dropped_targets_are_forgotten() -> None:

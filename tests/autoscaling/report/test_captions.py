@@ -55,3 +55,11 @@ def test_a_candidate_that_saves_by_leaving_work_undone_is_not_recommended(tmp_pa
     report, page = reported(tmp_path, document, short)
     assert (report.verdict.recommended, report.goals[0].best) == ("today", ("short",))
     assert "Jobs have failed: 1 in all" in page
+
+
+def test_replicas_that_a_quota_refuses_are_stuck(tmp_path: Path) -> None:
+    metadata = {"name": "few", "namespace": "shop"}
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": metadata, "spec": {"hard": {"pods": "2"}}}
+    report, page = reported(tmp_path, pooled(deployment(replicas=5), quota, duration="15m"))
+    assert report.candidates[0].metrics["stuck"].median == 3
+    assert "were never made: 3 at the end" in page
