@@ -55,6 +55,7 @@ from .metrics_engine import MetricsEngine
 from .misfits import Misfits
 from .node_pools import NodePools
 from .observations import Observations
+from .pieces import Pieces
 from .pods import PodBook
 from .scaled_pods import ScaledPods
 from .supply import make_loop
@@ -102,6 +103,7 @@ class Assembly:
         has_scalers = bool(simulation.of("HorizontalPodAutoscaler", "ScaledObject")) or bool(self.traces)
         self.metrics = MetricsEngine(self.world, self.book, self.loads, has_resources=has_scalers)
         self.server.observe(self._observe, "Node", "Job")
+        pieces = Pieces(self.book)
         self.kubelets = Kubelets(
             self.kernel,
             self.server,
@@ -109,10 +111,11 @@ class Assembly:
             config=kubelet_config(spec),
             catalog=image_catalog(spec.kubelet),
             application=lambda pod: self.applications.of(self.book.name_of(pod) or f"Pod {pod.key}"),
-            listener=ContainerEvents(self.world, self.book, self.loads, self.metrics),
+            listener=ContainerEvents(self.world, self.book, self.loads, self.metrics, pieces),
             record=self.world.events_of("kubelet"),
             on_end=lambda _: None,
         )
+        self.kubelets.piece_of = pieces.of
         self.loads.kubelets = self.kubelets
         if spec.cluster.pod_ips is not None:
             self.kubelets.gives_address = Addresses(self.world, self.book, spec.cluster.pod_ips).take

@@ -9,6 +9,7 @@ from stowplan_autoscaling.cluster.kubelet.containers import KILLED
 if TYPE_CHECKING:
     from .load_engine import LoadEngine
     from .metrics_engine import MetricsEngine
+    from .pieces import Pieces
     from .pods import PodBook, PodLife
     from .world import World
 
@@ -29,11 +30,12 @@ class _Running:
 class ContainerEvents:
     """The listener of the kubelets."""
 
-    def __init__(self, world: World, book: PodBook, loads: LoadEngine, metrics: MetricsEngine) -> None:
+    def __init__(self, world: World, book: PodBook, loads: LoadEngine, metrics: MetricsEngine, pieces: Pieces) -> None:
         self._world = world
         self._book = book
         self._loads = loads
         self._metrics = metrics
+        self._pieces = pieces
         self._pods: dict[str, _Running] = {}
         book.listeners.append(self._pod_changed)
 
@@ -62,7 +64,9 @@ class ContainerEvents:
                 self._metrics.pod_runs(found, life)
             first = running.main[0]
             # The kubelet names its draws by the number of starts before.
-            self._loads.pod_runs(found, life, f"{found.luck}/{first}/{running.starts[first] - 1}")
+            self._loads.pod_runs(
+                found, life, self._pieces.of(pod) or f"{found.luck}/{first}/{running.starts[first] - 1}"
+            )
 
     def container_ended(self, pod: str, container: str, now: int, exit_code: int) -> None:
         """See ContainerListener."""

@@ -190,3 +190,34 @@ def test_a_workload_that_comes_late_lacks_pods_only_from_then_on() -> None:
     tally = WorkloadTally("Deployment shop/web", 7200)
     tally.take([WorkloadSample(3000, "Deployment shop/web", 5, 2, 0, 0, 2, 0, 0.0, 0.0, 0, 0, 0.0)])
     assert [tally.report(until).never_made for until in (3010, 3600)] == [0, 3]
+
+
+def run_times(folder: Path, work: dict[str, Any], **spec: Any) -> tuple[list[float], int]:
+    """Of the pods of a Job that succeeded, in order of length; and how many others there were."""
+    document = scene(work, nodes=2, duration="3h", **spec)
+    target = {"kind": "Job", "namespace": "shop", "name": "job"}
+    document["spec"]["workloads"]["tasks"] = [{"target": target, "runTime": {"median": "10m", "sigma": "0.5"}}]
+    pods = play(folder, document).rows(PodRecord)
+    times = sorted((row.ended or 0) - (row.ready or 0) for row in pods if row.end == "Succeeded")
+    return times, len(pods) - len(times)
+
+
+@pytest.mark.parametrize("mode", ["NonIndexed", "Indexed"])
+def test_work_that_is_begun_again_is_as_long_as_it_was(tmp_path: Path, mode: str) -> None:
+    """Long work is hit most often: with a new draw, to lose it would be a saving."""
+    work = job("1")
+    work["spec"].update(completions=6, parallelism=4, completionMode=mode)
+    calm, _ = run_times(tmp_path, work)
+    faults = [{"at": "1m", "nodeLost": {"names": ["node-1"]}}]
+    times, lost = run_times(tmp_path, work, faults=faults)
+    assert lost == 2
+    assert times == pytest.approx(calm, abs=2)
+    assert len({round(each) for each in calm}) == 6
+
+
+def test_a_run_time_is_that_of_the_pod_however_many_containers_it_has(tmp_path: Path) -> None:
+    work = job("1")
+    work["spec"]["completions"] = 4
+    alone, _ = run_times(tmp_path, work)
+    work["spec"]["template"]["spec"]["containers"].append({"name": "second", "image": "job:1"})
+    assert run_times(tmp_path, work)[0] == pytest.approx(alone, abs=2)

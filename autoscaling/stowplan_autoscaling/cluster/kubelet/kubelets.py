@@ -97,6 +97,8 @@ class Kubelets:
         self._record = record
         self.gives_address: Callable[[str], bool] = lambda _: True
         """Whether the network has an address for a pod's sandbox, by key; it takes it if so."""
+        self.piece_of: Callable[[str], str | None] = lambda _: None
+        """What names the run time of a pod, by key, where that is not drawn anew for each start of a container."""
         self.ended: list[PodTimeline] = []
         self._on_end = on_end or self.ended.append
         self.timelines: dict[str, PodTimeline] = {}

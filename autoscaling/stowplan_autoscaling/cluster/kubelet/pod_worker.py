@@ -453,6 +453,11 @@ class PodWorker:
         constant = delay.constant
         return delay.of(self.uniform(purpose, each)) if constant is None else constant
 
+    def run_time(self, run: Delay, each: ContainerState) -> int:
+        """How long a container works, in nanoseconds."""
+        piece = self.env.piece_of(self.key) if run.constant is None else None
+        return self.draw("run", run, each) if piece is None else run.of(self.env.streams.uniform("kubelet/run", piece))
+
     def uniform(self, purpose: str, each: ContainerState | None = None) -> float:
         """One number that belongs to the pod, or to one start of one of its containers."""
         key = self._luck if each is None else f"{self._luck}/{each.name}/{each.starts}"

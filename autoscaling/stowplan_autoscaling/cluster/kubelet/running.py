@@ -22,11 +22,7 @@ class Running:
         """A new instance of a container runs."""
         worker, model = self._worker, each.model
         run = model.run
-        each.begin(
-            now,
-            worker.draw("start", model.start, each),
-            None if run is None else worker.draw("run", run, each),
-        )
+        each.begin(now, worker.draw("start", model.start, each), None if run is None else worker.run_time(run, each))
         self._plan_end(each)
         if each.probes:
             answers_from = each.answers_from(self.speed)
