@@ -9,7 +9,7 @@ import pytest
 
 from autoscaling.cosim.scenes import daemon_set, deployment, hpa, node, play, scene, steps, visits
 from autoscaling.cosim.test_accounts import TYPE, job
-from autoscaling.cosim.test_supply import ENGINES, pooled
+from autoscaling.cosim.test_supply import BUDGET, ENGINES, pooled
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import NodeRecord, PodRecord
@@ -236,3 +236,13 @@ def test_a_time_that_is_none_is_an_error(tmp_path: Path) -> None:
     pod["metadata"]["creationTimestamp"] = "yesterday"
     with pytest.raises(InputError, match=r"metadata\.creationTimestamp"):
         warnings_of(tmp_path, pod)
+
+
+@pytest.mark.parametrize("others", [0, 60])
+def test_a_budget_that_allows_an_eviction_does_so_in_the_first_scan(tmp_path: Path, others: int) -> None:
+    """Without a status it allows none, and a node that is blocked is not looked at for five minutes."""
+    spec = {"minAvailable": 0, "selector": {"matchLabels": {"app": "web"}}}
+    before = [{**BUDGET, "metadata": {"name": f"b{number}", "namespace": "a"}} for number in range(others)]
+    objects = *members("m4"), node("own"), *before, {**BUDGET, "spec": spec}
+    played = play(tmp_path, pooled(*objects, engine="clusterAutoscaler", duration="12m"))
+    assert played.report.cluster.nodes.final == 1

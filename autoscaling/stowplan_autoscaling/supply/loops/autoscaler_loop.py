@@ -127,8 +127,11 @@ class AutoscalerLoop:
             informers.handle(kind, lambda old, new, kind=kind: self._owner_changed(kind, old, new))  # type: ignore[misc]
 
     def start(self) -> None:
-        """The first loop."""
-        self._wait(0)
+        """The first loop, once all budgets have a status, as in a cluster that has been there: without, they block."""
+        if all(each.status.conditions for each in self._informers.all("PodDisruptionBudget").values()):
+            self._wait(0)
+        else:
+            self._kernel.at(self._kernel.now + LOOP_TIME, self.start)
 
     # ---- what it sees ------------------------------------------------------------------------
 
