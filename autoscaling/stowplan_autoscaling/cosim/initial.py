@@ -12,6 +12,7 @@ from stowplan_autoscaling.cluster.objects.conditions import condition_of
 from stowplan_autoscaling.cluster.pods import RUNNING, ClusterPod
 from stowplan_autoscaling.kernel import whole_seconds
 from stowplan_autoscaling.resources.autoscaler_checks import autoscaler_of, scaled_object_of
+from stowplan_autoscaling.resources.dumps import ages_of
 from stowplan_autoscaling.resources.typed import OWN_READERS, typed_object
 from stowplan_scheduler.objects import Namespace, ObjectMeta, controller_of
 from stowplan_scheduler.resources import CPU
@@ -58,9 +59,10 @@ def create_objects(world: World, *, only: Collection[str] = (), without: Collect
 def add_initial_nodes(simulation: LoadedSimulation, provider: Provider) -> None:
     """The nodes that pools begin with: those that are given; the rest of the cheapest type, dealt to the zones."""
     nodes = {manifest.name: manifest for manifest in simulation.of("Node")}
+    ages = ages_of(nodes.values())
     for pool in simulation.pools:
         for name, (machine, offer) in pool.given.items():
-            provider.add_initial(pool, machine, offer, typed_object(nodes[name]))
+            provider.add_initial(pool, machine, offer, typed_object(nodes[name]), age=ages.get(name, 0))
         machine, cheapest = pool.cheapest()
         offers = [offer for offer in machine.offers if offer.capacity_type == cheapest.capacity_type]
         for number in range(len(pool.given), pool.spec.first_count):

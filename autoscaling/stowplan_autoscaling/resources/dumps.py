@@ -29,6 +29,7 @@ from .merging import merged
 from .typed import typed_object
 
 _WITH_REVISIONS: Final = ("DaemonSet", "StatefulSet")
+_CREATED: Final = "metadata.creationTimestamp"
 _HPA: Final = "HorizontalPodAutoscaler"
 
 
@@ -54,8 +55,9 @@ def resumed(objects: Sequence[Manifest]) -> tuple[list[Manifest], list[str]]:
     revisions = {each.described: _revision(each) for each in left if each.dumped and each.kind in _WITH_REVISIONS}
     pods: list[tuple[Manifest, str]] = []
     for index, each in enumerate(left):
+        if each.kind in {"Pod", "Node"}:
+            _times(each)
         if each.kind == "Pod":
-            _check_times(each)
             pods.append((each, owner := owner_of(each)))
             if owner in revisions:
                 patch = {"metadata": {"labels": {REVISION_HASH_LABEL: revisions[owner]}}}
@@ -68,6 +70,13 @@ def owner_of(manifest: Manifest) -> str:
     """The controller of a dumped object, as `Manifest.described` says it; "" for none, or a node. Raises InputError."""
     owner = controller_of(_outline(manifest).metadata) if manifest.dumped else None
     return "" if owner is None or owner.kind == "Node" else f"{owner.kind} {manifest.namespace}/{owner.name}"
+
+
+def ages_of(nodes: Iterable[Manifest]) -> dict[str, int]:
+    """How old the nodes that say it were at the last time that any of them shows: kubelets post every five minutes."""
+    times = {each.name: _times(each) for each in nodes}
+    taken = max((time for each in times.values() for time in each.values()), default=0)
+    return {name: taken - each[_CREATED] for name, each in times.items() if _CREATED in each}
 
 
 def _outline(manifest: Manifest) -> _Outline:
@@ -92,16 +101,20 @@ def _scales_another_kind(manifest: Manifest) -> bool:
     return is_read and autoscaler_of(manifest).spec.scale_target_ref.kind not in SCALABLE
 
 
-def _check_times(pod: Manifest) -> None:
-    times = {"metadata.creationTimestamp": pod.value["metadata"].get("creationTimestamp")}
-    for index, each in enumerate((pod.value.get("status") or {}).get("conditions") or ()):
-        times[f"status.conditions[{index}].lastTransitionTime"] = each.get("lastTransitionTime")
-    for field, text in times.items():
+def _times(manifest: Manifest) -> dict[str, int]:
+    """Those that a pod or node has, by field. Raises InputError."""
+    texts = {_CREATED: manifest.value["metadata"].get("creationTimestamp")}
+    for index, each in enumerate((manifest.value.get("status") or {}).get("conditions") or ()):
+        for name in ("lastTransitionTime", "lastHeartbeatTime"):
+            texts[f"status.conditions[{index}].{name}"] = each.get(name)
+    times: dict[str, int] = {}
+    for field, text in texts.items():
         try:
             if isinstance(text, str) and text:
-                parse_time(text)
+                times[field] = parse_time(text)
         except TimestampError:
-            raise pod.error(field, f"{shown(text)}: must be a time such as 2026-01-05T00:00:00Z") from None
+            raise manifest.error(field, f"{shown(text)}: must be a time such as 2026-01-05T00:00:00Z") from None
+    return times
 
 
 def _revision(manifest: Manifest) -> str:

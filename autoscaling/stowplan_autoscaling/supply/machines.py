@@ -31,11 +31,11 @@ class Machine:
 
     Times in nanoseconds of the virtual clock, None for what has not come: launched (from here on it is paid for),
     registered (its Node exists), ready (it takes pods), disrupted (somebody began to empty it), deleting (the provider
-    was asked to take it back), ended. `end` says why it went.
+    was asked to take it back), ended. `end` says why it went. `first_age`: how old a node of a dump is in it.
     """
 
     __slots__ = (
-        "began", "deleting", "disrupted", "end", "ended", "launched", "node", "offer", "pool", "ready",
+        "began", "deleting", "disrupted", "end", "ended", "first_age", "launched", "node", "offer", "pool", "ready",
         "registered", "requested", "type",
     )  # fmt: skip
 
@@ -46,6 +46,7 @@ class Machine:
         self.node = node
         self.requested = requested
         self.began = began
+        self.first_age = 0
         self.launched: int | None = None
         self.registered: int | None = None
         self.ready: int | None = None

@@ -103,10 +103,13 @@ class Provider:
 
     # ---- requests ----------------------------------------------------------------------------
 
-    def add_initial(self, pool: Pool, type: MachineType, offer: Offer, given: Node | None = None) -> Machine:
+    def add_initial(
+        self, pool: Pool, type: MachineType, offer: Offer, given: Node | None = None, *, age: int = 0
+    ) -> Machine:
         """A machine that has been there before the run, with its Node: `given` gets what the pool's have, too."""
         machine = self._new(pool, type, offer, INITIAL, "" if given is None else given.metadata.name)
         machine.launched = machine.registered = machine.ready = self._kernel.now
+        machine.first_age = age
         node = node_of(pool, type, offer, machine.node, ready=True)
         if given is not None:
             metadata = replace(given.metadata, labels={**node.metadata.labels, **given.metadata.labels})

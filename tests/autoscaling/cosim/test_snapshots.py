@@ -246,3 +246,15 @@ def test_a_budget_that_allows_an_eviction_does_so_in_the_first_scan(tmp_path: Pa
     objects = *members("m4"), node("own"), *before, {**BUDGET, "spec": spec}
     played = play(tmp_path, pooled(*objects, engine="clusterAutoscaler", duration="12m"))
     assert played.report.cluster.nodes.final == 1
+
+
+@pytest.mark.parametrize("day", [OLD[:10], NEW[:10]])
+@pytest.mark.parametrize(("made", "left"), [("11:20", 1200), ("08:10", 600)], ids=["in time", "overdue"])
+def test_a_node_expires_by_the_age_that_it_has_in_the_dump(tmp_path: Path, day: str, made: str, left: int) -> None:
+    """The dump is of noon, and nodes last for an hour."""
+    old = members("m4")[1]
+    old["metadata"].update(uid="old", creationTimestamp=f"{day}T{made}:00Z")
+    old["status"]["conditions"][0]["lastHeartbeatTime"] = f"{day}T12:00:00Z"
+    played = play(tmp_path, pooled(old, deployment(), pool={"disruption": {"expireAfter": "1h"}}, duration="30m"))
+    first = played.rows(NodeRecord)[0]
+    assert (first.end, first.ended) == ("Expired", pytest.approx(left + 35, abs=10))

@@ -61,10 +61,12 @@ class Claims:
         kind, offer, now = machine.type, machine.offer, self._kernel.now
         table = self._shelf.catalogue(now).tables[pool.name]
         numbers = table.types[table.rows[kind.name]]
+        # A node that is overdue was made under another expireAfter. Such ones do not all go in the first second.
+        age = machine.first_age % pool.expire_after if pool.expire_after else machine.first_age
         claim = NodeClaim(
             name=machine.node,
             provider_id=provider_id(offer, machine.node),
-            created=now,
+            created=now - age,
             labels=machine.pool.labels(kind, offer),
             annotations=self._drift.stamp(pool.name),
             taints=pool.taints,
