@@ -149,3 +149,14 @@ def test_nodes_have_the_old_labels_that_kubelet_still_sets(tmp_path: Path) -> No
     old = asking(deployment(), nodeSelector={"beta.kubernetes.io/os": "linux", "beta.kubernetes.io/arch": "amd64"})
     for document in (scene(old), pooled(old)):
         assert play(tmp_path, document).pods(WEB)[0].end == "Running"
+
+
+def test_an_initial_node_that_is_lost_early_is_not_taken_for_one_that_starts(tmp_path: Path) -> None:
+    """The Cluster Autoscaler gives new nodes fifteen minutes before it counts them as unready."""
+    lasted = []
+    for at in (60, 1260):
+        faults = [{"at": f"{at}s", "nodeLost": {"nodePool": "general"}}]
+        web = deployment(replicas=8)
+        document = pooled(web, engine="clusterAutoscaler", pool={"initial": 2}, faults=faults, duration="1h")
+        lasted.append((play(tmp_path, document).rows(NodeRecord)[0].ended or 0) - at)
+    assert lasted[0] == pytest.approx(lasted[1], abs=15)

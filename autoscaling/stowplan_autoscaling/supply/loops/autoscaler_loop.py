@@ -96,6 +96,8 @@ class AutoscalerLoop:
         local_volumes: Callable[[ClusterPod], tuple[str, ...]],
     ) -> None:
         self._kernel = kernel
+        self._began = kernel.now
+        """Nodes of that time have been there for long: none of them is still starting."""
         self._server = server
         self._informers = informers
         self._provider = provider
@@ -145,7 +147,8 @@ class AutoscalerLoop:
         pool = new.metadata.labels.get(POOL_LABEL)
         group = pool if pool in self._pools else None
         gone = group is not None and new.metadata.name not in self._provider.machines
-        self._observation.set_node(new, group=group, created=new.created, has_instance=not gone)
+        created = 0 if new.created <= self._began else new.created
+        self._observation.set_node(new, group=group, created=created, has_instance=not gone)
 
     def _pod_changed(self, old: ClusterPod | None, new: ClusterPod | None) -> None:
         pod = new or old
