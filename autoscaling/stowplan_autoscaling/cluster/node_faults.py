@@ -76,7 +76,10 @@ class NodeFaults:
         if for_good:
             self._gone.add(name)
         if self.is_alive(name):
-            self._silences[name] = _Silence(self._kernel.now, node.status.conditions)
+            # Until the kubelet has posted again, the Node says what the lifecycle controller made of the last silence.
+            last = self._silences.get(name)
+            conditions = node.status.conditions if last is None or last.posted else last.conditions
+            self._silences[name] = _Silence(self._kernel.now, conditions)
             self._tell(name, alive=False)
 
     def recover_node(self, name: str) -> None:

@@ -121,3 +121,9 @@ def test_a_cordoned_node_keeps_its_pods_and_gets_no_more(tmp_path: Path) -> None
     assert second.scheduled is not None
     assert second.attempts >= 2
     assert states(played.rows(NodeSample), "node-2") == [(0, "Cordoned"), (120, "Ready")]
+
+
+def test_a_node_that_is_lost_again_before_it_has_reported_is_ready_in_the_end(tmp_path: Path) -> None:
+    faults = [{"at": at, "duration": "2m", "nodeLost": {"names": ["node-1"]}} for at in ("1m", "180001ms")]
+    found = states(play(tmp_path, scene(deployment(), faults=faults, nodes=2)).rows(NodeSample), "node-1")
+    assert found[-1][1] == found[0][1] != found[1][1]
