@@ -2467,7 +2467,7 @@ spec:
                           type: string
                           maxLength: 50
                         nodePool:
-                          description: 'A node pool: those of its nodes that are there at that moment.'
+                          description: 'A node pool: those of its nodes that are alive at that moment.'
                           type: string
                           maxLength: 50
                         count:
@@ -2502,7 +2502,7 @@ spec:
                           type: string
                           maxLength: 50
                         nodePool:
-                          description: 'A node pool: those of its nodes that are there at that moment.'
+                          description: 'A node pool: those of its nodes that are alive at that moment.'
                           type: string
                           maxLength: 50
                         count:

@@ -72,9 +72,8 @@ class FaultPlayer:
             ]
             return [*names, *(name for name in come if name not in names)]
         if part is not None and part.node_pool:
-            return [name for name, node in nodes if node.metadata.labels.get(POOL_LABEL) == part.node_pool][
-                : part.count
-            ]
+            of_pool = [name for name, node in nodes if node.metadata.labels.get(POOL_LABEL) == part.node_pool]
+            return [name for name in of_pool if self._faults.is_alive(name)][: part.count]
         return names
 
     def _end(self, fault: Fault, names: list[str]) -> None:

@@ -15,7 +15,7 @@ class Nodes(Part):
 
     names: Names = parts("Names of nodes.", max_length=1000)
     node_group: str = option("", "A node group.", max_length=50)
-    node_pool: str = option("", "A node pool: those of its nodes that are there at that moment.", max_length=50)
+    node_pool: str = option("", "A node pool: those of its nodes that are alive at that moment.", max_length=50)
     count: int = option(1, "How many of the group or pool, the first by number.", ge=1)
 
     @model_validator(mode="after")

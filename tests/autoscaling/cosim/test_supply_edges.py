@@ -160,3 +160,9 @@ def test_an_initial_node_that_is_lost_early_is_not_taken_for_one_that_starts(tmp
         document = pooled(web, engine="clusterAutoscaler", pool={"initial": 2}, faults=faults, duration="1h")
         lasted.append((play(tmp_path, document).rows(NodeRecord)[0].ended or 0) - at)
     assert lasted[0] == pytest.approx(lasted[1], abs=15)
+
+
+def test_a_second_fault_of_a_pool_does_not_hit_the_node_that_is_lost_already(tmp_path: Path) -> None:
+    """A candidate that leaves dead nodes standing would be spared."""
+    faults = [{"at": at, "nodeLost": {"nodePool": "general"}} for at in ("1m", "3m")]
+    assert play(tmp_path, pooled(engine="none", pool={"initial": 3}, faults=faults)).times("NodeLost") == [60, 180]
