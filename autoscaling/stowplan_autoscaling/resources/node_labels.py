@@ -20,7 +20,7 @@ from stowplan_scheduler.names import label_key_errors, label_value_errors
 from .cluster import NodeGroup, Taint
 from .node_groups import GROUP_LABEL
 
-_SET_ELSEWHERE: Final = {
+SET_ELSEWHERE: Final = {
     POOL_LABEL: "the name of the pool sets it",
     GROUP_LABEL: "it belongs to spec.cluster.nodeGroups",
     HOSTNAME_LABEL: "each node has its own name",
@@ -38,7 +38,7 @@ def check_group(group: NodeGroup, field: str) -> None:
     """The labels, taints and zones of a node group. It may set any label that no other of its fields sets."""
     taken = {
         GROUP_LABEL: "the name of the group sets it",
-        HOSTNAME_LABEL: _SET_ELSEWHERE[HOSTNAME_LABEL],
+        HOSTNAME_LABEL: SET_ELSEWHERE[HOSTNAME_LABEL],
         **({ZONE_LABEL: "zones of the group set it"} if group.zones else {}),
         **({INSTANCE_TYPE_LABEL: "instanceType of the group sets it"} if group.instance_type else {}),
     }
@@ -59,8 +59,8 @@ def check_labels(labels: Mapping[str, str], field: str) -> None:
     """Of a pool or an instance type: none that follows from another field. Raises FieldError."""
     for key, value in labels.items():
         _check_key(key, field)
-        if key in _SET_ELSEWHERE:
-            raise FieldError(field, f"{shown(key)}: cannot be set here: {_SET_ELSEWHERE[key]}")
+        if key in SET_ELSEWHERE:
+            raise FieldError(field, f"{shown(key)}: cannot be set here: {SET_ELSEWHERE[key]}")
         domain, slash, _ = key.partition("/")
         if slash and f".{domain}".endswith(f".{_KARPENTER_DOMAIN}"):
             message = "cannot be set here: it is Karpenter's own; name and capacityTypes of the pool set such labels"

@@ -23,6 +23,7 @@ from .findings import some_of
 from .known import labels_of_node
 from .manifests import Manifest
 from .node_groups import GROUP_LABEL
+from .node_labels import SET_ELSEWHERE
 from .node_pools import NodePool
 
 _POOL_LABELS: Final = (
@@ -42,7 +43,7 @@ _SPOT_LABELS: Final = frozenset(
 )
 
 
-_OF_MACHINES: Final = ("kubernetes.io", "karpenter.", "topology.", "stowplan.io")
+_OF_MACHINES: Final = (*SET_ELSEWHERE, "beta.kubernetes.io", "karpenter.", "topology.", "stowplan.io")
 """Labels with one of these in their names follow from the machine or its place; the region is the same for all."""
 
 Labels = Mapping[str, str]

@@ -258,3 +258,14 @@ def test_a_node_expires_by_the_age_that_it_has_in_the_dump(tmp_path: Path, day: 
     played = play(tmp_path, pooled(old, deployment(), pool={"disruption": {"expireAfter": "1h"}}, duration="30m"))
     first = played.rows(NodeRecord)[0]
     assert (first.end, first.ended) == ("Expired", pytest.approx(left + 35, abs=10))
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("key", ["node-role.kubernetes.io/worker", "node.kubernetes.io/lifecycle"])
+def test_new_nodes_have_the_role_of_the_given_ones(tmp_path: Path, engine: str, key: str) -> None:
+    given, web = members("m4")[0], deployment(replicas=6)
+    given["metadata"]["labels"] |= {key: "x", "kubernetes.io/hostname": "ip", "beta.kubernetes.io/instance-type": "m4"}
+    web["spec"]["template"]["spec"]["nodeSelector"] = {key: "x"}
+    played = play(tmp_path, pooled(given, web, engine=engine))
+    assert (len(played.rows(NodeRecord)), played.report.workloads[0].ready.final) == (2, 6)
+    assert played.run.assembly.world.simulation.pools[0].spec.labels == {key: "x"}
