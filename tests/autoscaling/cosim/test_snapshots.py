@@ -269,3 +269,8 @@ def test_new_nodes_have_the_role_of_the_given_ones(tmp_path: Path, engine: str, 
     played = play(tmp_path, pooled(given, web, engine=engine))
     assert (len(played.rows(NodeRecord)), played.report.workloads[0].ready.final) == (2, 6)
     assert played.run.assembly.world.simulation.pools[0].spec.labels == {key: "x"}
+
+
+def test_karpenter_takes_back_the_taint_of_a_disruption_that_the_dump_caught(tmp_path: Path) -> None:
+    caught = {**members("m4")[0], "spec": {"taints": [{"key": "karpenter.sh/disrupted", "effect": "NoSchedule"}]}}
+    assert [row.node for row in play(tmp_path, pooled(caught, deployment())).rows(NodeRecord)] == ["ip-0"]

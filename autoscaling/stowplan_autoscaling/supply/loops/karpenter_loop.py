@@ -115,6 +115,8 @@ class KarpenterLoop:
             self._claims.label(machine.node, REGISTERED, INITIALIZED)
             self._claims.initialized(machine)
             if machine.node in machine.pool.given:
+                # As after a restart: the command that tainted it is forgotten.
+                remove_taint(self._server, machine.node, DISRUPTED.key)
                 self._claims.mark_drifted(machine.node)
         self._drift.start()
         self._kernel.at(self._kernel.now, self._disrupt)
