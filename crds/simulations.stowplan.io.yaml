@@ -2073,7 +2073,7 @@ spec:
                           type: string
                           maxLength: 64
                           pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
-                    maxItems: 256
+                    maxItems: 1000
                     x-kubernetes-list-type: atomic
                   outages:
                     description: Times in which an API fails.
@@ -2580,7 +2580,7 @@ spec:
                       pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
                       x-kubernetes-int-or-string: true
                       maxLength: 64
-                maxItems: 256
+                maxItems: 1000
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - name

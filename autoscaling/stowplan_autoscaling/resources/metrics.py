@@ -125,7 +125,7 @@ class MetricsSpec(Part):
     server: MetricsServer = option({}, "metrics-server.")
     prometheus: Prometheus = option({}, "Prometheus.")
     adapter: Adapter = option({}, "prometheus-adapter.")
-    sources: Annotated[tuple[MetricSource, ...], FromList] = parts("Custom and external metrics.", max_length=256)
+    sources: Annotated[tuple[MetricSource, ...], FromList] = parts("Custom and external metrics.", max_length=1000)
     outages: Annotated[tuple[Outage, ...], FromList] = parts("Times in which an API fails.", max_length=256)
 
     @property

@@ -86,7 +86,7 @@ class SimulationSpec(Part):
     kubelet: KubeletSpec = option({}, "How pods start.")
     controllers: ControllersSpec = option({}, "Settings of the controllers.")
     faults: Faults = parts("What goes wrong.", max_length=1000)
-    slo: Objectives = parts("What must hold.", max_length=256)
+    slo: Objectives = parts("What must hold.", max_length=1000)
     prices: PricesSpec = option({}, "Prices of nodes.")
     candidates: Candidates = parts("What `stowplan compare` compares; nothing else looks at them.", max_length=100)
     baseline: str = option("", "Candidate that the others are compared with. Empty: the first one.", max_length=63)

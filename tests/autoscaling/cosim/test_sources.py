@@ -10,7 +10,9 @@ import pytest
 
 from autoscaling.cosim.scenes import Played, deployment, hpa, play, scene, steps, visits
 from stowplan_autoscaling.demand import Fleet
+from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import AutoscalerSample
+from support.simulations import write
 
 
 def source(name: str, kind: str = "External", **more: Any) -> dict[str, Any]:
@@ -97,3 +99,11 @@ def test_requests_of_a_pod_that_are_foreseen_are_those_that_it_serves(tmp_path: 
         plain = [row.value for row in play(tmp_path, simulation).rows(AutoscalerSample)]
     assert quick == pytest.approx(plain, abs=0.002)
     assert (max(filter(None, quick)), quick[-1]) == pytest.approx((100, 0), abs=0.01)
+
+
+def test_there_can_be_a_source_and_an_objective_for_as_many_entries_as_demand_can_have(tmp_path: Path) -> None:
+    names = [f"n{number}" for number in range(1000)]
+    slo = [{"name": name, "pending": "1m"} for name in names]
+    metrics = {"sources": [source(name) for name in names]}
+    document = scene(deployment(), demand=[visits(steps(("0s", 1)))], metrics=metrics, slo=slo)
+    assert len(load_simulation(write(tmp_path, document)).spec.slo) == 1000
