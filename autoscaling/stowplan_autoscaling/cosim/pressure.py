@@ -115,11 +115,12 @@ def _amount(metric: MetricSpec, group: Group, sources: tuple[MetricSource, ...],
     if found is None:
         return None
     each = _per_pod(found.target)
-    source = next((one for one in sources if one.name == found.metric.name and one.type == metric.type), None)
-    entry = None if source is None else next((e for e in group.entries if e.demand.name == source.demand), None)
-    if source is None or entry is None or not each:
+    models = {entry.demand.name: entry.model for entry in group.entries}
+    named = (one for one in sources if one.name == found.metric.name and one.type == metric.type)
+    source = next((one for one in named if one.demand in models), None)
+    if source is None or not each:
         return None
-    model = entry.model
+    model = models[source.demand]
     if source.value == "Rate":
         return lambda: model.load.at(model.now) / each
     if source.value == "QueueLength" and isinstance(model, WorkQueue):

@@ -28,7 +28,7 @@ from stowplan_scheduler.selectors import EVERYTHING, LabelQuery
 
 from .faults import Outage, lacking, outage_at
 from .pod_index import PodIndex
-from .prometheus import Prometheus, Sampled
+from .prometheus import Among, Prometheus, Sampled
 
 WhenStale = Literal["lookback", "error", "keep"]
 Aggregate = Literal["none", "sum", "max", "avg"]
@@ -200,7 +200,7 @@ class PrometheusAdapter:
     def _values(self, rule: Rule, namespace: str, names: Sequence[str], wanted: LabelQuery, now: int) -> dict[str, int]:
         """The metric of each object that has one, in milli units."""
         by_name: dict[str, list[float]] = {}
-        for sample in self._samples(rule, {"namespace": namespace}, wanted, now):
+        for sample in self._samples(rule, {"namespace": namespace}, wanted, now, (rule.label, names)):
             by_name.setdefault(sample.labels.get(rule.label, ""), []).append(sample.value)
         how = "sum" if rule.aggregate == "none" else rule.aggregate
         return {name: milli(aggregated(how, by_name[name])[0]) for name in names if name in by_name}
@@ -208,14 +208,16 @@ class PrometheusAdapter:
     def _external_samples(self, rule: Rule, namespace: str, selector: LabelSelector | None, now: int) -> list[Sampled]:
         return self._samples(rule, {"namespace": namespace} if rule.namespaced else {}, _query(selector), now)
 
-    def _samples(self, rule: Rule, labels: Mapping[str, str], wanted: LabelQuery, now: int) -> list[Sampled]:
+    def _samples(
+        self, rule: Rule, labels: Mapping[str, str], wanted: LabelQuery, now: int, among: Among = None
+    ) -> list[Sampled]:
         prometheus = self._prometheus
         if rule.window is not None:
-            samples = prometheus.rate(rule.series, labels, rule.window, now)
+            samples = prometheus.rate(rule.series, labels, rule.window, now, among)
         elif rule.when_stale == "keep":
-            samples = prometheus.last_known(rule.series, labels, now)
+            samples = prometheus.last_known(rule.series, labels, now, among)
         else:
-            samples = prometheus.instant(rule.series, labels, now)
+            samples = prometheus.instant(rule.series, labels, now, among)
         if rule.when_stale == "error":
             samples = [sample for sample in samples if now - sample.time <= rule.fresh_for]
         if wanted.is_empty:

@@ -39,6 +39,9 @@ class Exposed(NamedTuple):
 Expose = Callable[[int], Iterable[Exposed]]
 """What a target exposes at a moment (nanoseconds); the moment is always the present."""
 
+Among = tuple[str, Iterable[str]] | None
+"""A label and the values of which it must have one, as in `pod=~"a|b"`."""
+
 
 class Sampled(NamedTuple):
     """A series as a query sees it."""
@@ -261,37 +264,41 @@ class Prometheus:
 
     # ---- queries
 
-    def matching(self, name: str, labels: Mapping[str, str]) -> Iterable[Series]:
-        """The series of a name that have these labels, in the order in which they appeared."""
+    def matching(self, name: str, labels: Mapping[str, str], among: Among = None) -> Iterable[Series]:
+        """The series of a name that have these labels, in the order in which they appeared, or of `among`."""
+        wanted = labels.items()
+        if among is not None:
+            key, texts = among
+            found = [self._by_label.get((name, key, text)) for text in texts]
+            return [series for some in found if some for series in some.values() if wanted <= series.labels.items()]
         if not labels:
             return self._names.get(name, {}).values()
         candidates = min((self._by_label.get((name, *pair), {}) for pair in labels.items()), key=len)
-        wanted = labels.items()
         return [series for series in candidates.values() if wanted <= series.labels.items()]
 
-    def instant(self, name: str, labels: Mapping[str, str], now: int) -> list[Sampled]:
+    def instant(self, name: str, labels: Mapping[str, str], now: int, among: Among = None) -> list[Sampled]:
         """`name{labels}` at now."""
         found: list[Sampled] = []
-        for series in self.matching(name, labels):
+        for series in self.matching(name, labels, among):
             newest = series.newest(now)
             if newest is not None and newest[1] is not STALE and newest[0] > now - self.config.lookback:
                 found.append(Sampled(series.labels, newest[1], newest[0]))
         return found
 
-    def rate(self, name: str, labels: Mapping[str, str], window: int, now: int) -> list[Sampled]:
+    def rate(self, name: str, labels: Mapping[str, str], window: int, now: int, among: Among = None) -> list[Sampled]:
         """`rate(name{labels}[window])` at now."""
         found: list[Sampled] = []
-        for series in self.matching(name, labels):
+        for series in self.matching(name, labels, among):
             times, values = series.within(now, window)
             value = rate(times, values, now, window)
             if value is not None:
                 found.append(Sampled(series.labels, value, times[-1]))
         return found
 
-    def last_known(self, name: str, labels: Mapping[str, str], now: int) -> list[Sampled]:
+    def last_known(self, name: str, labels: Mapping[str, str], now: int, among: Among = None) -> list[Sampled]:
         """The newest sample of each series, however old, whether marked stale or not."""
         found: list[Sampled] = []
-        for series in self.matching(name, labels):
+        for series in self.matching(name, labels, among):
             newest = series.newest(now, real=True)
             if newest is not None and newest[1] is not None:
                 found.append(Sampled(series.labels, newest[1], newest[0]))

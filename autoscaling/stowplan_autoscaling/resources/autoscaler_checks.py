@@ -58,11 +58,20 @@ def check_autoscaler(manifest: Manifest, spec: SimulationSpec, known: Known) -> 
     key = _need_scaled(target.kind, target.name, manifest, known)
     for index, metric in enumerate(hpa.spec.metrics):
         _check_metric(metric, manifest, spec, f"spec.metrics[{index}]")
+        if metric.pods is not None and f"{target.kind} {key}" not in _measured(metric.pods.metric.name, spec):
+            message = f"{shown(metric.pods.metric.name)}: no source of that name measures {target.kind} {key}"
+            raise manifest.error(f"spec.metrics[{index}].pods.metric.name", message)
     driven = {
         entry.target.key for entry in spec.demand if entry.target is not None and entry.target.kind == target.kind
     }
     if key not in driven and any(metric.type in {"Resource", "ContainerResource"} for metric in hpa.spec.metrics):
         yield f"{manifest.described}: no demand for {target.kind} {key}: its pods use nothing"
+
+
+def _measured(name: str, spec: SimulationSpec) -> set[str]:
+    """The workloads whose pods have a metric."""
+    demands = {each.demand for each in spec.metrics.sources if each.type == "Pods" and each.name == name}
+    return {str(entry.target) for entry in spec.demand if entry.name in demands}
 
 
 def rivals(known: Known) -> Iterator[str]:

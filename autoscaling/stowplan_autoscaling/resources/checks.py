@@ -5,7 +5,7 @@ Each finding is a FieldError with the path in the YAML, or an InputError about t
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
@@ -19,6 +19,7 @@ from .fault_checks import check_faults
 from .findings import near, some_of
 from .known import SCALABLE, Known, at_least, unique, within
 from .manifests import Manifest
+from .metrics import MetricsSpec
 from .simulation import SimulationSpec
 from .supply_checks import check_supply
 from .values import format_duration
@@ -159,7 +160,6 @@ def _short_windows(spec: SimulationSpec) -> Iterator[str]:
 
 def _check_metrics(spec: SimulationSpec, known: Known) -> None:
     demands = {entry.name: entry for entry in spec.demand}
-    unique([f"{source.type}/{source.name}" for source in spec.metrics.sources], "spec.metrics.sources")
     for index, source in enumerate(spec.metrics.sources):
         field = f"spec.metrics.sources[{index}]"
         entry = demands.get(source.demand)
@@ -176,6 +176,7 @@ def _check_metrics(spec: SimulationSpec, known: Known) -> None:
             raise FieldError(f"{field}.value", f"{shown(source.value)}: {entry.name} is {kind}: must be {ending}")
         if (source.type == "Object") != bool(source.object):
             raise FieldError(f"{field}.object", "must be set with type Object, and only then")
+    _check_names(spec.metrics, demands)
     if spec.metrics.server.resolution < 10 * SECOND:
         raise FieldError("spec.metrics.server.resolution", "must be at least 10s, as metrics-server wants it")
     if spec.metrics.server.request_timeout >= spec.metrics.server.resolution:
@@ -188,6 +189,21 @@ def _check_metrics(spec: SimulationSpec, known: Known) -> None:
         within(outage.at, spec, f"{field}.at")
         if (outage.effect == "Pods") != bool(outage.pods):
             raise FieldError(f"{field}.pods", "must be set with effect Pods, and only then")
+
+
+def _check_names(metrics: MetricsSpec, demands: Mapping[str, Demand]) -> None:
+    """Workloads may share the name of a Pods metric; the adapter has one rule for it."""
+    names = [
+        f"{each.name} of {demands[each.demand].target}" if each.type == "Pods" else f"{each.type}/{each.name}"
+        for each in metrics.sources
+    ]
+    unique(names, "spec.metrics.sources")
+    rules: dict[tuple[str, str], tuple[str, int | None]] = {}
+    for index, source in enumerate(metrics.sources):
+        rule = source.value, metrics.window_of(source)
+        if rules.setdefault((source.type, source.name), rule) != rule:
+            message = f"must have the value and window of the first source called {shown(source.name)}"
+            raise FieldError(f"spec.metrics.sources[{index}]", message)
 
 
 # ---- objectives -----------------------------------------------------------------------------------------

@@ -10,6 +10,7 @@ import pytest
 
 from autoscaling.cosim.scenes import Played, deployment, hpa, play, scene, steps, visits
 from stowplan_autoscaling.demand import Fleet
+from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import AutoscalerSample
 from support.simulations import write
@@ -107,3 +108,31 @@ def test_there_can_be_a_source_and_an_objective_for_as_many_entries_as_demand_ca
     metrics = {"sources": [source(name) for name in names]}
     document = scene(deployment(), demand=[visits(steps(("0s", 1)))], metrics=metrics, slo=slo)
     assert len(load_simulation(write(tmp_path, document)).spec.slo) == 1000
+
+
+def two_services(*more: dict[str, Any]) -> dict[str, Any]:
+    """Both are scaled by rps of their pods; web has a source of that."""
+    scalers = [hpa(name, metrics=[metric("rps", 25, "Pods")]) for name in ("web", "api")]
+    demand = [visits(steps(("0s", 60))), visits(steps(("0s", 10), ("3m", 110)), "api", "calls")]
+    metrics = {"sources": [source("rps", "Pods"), *more]}
+    return scene(deployment(), deployment("api"), *scalers, demand=demand, metrics=metrics, duration="20m")
+
+
+def test_workloads_share_the_name_of_a_metric_of_pods(tmp_path: Path) -> None:
+    played = play(tmp_path, two_services(source("rps", "Pods", demand="calls")))
+    assert sorted(each.ready.final for each in played.report.workloads) == [3, 5]
+    added = played.pods("Deployment shop/api")[1]
+    assert added.created - added.waiting.metric - added.waiting.autoscaler == pytest.approx(180, abs=1)
+
+
+@pytest.mark.parametrize(
+    ("more", "message"),
+    [
+        ([], "no source of that name measures Deployment shop/api"),
+        ([source("rps", "Pods")], "occurs twice"),
+        ([source("rps", "Pods", demand="calls", window="5m")], "must have the value and window"),
+    ],
+)
+def test_a_metric_of_pods_has_one_rule_and_a_source_per_workload(tmp_path: Path, more: list[Any], message: str) -> None:
+    with pytest.raises(InputError, match=message):
+        play(tmp_path, two_services(*more))
