@@ -13,7 +13,7 @@ from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.cluster.objects.autoscaling import HorizontalPodAutoscaler
 from stowplan_autoscaling.hpa.batch import asks_only_resources
 from stowplan_autoscaling.hpa.defaults import default_hpa
-from stowplan_autoscaling.hpa.metrics import MetricsClient, MetricsError, PodMetric
+from stowplan_autoscaling.hpa.metrics import MetricsError, PodMetric
 from stowplan_autoscaling.hpa.objects import (
     ABLE_TO_SCALE,
     SCALING_ACTIVE,
@@ -32,6 +32,7 @@ from stowplan_autoscaling.hpa.selector_text import parse_selector
 from stowplan_autoscaling.keda import ExternalTrigger, Keda, ScaledObject, TriggerReading, check_scaled_object
 from stowplan_autoscaling.keda.objects import NAME_LABEL
 from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.resources.autoscaler_checks import RESOURCES
 from stowplan_autoscaling.results import AutoscalerSample
 from stowplan_scheduler.objects import key_of
 from stowplan_scheduler.quantity import parse_quantity
@@ -66,18 +67,19 @@ def stored_hpa(hpa: ControllerHPA) -> HorizontalPodAutoscaler:
 class Asked:
     """The metrics APIs, with a note of the oldest sample of each answer, and KEDA's answers for its own HPAs."""
 
-    def __init__(self, apis: MetricsClient, keda: Keda | None) -> None:
-        self._apis = apis
+    def __init__(self, metrics: MetricsEngine, keda: Keda | None) -> None:
+        self._apis = metrics.apis
+        self._adapter = metrics.adapter
         self._keda = keda
-        self.oldest: dict[tuple[str, object], int] = {}
-        """By namespace and selector: end of the oldest measurement in the newest answer about pods."""
+        self.oldest: dict[tuple[str, object, str], int] = {}
+        """By namespace, selector and metric: end of the oldest measurement in the newest answer about pods."""
 
     def resource(
         self, resource: str, namespace: str, selector: LabelQuery, container: str | None, now: int
     ) -> tuple[Mapping[str, PodMetric], int]:
         """See MetricsClient.resource."""
         answer = self._apis.resource(resource, namespace, selector, container, now)
-        self._note(namespace, selector, answer[0], now)
+        self.oldest[namespace, selector, resource] = min((each.timestamp for each in answer[0].values()), default=now)
         return answer
 
     def pods(
@@ -85,7 +87,7 @@ class Asked:
     ) -> tuple[Mapping[str, PodMetric], int]:
         """See MetricsClient.pods."""
         answer = self._apis.pods(metric, namespace, selector, metric_selector, now)
-        self._note(namespace, selector, answer[0], now)
+        self.oldest[namespace, selector, metric] = self._adapter.sampled
         return answer
 
     def object(
@@ -107,9 +109,6 @@ class Asked:
             return self._keda.external(metric, namespace, selector, now)
         return self._apis.external(metric, namespace, selector, now)
 
-    def _note(self, namespace: str, selector: LabelQuery, found: Mapping[str, PodMetric], now: int) -> None:
-        self.oldest[namespace, selector] = min((each.timestamp for each in found.values()), default=now)
-
 
 class _Scaler:
     """What is remembered of one HPA between its syncs."""
@@ -118,6 +117,7 @@ class _Scaler:
         "asks_since",
         "conditions",
         "asks_resources",
+        "deciding",
         "key",
         "names",
         "namespace",
@@ -139,6 +139,8 @@ class _Scaler:
         """What outcomes call its metrics."""
         self.utilization = _utilization_of(hpa)
         """Its name and target, if its only metric is the utilisation of a resource of whole pods."""
+        self.deciding = ""
+        """The metric that decided last."""
         self.asks_since: int | None = None
         """The sample of the first of the syncs in a row that want more."""
         self.selector = ""
@@ -174,8 +176,10 @@ class Autoscalers:
         self._others: dict[str, Pressure] = {}
         self._trigger_metrics: dict[str, dict[str, str]] = {}
         """By key of an HPA that KEDA made: the names of its metrics by the names of their triggers."""
+        self._read: dict[tuple[str, str], int | None] = {}
+        """By key of a ScaledObject and metric: when that was measured which KEDA has read last."""
         self.keda = Keda(self, self._source, record=self._keda_event)
-        self.asked = Asked(metrics.apis, self.keda)
+        self.asked = Asked(metrics, self.keda)
         book.cause = self._cause
         world.server.observe(self._observe, KIND)
         loads.after_look.append(self._look)
@@ -262,13 +266,14 @@ class Autoscalers:
     def _source(self, scaled_object: ScaledObject, trigger: ExternalTrigger, now: int) -> TriggerReading:
         """Triggers of type prometheus see Prometheus' samples; others read their source itself."""
         through = trigger.type == "prometheus"
-        error = ""
-        for name in (trigger.name, trigger.metric):
-            try:
-                return TriggerReading(self._metrics.reading(name, through_prometheus=through, now=now))
-            except MetricsError as failure:
-                error = error or str(failure)
-        return TriggerReading(error=error)
+        name = trigger.name if trigger.name in self._metrics.externals else trigger.metric
+        try:
+            value = self._metrics.reading(name, through_prometheus=through, now=now)
+        except MetricsError as failure:
+            self._read[scaled_object.key, trigger.metric] = None
+            return TriggerReading(error=str(failure))
+        self._read[scaled_object.key, trigger.metric] = self._metrics.adapter.sampled if through else now
+        return TriggerReading(value)
 
     def _keda_event(self, scaled_object: ScaledObject, event: Event, now: int) -> None:
         self._world.event(
@@ -348,14 +353,14 @@ class Autoscalers:
     def _sample_of(self, scaler: _Scaler) -> int | None:
         if scaler.query is None:
             return None
-        if self._metrics.scaled and scaler.asks_resources:
+        if self._metrics.scaled and scaler.asks_resources and scaler.deciding in RESOURCES:
             scaled = self._metrics.scaled[0]
             if scaler.number is None:
                 scaler.number = scaled.number(scaler.namespace, scaler.query)
             oldest = scaled.oldest(scaler.number)
             if oldest is not None:
                 return oldest
-        return self.asked.oldest.get((scaler.namespace, scaler.query))
+        return self.asked.oldest.get((scaler.namespace, scaler.query, scaler.deciding))
 
     # ---- syncs -------------------------------------------------------------------------------
 
@@ -370,22 +375,23 @@ class Autoscalers:
             scaler.selector = scale.selector
             scaler.query, scaler.number = parse_selector(scale.selector), None
         current = 0 if scale is None else scale.spec_replicas
-        sample = self._sample_of(scaler)
-        proposal, scale_to = outcome.proposal, outcome.scale_to
-        if proposal is None or proposal <= current or (scale_to is not None and scale_to >= proposal):
-            scaler.asks_since = None
-        elif scaler.asks_since is None:
-            scaler.asks_since = now if sample is None else sample
         utilization, statuses = scaler.utilization, outcome.status.current_metrics
         resource = statuses[0].resource if utilization is not None and len(statuses) == 1 else None
         if utilization is not None and resource is not None:
             name, target = utilization
             percent = resource.current.average_utilization
             value = None if percent is None else float(percent)
-            age = None if sample is None else (now - sample) / SECOND
         else:
             name, value, target = _deciding(hpa, scaler.names, outcome)
-            age = self._age(hpa, name, sample, now)
+        scaler.deciding = name
+        sample = self._sample_of(scaler)
+        proposal, scale_to = outcome.proposal, outcome.scale_to
+        if proposal is None or proposal <= current or (scale_to is not None and scale_to >= proposal):
+            scaler.asks_since = None
+        elif scaler.asks_since is None:
+            scaler.asks_since = now if sample is None else sample
+        if sample is None:
+            sample = self._external_sample(hpa, name, now)
         world.recorder.row(
             AutoscalerSample(
                 world.since_start(now),
@@ -396,22 +402,21 @@ class Autoscalers:
                 name,
                 value,
                 target,
-                age,
+                None if sample is None else (now - sample) / SECOND,
                 scaler.reason_of(outcome),
             )
         )
 
-    def _age(self, hpa: HorizontalPodAutoscaler, name: str, sample: int | None, now: int) -> float | None:
-        """Seconds since the samples behind the deciding metric were taken."""
+    def _external_sample(self, hpa: HorizontalPodAutoscaler, name: str, now: int) -> int | None:
+        """When the samples behind an external metric were taken."""
         for metric in hpa.spec.metrics:
             if metric.external is not None and metric.external.metric.name == name:
                 selector = metric.external.metric.selector
                 if selector is not None and NAME_LABEL in selector.match_labels:
-                    # KEDA reads the source at the moment of the question.
-                    return 0.0
+                    return self._read.get((f"{hpa.metadata.namespace}/{selector.match_labels[NAME_LABEL]}", name))
                 fresh = self._metrics.adapter.freshness(name, hpa.metadata.namespace, selector, now)
-                return None if fresh is None else fresh.age / SECOND
-        return None if sample is None else (now - sample) / SECOND
+                return None if fresh is None else fresh.time
+        return None
 
 
 def _target(hpa: ControllerHPA) -> str:

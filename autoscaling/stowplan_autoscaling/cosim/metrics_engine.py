@@ -12,7 +12,6 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.demand import WorkQueue
-from stowplan_autoscaling.hpa.metrics import MetricsError
 from stowplan_autoscaling.kernel import Timer
 from stowplan_autoscaling.metrics import (
     Exposed,
@@ -58,6 +57,7 @@ class MetricsEngine:
         self._world = world
         self._loads = loads
         self._sources = world.spec.metrics.sources
+        self.externals = {each.name: each for each in self._sources if each.type == "External"}
         self.index = PodIndex()
         start = world.start
         metrics = world.spec.metrics
@@ -79,7 +79,7 @@ class MetricsEngine:
         self.apis = MetricsApis(
             resources=self.server,
             custom=self.adapter if any(each.type != "External" for each in self._sources) else None,
-            externals=self.adapter if any(each.type == "External" for each in self._sources) else None,
+            externals=self.adapter if self.externals else None,
         )
         self.scaled: list[ScaledPods] = []
         """The same samples as columns, of each resource for which somebody wants them; those of cpu first."""
@@ -240,9 +240,7 @@ class MetricsEngine:
 
         Raises MetricsError.
         """
-        source = next((each for each in self._sources if each.type == "External" and each.name == name), None)
-        if source is None:
-            raise MetricsError(f"there is no source {name}")
+        source = self.externals[name]
         entry = self._loads.entries[source.demand]
         if not through_prometheus:
             self._bring(entry, now)

@@ -114,6 +114,8 @@ class PrometheusAdapter:
         self._rules = {(rule.kind, rule.metric): rule for rule in rules}
         self._known: set[str] = set()
         self._relist = start
+        self.sampled = start
+        """When the oldest sample of the last answer was taken."""
 
     # ---- relist
 
@@ -182,8 +184,7 @@ class PrometheusAdapter:
         """How old the oldest sample is that the external metric rests on; None where there is no value."""
         rule = self._rules.get(("", metric))
         samples = [] if rule is None else self._external_samples(rule, namespace, selector, now)
-        oldest = min((sample.time for sample in samples), default=None)
-        return None if oldest is None else Freshness(oldest, now - oldest)
+        return Freshness(self.sampled, now - self.sampled) if samples else None
 
     def _check_outage(self, api: str, now: int) -> None:
         failure = outage_at(self.config.outages, "error", now)
@@ -220,9 +221,10 @@ class PrometheusAdapter:
             samples = prometheus.instant(rule.series, labels, now, among)
         if rule.when_stale == "error":
             samples = [sample for sample in samples if now - sample.time <= rule.fresh_for]
-        if wanted.is_empty:
-            return samples
-        return [sample for sample in samples if wanted.matches(sample.labels)]
+        if not wanted.is_empty:
+            samples = [sample for sample in samples if wanted.matches(sample.labels)]
+        self.sampled = min((sample.time for sample in samples), default=now)
+        return samples
 
 
 def _query(selector: LabelSelector | None) -> LabelQuery:

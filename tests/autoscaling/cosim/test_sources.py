@@ -136,3 +136,39 @@ def test_workloads_share_the_name_of_a_metric_of_pods(tmp_path: Path) -> None:
 def test_a_metric_of_pods_has_one_rule_and_a_source_per_workload(tmp_path: Path, more: list[Any], message: str) -> None:
     with pytest.raises(InputError, match=message):
         play(tmp_path, two_services(*more))
+
+
+def scaled_object(name: str = "web", query: str = "rps") -> dict[str, Any]:
+    """Its trigger has no name: the metric is called s0-prometheus."""
+    trigger = {"type": "prometheus", "metadata": {"serverAddress": "prometheus", "query": query, "threshold": "25"}}
+    return {
+        "apiVersion": "keda.sh/v1alpha1",
+        "kind": "ScaledObject",
+        "metadata": {"name": name, "namespace": "shop"},
+        "spec": {"scaleTargetRef": {"name": name}, "minReplicaCount": 1, "triggers": [trigger]},
+    }
+
+
+def quiet(*objects: dict[str, Any]) -> dict[str, Any]:
+    """Requests for one pod, scraped every minute."""
+    metrics = {"sources": [source("rps", "Pods"), source("s0-prometheus")]}
+    return scene(deployment(), *objects, demand=[visits(steps(("0s", 20)))], metrics=metrics)
+
+
+@pytest.mark.parametrize(
+    "scaler",
+    [
+        hpa(metrics=[metric("rps", 25, "Pods")]),
+        hpa(metrics=[metric("rps", 25, "Pods"), *hpa()["spec"]["metrics"]]),
+        scaled_object(),
+    ],
+    ids=["pods", "pods beside cpu", "keda"],
+)
+def test_a_metric_is_as_old_as_its_scrape_whatever_the_api_stamps_on_it(tmp_path: Path, scaler: dict[str, Any]) -> None:
+    rows = play(tmp_path, quiet(scaler)).rows(AutoscalerSample)[-4:]
+    assert sorted((row.age or 0) // 15 for row in rows) == [0, 1, 2, 3]
+
+
+def test_a_trigger_without_a_name_says_why_it_has_no_value(tmp_path: Path) -> None:
+    first = next(each for each in play(tmp_path, quiet(scaled_object())).sink.events if "ScalerFailed" in each.reason)
+    assert "no metrics returned" in first.message
