@@ -86,6 +86,22 @@ def rivals(known: Known) -> Iterator[str]:
             yield f"{manifest.described} and {other.described} both scale {scaled}: neither will (AmbiguousSelector)"
 
 
+def namesakes(known: Known) -> Iterator[str]:
+    """KEDA calls the metrics of triggers of type prometheus alike, whatever they ask."""
+    first: dict[str, tuple[Manifest, object]] = {}
+    for manifest in known.scaled_objects:
+        scaled = scaled_object_of(manifest)
+        for trigger in check_scaled_object(scaled):
+            if isinstance(trigger, ExternalTrigger):
+                name, query = trigger.name or trigger.metric, scaled.spec.triggers[trigger.index].metadata.get("query")
+                other, asked = first.setdefault(name, (manifest, query))
+                if asked != query:
+                    yield (
+                        f"{manifest.described} and {other.described} have different queries, but both read the source "
+                        f"{name}: give their triggers names of their own"
+                    )
+
+
 def _need_scaled(kind: str, name: str, manifest: Manifest, known: Known) -> str:
     """The key of what an autoscaler scales. Raises InputError."""
     key = f"{manifest.namespace}/{name}"

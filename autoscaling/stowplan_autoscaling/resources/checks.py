@@ -12,7 +12,7 @@ from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
 from stowplan_scheduler.timestamps import format_time, parse_time
 
-from .autoscaler_checks import check_autoscaler, check_scaled_object_of, rivals
+from .autoscaler_checks import check_autoscaler, check_scaled_object_of, namesakes, rivals
 from .demand import Demand, RunTime
 from .dumps import owner_of
 from .fault_checks import check_faults
@@ -53,6 +53,7 @@ def check(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:
     for manifest in known.autoscalers:
         yield from check_autoscaler(manifest, spec, known)
     yield from rivals(known)
+    yield from namesakes(known)
 
 
 def _check_clock(spec: SimulationSpec) -> None:

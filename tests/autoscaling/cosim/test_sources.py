@@ -172,3 +172,9 @@ def test_a_metric_is_as_old_as_its_scrape_whatever_the_api_stamps_on_it(tmp_path
 def test_a_trigger_without_a_name_says_why_it_has_no_value(tmp_path: Path) -> None:
     first = next(each for each in play(tmp_path, quiet(scaled_object())).sink.events if "ScalerFailed" in each.reason)
     assert "no metrics returned" in first.message
+
+
+@pytest.mark.parametrize(("query", "warnings"), [("rps", 0), ("calls", 1)])
+def test_other_queries_that_read_one_source_are_a_warning(tmp_path: Path, query: str, warnings: int) -> None:
+    document = quiet(deployment("api"), scaled_object(), scaled_object("api", query))
+    assert len(load_simulation(write(tmp_path, document)).warnings) == warnings
