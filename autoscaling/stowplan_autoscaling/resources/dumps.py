@@ -21,12 +21,12 @@ from stowplan_autoscaling.inputs.workloads import REVISION_HASH_LABEL, template_
 from stowplan_scheduler.objects import ObjectMeta, PodStatus, controller_of
 from stowplan_scheduler.timestamps import TimestampError, parse_time
 
-from .autoscaler_checks import autoscaler_of
+from .autoscaler_checks import autoscaler_of, scaled_object_of
 from .findings import some_of
 from .known import SCALABLE
 from .manifests import Manifest
 from .merging import merged
-from .typed import typed_object
+from .typed import OWN_READERS, typed_object
 
 _WITH_REVISIONS: Final = ("DaemonSet", "StatefulSet")
 _CREATED: Final = "metadata.creationTimestamp"
@@ -97,8 +97,10 @@ def _is_over(manifest: Manifest) -> bool:
 
 
 def _scales_another_kind(manifest: Manifest) -> bool:
-    is_read = manifest.dumped and manifest.kind == _HPA
-    return is_read and autoscaler_of(manifest).spec.scale_target_ref.kind not in SCALABLE
+    if not manifest.dumped or manifest.kind not in OWN_READERS:
+        return False
+    scaler = autoscaler_of(manifest) if manifest.kind == _HPA else scaled_object_of(manifest)
+    return scaler.spec.scale_target_ref.kind not in SCALABLE
 
 
 def _times(manifest: Manifest) -> dict[str, int]:

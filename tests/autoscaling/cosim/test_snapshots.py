@@ -9,6 +9,7 @@ import pytest
 
 from autoscaling.cosim.scenes import daemon_set, deployment, hpa, node, play, scene, steps, visits
 from autoscaling.cosim.test_accounts import TYPE, job
+from autoscaling.cosim.test_sources import scaled_object
 from autoscaling.cosim.test_supply import BUDGET, ENGINES, pooled
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.resources import load_simulation
@@ -274,3 +275,9 @@ def test_new_nodes_have_the_role_of_the_given_ones(tmp_path: Path, engine: str, 
 def test_karpenter_takes_back_the_taint_of_a_disruption_that_the_dump_caught(tmp_path: Path) -> None:
     caught = {**members("m4")[0], "spec": {"taints": [{"key": "karpenter.sh/disrupted", "effect": "NoSchedule"}]}}
     assert [row.node for row in play(tmp_path, pooled(caught, deployment())).rows(NodeRecord)] == ["ip-0"]
+
+
+def test_a_dumped_scaled_object_of_what_is_not_simulated_is_left_out(tmp_path: Path) -> None:
+    scaled = scaled_object()
+    scaled["metadata"]["uid"], scaled["spec"]["scaleTargetRef"]["kind"] = "s", "Rollout"
+    assert "are left out, ScaledObject shop/web" in warnings_of(tmp_path, scaled)
