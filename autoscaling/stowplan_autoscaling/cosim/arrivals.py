@@ -26,6 +26,8 @@ if TYPE_CHECKING:
     from .world import World
 
 _NAMESPACELESS: Final = frozenset({"Node", "Namespace", "PriorityClass", "DeviceClass", "ResourceSlice"})
+_ENDING: Final = frozenset({"Job", "CronJob", "Pod"})
+"""Kinds whose pods end by themselves. Those of others were deleted, which the trace brings about again."""
 
 
 class JobStream:
@@ -105,7 +107,7 @@ class TracePlayer:
         self._complete = complete
         for key in trace.lifecycles:
             times = trace.durations(key)
-            if times:
+            if times and key.kind.rpartition(".")[2] in _ENDING:
                 applications.tasks[_named(key)] = Task(
                     run=RecordedDelay(kind="log-normal", median=max(times), times=times)
                 )
