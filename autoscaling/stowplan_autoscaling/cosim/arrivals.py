@@ -155,10 +155,12 @@ class TracePlayer:
         obj = replace(obj, metadata=replace(obj.metadata, uid="", owner_references=()))
         self._applications.learn(manifest.described, document)
         server = self._world.server
-        if server.find(kind, manifest.key) is None:
+        old = server.find(kind, manifest.key)
+        if old is None:
             server.create(kind, obj)
-        elif hasattr(obj, "version"):
-            server.update(kind, self._complete(kind, replace(obj, version=0)))
+        elif kind != "Pod" and hasattr(obj, "version"):
+            # What becomes of a pod is up to this cluster.
+            server.update(kind, self._complete(kind, replace(obj, version=0, created=old.created)))
 
     def _skip(self, described: str, why: str) -> None:
         self._world.event("TraceSkipped", described, why, kind="Warning")

@@ -8,6 +8,8 @@ from typing import Any
 import msgspec
 
 from autoscaling.cosim.scenes import deployment, play, scene
+from autoscaling.cosim.test_accounts import job
+from stowplan_autoscaling.results import PodRecord
 
 
 def recorded(folder: Path, *minutes: list[dict[str, Any]], lives: Any = None) -> list[dict[str, Any]]:
@@ -22,3 +24,17 @@ def test_a_pod_that_was_scaled_away_does_not_make_the_others_end(tmp_path: Path)
     lives = {("apps/v1.Deployment", "shop/web"): {1: [{"Finished": [0, 60]}, {"Running": 0}]}}
     demand = recorded(tmp_path, [deployment(replicas=2)], [deployment()], lives=lives)
     assert [pod.restarts for pod in play(tmp_path, scene(demand=demand)).pods("Deployment shop/web")] == [0, 0]
+
+
+def test_a_cron_job_that_is_changed_has_missed_nothing(tmp_path: Path) -> None:
+    spec = {"schedule": "5 * * * *", "jobTemplate": {"spec": job("1")["spec"]}}
+    cron = {**job("1"), "kind": "CronJob", "spec": spec}
+    played = play(tmp_path, scene(demand=recorded(tmp_path, [cron], [cron])))
+    assert [round(pod.created) for pod in played.rows(PodRecord)] == [300]
+
+
+def test_a_pod_that_is_recorded_again_stays_on_its_node(tmp_path: Path) -> None:
+    pod = {**job("1"), "apiVersion": "v1", "kind": "Pod", "spec": job("1")["spec"]["template"]["spec"]}
+    played = play(tmp_path, scene(demand=recorded(tmp_path, [pod], [pod])))
+    stored = played.run.assembly.server.get("Pod", "shop/job")
+    assert (stored.spec.node_name, stored.is_ready) == ("node-1", True)
