@@ -76,6 +76,8 @@ class Applications:
         self._startups: dict[str, StartUp] = {str(each.target): each for each in simulation.spec.kubelet.startups}
         self._manifests: dict[str, Mapping[str, Any]] = {}
         self._models: dict[str, ApplicationModel] = {}
+        self.local_volumes: dict[str, tuple[str, ...]] = {}
+        """Names of the volumes that are on the node's disk, of workloads that have or had any."""
         self.tasks: dict[str, Task] = {}
         for manifest in simulation.objects:
             self.learn(f"{manifest.kind} {manifest.key}", manifest.value)
@@ -90,6 +92,9 @@ class Applications:
         if spec is not None:
             self._manifests[name] = spec
             self._models.pop(name, None)
+            local = tuple(each.get("name", "") for each in _list(spec, "volumes") if _is_local(each))
+            if local or name in self.local_volumes:
+                self.local_volumes[name] = local
 
     def task_of(self, name: str) -> Task | None:
         """What pods of a Job do; None for those that run for ever."""
@@ -148,6 +153,12 @@ def _pod_spec(manifest: Mapping[str, Any]) -> Mapping[str, Any] | None:
         found = template.get("spec")
         return found if isinstance(found, Mapping) else None
     return spec if "containers" in spec else None
+
+
+def _is_local(volume: Mapping[str, Any]) -> bool:
+    """Host paths and empty directories that are not memory (pkg/utils/drain of kubernetes-sigs/cluster-autoscaler)."""
+    empty = volume.get("emptyDir")
+    return "hostPath" in volume or (isinstance(empty, Mapping) and empty.get("medium") != "Memory")
 
 
 def _list(spec: Mapping[str, Any], name: str) -> Sequence[Mapping[str, Any]]:

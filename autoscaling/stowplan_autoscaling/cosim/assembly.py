@@ -62,6 +62,7 @@ from .supply import make_loop
 from .world import World
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.cluster.pods import ClusterPod
     from stowplan_autoscaling.resources import LoadedSimulation
 
 KINDS: Final = (
@@ -150,7 +151,9 @@ class Assembly:
         )
         self.supply = None
         if self.provider is not None:
-            self.supply = make_loop(self.world, self.informers, self.provider, scheduler.stores, self.book, self.pools)
+            self.supply = make_loop(
+                self.world, self.informers, self.provider, scheduler.stores, self._local_volumes, self.pools
+            )
         if self.supply is not None:
             self.attempts.misfits = Misfits(self.world)
 
@@ -172,6 +175,13 @@ class Assembly:
         )
         self.book.times_of = provider.times_of
         return provider
+
+    def _local_volumes(self, pod: ClusterPod) -> tuple[str, ...]:
+        known = self.applications.local_volumes
+        life = self.book.lives.get(pod.key) if known else None
+        if life is None:
+            return ()
+        return known.get(f"Pod {pod.key}" if life.workload is None else life.workload.name, ())
 
     def _uid(self, kind: str, key: str) -> str:
         """A pod of a StatefulSet that is made again has the name of the one before, and another uid."""

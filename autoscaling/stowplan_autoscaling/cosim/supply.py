@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.resources.supply_wiring import autoscaling_options
 from stowplan_autoscaling.results import SupplyRecord
@@ -10,14 +11,12 @@ from stowplan_autoscaling.results import SupplyRecord
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.informers import Informers
     from stowplan_autoscaling.cluster.pods import ClusterPod
-    from stowplan_autoscaling.resources import LoadedSimulation
     from stowplan_autoscaling.supply.loops.base import SupplyLoop
     from stowplan_autoscaling.supply.machines import Machine
     from stowplan_autoscaling.supply.provider import Provider
     from stowplan_scheduler.framework.cluster import Stores
 
     from .node_pools import NodePools
-    from .pods import PodBook
     from .world import World
 
 
@@ -55,51 +54,12 @@ class SupplyJournal:
             self._world.recorder.row(row)
 
 
-class LocalVolumes:
-    """Names of the volumes of a workload's pods that are on the node's disk, as its manifest has them.
-
-    Host paths and empty directories that are not memory (pkg/utils/drain of kubernetes-sigs/cluster-autoscaler).
-    """
-
-    def __init__(self, simulation: LoadedSimulation, book: PodBook) -> None:
-        self._book = book
-        self._names: dict[str, tuple[str, ...]] = {}
-        for manifest in simulation.objects:
-            spec = manifest.value.get("spec") or {}
-            self._learn(f"{manifest.kind} {manifest.key}", spec)
-        for demand in simulation.spec.demand:
-            if demand.jobs is not None:
-                self._learn(f"Job {demand.jobs.namespace}/{demand.name}", demand.jobs.template.get("spec") or {})
-
-    def _learn(self, name: str, spec: dict[str, Any]) -> None:
-        spec = (spec.get("jobTemplate") or {}).get("spec") or spec
-        template = spec.get("template")
-        pod = (template.get("spec") or {}) if isinstance(template, dict) else spec
-        volumes = pod.get("volumes") if isinstance(pod, dict) else None
-        found = tuple(each["name"] for each in volumes or () if _is_local(each))
-        if found:
-            self._names[name] = found
-
-    def of(self, pod: ClusterPod) -> tuple[str, ...]:
-        """Those of a pod."""
-        if not self._names:
-            return ()
-        life = self._book.lives.get(pod.key)
-        name = "" if life is None or life.workload is None else life.workload.name
-        return self._names.get(name or f"Pod {pod.key}", ())
-
-
-def _is_local(volume: dict[str, Any]) -> bool:
-    empty = volume.get("emptyDir")
-    return "hostPath" in volume or (empty is not None and empty.get("medium") != "Memory")
-
-
 def make_loop(
     world: World,
     informers: Informers,
     provider: Provider,
     stores: Stores,
-    book: PodBook,
+    local_volumes: Callable[[ClusterPod], tuple[str, ...]],
     pools: NodePools,
 ) -> SupplyLoop | None:
     """The loop that decides about the pools; None where they keep their initial nodes."""
@@ -118,7 +78,7 @@ def make_loop(
             has_handler=spec.cluster_autoscaler.termination_handler,
             log=journal,
             rng=world.streams.generator("supply/expander"),
-            local_volumes=LocalVolumes(world.simulation, book).of,
+            local_volumes=local_volumes,
         )
     if spec.karpenter is not None:
         from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop

@@ -9,6 +9,7 @@ import msgspec
 
 from autoscaling.cosim.scenes import deployment, play, scene
 from autoscaling.cosim.test_accounts import job
+from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.results import PodRecord
 
 
@@ -38,3 +39,10 @@ def test_a_pod_that_is_recorded_again_stays_on_its_node(tmp_path: Path) -> None:
     played = play(tmp_path, scene(demand=recorded(tmp_path, [pod], [pod])))
     stored = played.run.assembly.server.get("Pod", "shop/job")
     assert (stored.spec.node_name, stored.is_ready) == ("node-1", True)
+
+
+def test_local_storage_of_recorded_pods_keeps_their_nodes(tmp_path: Path) -> None:
+    web = deployment(replicas=2)
+    web["spec"]["template"]["spec"]["volumes"] = [{"name": "scratch", "emptyDir": {}}]
+    document = pooled(demand=recorded(tmp_path, [web]), engine="clusterAutoscaler", pool={"initial": 2}, duration="15m")
+    assert play(tmp_path, document).report.cluster.nodes.final == 2
