@@ -22,11 +22,12 @@ from stowplan_autoscaling.demand.series import (
     total,
 )
 from stowplan_autoscaling.demand.series import Series as Curve
-from stowplan_autoscaling.demand.simkube import Trace, read_trace
+from stowplan_autoscaling.demand.simkube import Trace, object_key, read_trace
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.streams import Streams
 
 from .demand import CsvSeries, Demand, Diurnal, Ramp, Series, Steps
+from .findings import some_of
 from .manifests import Files
 
 _NANO = 10**9
@@ -69,9 +70,10 @@ def load_of(demand: Demand, clock: Clock, field: str) -> Load:
         path = clock.files.path(demand.trace.file)
         try:
             clock.files.note(path)
-            return Load(trace=read_trace(path))
+            trace = read_trace(path)
         except InputError as error:
             raise FieldError(f"{field}.trace.file", str(error)) from None
+        return Load(trace=trace, notes=_untimed(trace, f"{field}.trace"))
     if demand.series is None:
         raise FieldError(f"{field}.series", "must be set")
     curve, notes = _curve(demand.series, clock, demand.name, f"{field}.series")
@@ -107,6 +109,13 @@ def _even(rate: Piecewise, length: float) -> Arrivals:
     """One each time that the integral of the rate has grown by one."""
     count = int(rate.integral(0.0, length))
     return Arrivals(np.minimum(rate.times_of(np.arange(1, count + 1)), length))
+
+
+def _untimed(trace: Trace, field: str) -> tuple[str, ...]:
+    """A warning about Jobs whose run time the recording does not tell."""
+    jobs = {object_key(each) for event in trace.events for each in event.applied if each["kind"] in {"Job", "CronJob"}}
+    names = [str(key) for key in sorted(jobs) if not trace.durations(key)]
+    return (f"{field}: no pod of {some_of(names)} ends in the recording: a minute is assumed",) if names else ()
 
 
 def _curve(series: Series, clock: Clock, name: str, field: str) -> tuple[Curve, tuple[str, ...]]:

@@ -46,3 +46,10 @@ def test_local_storage_of_recorded_pods_keeps_their_nodes(tmp_path: Path) -> Non
     web["spec"]["template"]["spec"]["volumes"] = [{"name": "scratch", "emptyDir": {}}]
     document = pooled(demand=recorded(tmp_path, [web]), engine="clusterAutoscaler", pool={"initial": 2}, duration="15m")
     assert play(tmp_path, document).report.cluster.nodes.final == 2
+
+
+def test_a_job_of_which_no_pod_ended_in_the_recording_is_a_warning(tmp_path: Path) -> None:
+    for run, warnings in (({"Running": 0}, 1), ({"Finished": [0, 90]}, 0)):
+        demand = recorded(tmp_path, [job("1")], lives={("batch/v1.Job", "shop/job"): {1: [run]}})
+        found = play(tmp_path, scene(demand=demand)).report.warnings
+        assert sum("a minute is assumed" in each for each in found) == warnings
