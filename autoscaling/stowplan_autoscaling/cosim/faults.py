@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.cluster.errors import NotFoundError
 from stowplan_autoscaling.resources.fault_checks import fault_nodes
-from stowplan_autoscaling.supply.pools import POOL_LABEL, ZONE_LABEL
+from stowplan_autoscaling.supply.pools import POOL_LABEL
+from stowplan_scheduler.names import ZONE_LABEL
 
 from .pods import DONE
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.supply.pools import ZONE_LABEL
+from stowplan_scheduler.names import ZONE_LABEL
 
 from .faults import Fault, Nodes
 from .findings import near

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.supply.pools import ZONE_LABEL
+from stowplan_scheduler.names import ZONE_LABEL
 
 from .base import ObjectRef, duplicate
 from .findings import near

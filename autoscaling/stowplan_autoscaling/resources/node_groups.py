@@ -9,7 +9,8 @@ from typing import Any, Final
 from stowplan_autoscaling.cluster.kubelet.allocatable import allocatable
 from stowplan_autoscaling.inputs.decode import field_path
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.supply.pools import ARCH_LABEL, INSTANCE_TYPE_LABEL, OS_LABEL, ZONE_LABEL, platform_labels
+from stowplan_autoscaling.supply.pools import ARCH_LABEL, INSTANCE_TYPE_LABEL, OS_LABEL, platform_labels
+from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
 from .cluster import NodeGroup, Reservations

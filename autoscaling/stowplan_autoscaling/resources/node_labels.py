@@ -7,15 +7,8 @@ from typing import Final
 
 from stowplan_autoscaling.inputs.decode import field_path
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.supply.pools import (
-    ARCH_LABEL,
-    HOSTNAME_LABEL,
-    INSTANCE_TYPE_LABEL,
-    OS_LABEL,
-    POOL_LABEL,
-    ZONE_LABEL,
-)
-from stowplan_scheduler.names import label_key_errors, label_value_errors
+from stowplan_autoscaling.supply.pools import ARCH_LABEL, HOSTNAME_LABEL, INSTANCE_TYPE_LABEL, OS_LABEL, POOL_LABEL
+from stowplan_scheduler.names import ZONE_LABEL, label_key_errors, label_value_errors
 
 from .cluster import NodeGroup, Taint
 from .node_groups import GROUP_LABEL

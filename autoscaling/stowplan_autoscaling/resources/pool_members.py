@@ -12,12 +12,11 @@ from stowplan_autoscaling.supply.pools import (
     KARPENTER_POOL_LABEL,
     ON_DEMAND,
     POOL_LABEL,
-    REGION_LABEL,
     SPOT,
-    ZONE_LABEL,
     MachineType,
     Pool,
 )
+from stowplan_scheduler.names import REGION_LABEL, ZONE_LABEL
 
 from .findings import some_of
 from .known import labels_of_node

@@ -7,7 +7,8 @@ from typing import Any
 
 import msgspec
 
-from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, ZONE_LABEL, MachineType, Offer, Pool
+from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, MachineType, Offer, Pool
+from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.objects import Affinity, NodeAffinity, Pod
 from stowplan_scheduler.quantity import parse_quantity
 from stowplan_scheduler.resources import pod_requests

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from stowplan_autoscaling.cluster.admission.chain import NOT_READY
 from stowplan_autoscaling.cluster.objects.nodes import Node
+from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.objects import NodeCondition, NodeSpec, NodeStatus, ObjectMeta, Taint
 
 if TYPE_CHECKING:
@@ -20,8 +21,6 @@ ON_DEMAND: Final = "on-demand"
 SPOT: Final = "spot"
 
 POOL_LABEL: Final = "stowplan.io/node-pool"
-ZONE_LABEL: Final = "topology.kubernetes.io/zone"
-REGION_LABEL: Final = "topology.kubernetes.io/region"
 INSTANCE_TYPE_LABEL: Final = "node.kubernetes.io/instance-type"
 CAPACITY_TYPE_LABEL: Final = "karpenter.sh/capacity-type"
 KARPENTER_POOL_LABEL: Final = "karpenter.sh/nodepool"

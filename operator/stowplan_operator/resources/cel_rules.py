@@ -13,8 +13,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, ZONE_LABEL
+from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
 from stowplan_scheduler.config.schema import EXTENSION_POINTS
+from stowplan_scheduler.names import ZONE_LABEL
 
 from . import node_pool, scheduler_profile, simulation
 from .scheduler_profile import ALL, DEFAULT_SCHEDULER, FIT, RATIO

@@ -8,21 +8,17 @@ from __future__ import annotations
 
 from itertools import zip_longest
 
+from stowplan_scheduler.names import BETA_REGION_LABEL, BETA_ZONE_LABEL, REGION_LABEL, ZONE_LABEL
 from stowplan_scheduler.objects import Node
 
 from .errors import CacheError
-
-_ZONE = "topology.kubernetes.io/zone"
-_REGION = "topology.kubernetes.io/region"
-_BETA_ZONE = "failure-domain.beta.kubernetes.io/zone"
-_BETA_REGION = "failure-domain.beta.kubernetes.io/region"
 
 
 def zone_key(node: Node) -> str:
     """Region and zone as one text, "" for a node that has neither. The deprecated labels go first, even if empty."""
     labels = node.metadata.labels
-    zone = labels.get(_BETA_ZONE, labels.get(_ZONE, ""))
-    region = labels.get(_BETA_REGION, labels.get(_REGION, ""))
+    zone = labels.get(BETA_ZONE_LABEL, labels.get(ZONE_LABEL, ""))
+    region = labels.get(BETA_REGION_LABEL, labels.get(REGION_LABEL, ""))
     return f"{region}:\x00:{zone}" if region or zone else ""
 
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from stowplan_autoscaling.supply.go_sort import go_sorted
+from stowplan_scheduler.names import BETA_REGION_LABEL, BETA_ZONE_LABEL, REGION_LABEL, ZONE_LABEL
 from stowplan_scheduler.objects import Node
 from stowplan_scheduler.quantity import milli_value, parse_quantity
 from stowplan_scheduler.resources import Resource
@@ -21,10 +22,10 @@ from .templates import HOST_NAME, TemplateNode
 IGNORED_LABELS: Final = frozenset(
     {
         HOST_NAME,
-        "failure-domain.beta.kubernetes.io/zone",
-        "failure-domain.beta.kubernetes.io/region",
-        "topology.kubernetes.io/zone",
-        "topology.kubernetes.io/region",
+        BETA_ZONE_LABEL,
+        BETA_REGION_LABEL,
+        ZONE_LABEL,
+        REGION_LABEL,
         "beta.kubernetes.io/fluentd-ds-ready",
         "kops.k8s.io/instancegroup",
     }

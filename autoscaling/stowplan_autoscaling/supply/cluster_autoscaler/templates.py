@@ -16,6 +16,7 @@ from stowplan_autoscaling.cluster.controllers.daemon_set.placement import Placem
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_scheduler.cache.node_info import NodeInfo
 from stowplan_scheduler.framework.pod_info import PodInfo, PodInterner
+from stowplan_scheduler.names import BETA_REGION_LABEL, BETA_ZONE_LABEL, REGION_LABEL, ZONE_LABEL
 from stowplan_scheduler.objects import Node
 from stowplan_scheduler.objects.meta import key_of
 
@@ -37,8 +38,8 @@ STABILIZATION: Final = MINUTE
 
 _DEPRECATED_LABELS: Final = {
     "node.kubernetes.io/instance-type": "beta.kubernetes.io/instance-type",
-    "topology.kubernetes.io/region": "failure-domain.beta.kubernetes.io/region",
-    "topology.kubernetes.io/zone": "failure-domain.beta.kubernetes.io/zone",
+    REGION_LABEL: BETA_REGION_LABEL,
+    ZONE_LABEL: BETA_ZONE_LABEL,
 }
 _CRITICAL: Final = "system-node-critical"
 _NEVER: Final = 1 << 62

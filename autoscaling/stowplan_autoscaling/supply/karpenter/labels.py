@@ -7,7 +7,14 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_scheduler.names import label_key_errors, label_value_errors
+from stowplan_scheduler.names import (
+    BETA_REGION_LABEL,
+    BETA_ZONE_LABEL,
+    REGION_LABEL,
+    ZONE_LABEL,
+    label_key_errors,
+    label_value_errors,
+)
 
 GROUP: Final = "karpenter.sh"
 
@@ -15,9 +22,9 @@ ARCH: Final = "kubernetes.io/arch"
 HOSTNAME: Final = "kubernetes.io/hostname"
 INSTANCE_TYPE: Final = "node.kubernetes.io/instance-type"
 OS: Final = "kubernetes.io/os"
-REGION: Final = "topology.kubernetes.io/region"
+REGION: Final = REGION_LABEL
 WINDOWS_BUILD: Final = "node.kubernetes.io/windows-build"
-ZONE: Final = "topology.kubernetes.io/zone"
+ZONE: Final = ZONE_LABEL
 
 CAPACITY_TYPE: Final = f"{GROUP}/capacity-type"
 INITIALIZED: Final = f"{GROUP}/initialized"
@@ -42,11 +49,11 @@ SIMULATION_KEYS: Final = frozenset({REGISTERED, INITIALIZED})
 """Every template claims these two, so that daemon sets that select on them are counted; they never leave the solver."""
 
 _NORMALIZED: Final = {
-    "failure-domain.beta.kubernetes.io/zone": ZONE,
+    BETA_ZONE_LABEL: ZONE,
     "beta.kubernetes.io/arch": ARCH,
     "beta.kubernetes.io/os": OS,
     "beta.kubernetes.io/instance-type": INSTANCE_TYPE,
-    "failure-domain.beta.kubernetes.io/region": REGION,
+    BETA_REGION_LABEL: REGION,
 }
 _CAPACITY_TYPES: Final = frozenset({SPOT, ON_DEMAND, RESERVED})
 _OPERATORS: Final = frozenset({"In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt", "Gte", "Lte"})

@@ -19,12 +19,13 @@ from typing import TYPE_CHECKING, Any, Final
 from stowplan_autoscaling.cluster.pods import FALSE, TRUE, UNKNOWN, ClusterPod
 from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND, Timer
+from stowplan_scheduler.cache.node_tree import zone_key
 
 from .conditions import as_unknown, ready_status
 from .passes import PassTimes
 from .pods import mark_not_ready
 from .taints import NOT_READY, UNREACHABLE, Outcome, has_taint, no_schedule_changes, swap, take_off
-from .zones import EvictionRates, ZoneCounts, ZoneQueue, ZoneState, counted_zone_of, zone_of
+from .zones import EvictionRates, ZoneCounts, ZoneQueue, ZoneState, counted_zone_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.client import Client
@@ -204,7 +205,7 @@ class NodeLifecycleController:
         for name in names:
             node = nodes.get(name)
             if node is not None:
-                self._add_zone(zone_of(node))
+                self._add_zone(zone_key(node))
                 if name not in self._known:
                     self._event(node, "RegisteredNode", f"Node {name} event: Registered Node {name} in Controller")
                     self._known[name] = node
@@ -272,7 +273,7 @@ class NodeLifecycleController:
         if has_taint(node.spec.taints, opposite):
             yield from swap(self._client, node, (wanted,), (opposite,))
             return
-        zone, name = zone_of(node), node.metadata.name
+        zone, name = zone_key(node), node.metadata.name
         queue = self._queue(zone)
         if not has_taint(node.spec.taints, wanted):
             queue.remove(name)
@@ -282,7 +283,7 @@ class NodeLifecycleController:
     def _mark_reachable(self, node: Node) -> Steps:
         for taint in (UNREACHABLE, NOT_READY):
             yield from take_off(self._client, node, (taint,))
-        self._queue(zone_of(node)).remove(node.metadata.name)
+        self._queue(zone_key(node)).remove(node.metadata.name)
 
     # ---- pods --------------------------------------------------------------------------------
 
@@ -413,6 +414,6 @@ def _matters(old: Node, new: Node) -> bool:
     return (
         ready_status(old) != ready_status(new)
         or old.spec.taints != new.spec.taints
-        or zone_of(old) != zone_of(new)
+        or zone_key(old) != zone_key(new)
         or counted_zone_of(old) != counted_zone_of(new)
     )

@@ -15,10 +15,9 @@ from enum import Enum
 from typing import Final
 
 from stowplan_autoscaling.kernel import SECOND
+from stowplan_scheduler.cache.node_tree import zone_key
 from stowplan_scheduler.objects import Node
 
-ZONE_LABELS: Final = ("failure-domain.beta.kubernetes.io/zone", "topology.kubernetes.io/zone")
-REGION_LABELS: Final = ("failure-domain.beta.kubernetes.io/region", "topology.kubernetes.io/region")
 EXCLUDED: Final = "node.kubernetes.io/exclude-disruption"
 
 
@@ -57,17 +56,9 @@ class EvictionRates:
         return ZoneState.NORMAL
 
 
-def zone_of(node: Node) -> str:
-    """Region and zone of a node as one text; "" for a node without both."""
-    labels = node.metadata.labels
-    zone = next((labels[label] for label in ZONE_LABELS if label in labels), "")
-    region = next((labels[label] for label in REGION_LABELS if label in labels), "")
-    return f"{region}:\x00:{zone}" if region or zone else ""
-
-
 def counted_zone_of(node: Node) -> str | None:
     """The zone in which the node counts; None: it is left out of the state of zones."""
-    return None if EXCLUDED in node.metadata.labels else zone_of(node)
+    return None if EXCLUDED in node.metadata.labels else zone_key(node)
 
 
 class ZoneCounts:
