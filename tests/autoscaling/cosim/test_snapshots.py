@@ -258,7 +258,8 @@ def test_a_node_expires_by_the_age_that_it_has_in_the_dump(tmp_path: Path, day: 
     old["status"]["conditions"][0]["lastHeartbeatTime"] = f"{day}T12:00:00Z"
     played = play(tmp_path, pooled(old, deployment(), pool={"disruption": {"expireAfter": "1h"}}, duration="30m"))
     first = played.rows(NodeRecord)[0]
-    assert (first.end, first.ended) == ("Expired", pytest.approx(left + 35, abs=10))
+    assert first.end == "Expired"
+    assert first.ended == pytest.approx(left + 35, abs=10)
 
 
 @pytest.mark.parametrize("engine", ENGINES)
