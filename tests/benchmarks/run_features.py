@@ -60,7 +60,6 @@ def memory_metric(spec: Spec) -> None:
 
 def _rates(spec: Spec, kind: str) -> None:
     sources = spec.setdefault("metrics", {}).setdefault("sources", [])
-    # A simulation has 256 sources at most.
     for each, demand in zip(_objects(spec, "HorizontalPodAutoscaler"), spec["demand"][:128], strict=False):
         name = demand["name"]
         sources.append({"type": kind, "name": name, "demand": name, "value": "Rate"})
