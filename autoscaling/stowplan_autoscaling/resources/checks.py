@@ -37,6 +37,7 @@ def check(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:
         raise FieldError("spec.cluster", message)
     _check_clock(spec)
     _check_demand(spec, known)
+    yield from _shared_downstreams(spec)
     _check_metrics(spec, known)
     yield from _short_windows(spec)
     check_faults(spec, known)
@@ -54,6 +55,18 @@ def check(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:
         yield from check_autoscaler(manifest, spec, known)
     yield from rivals(known)
     yield from namesakes(known)
+
+
+def _shared_downstreams(spec: SimulationSpec) -> Iterator[str]:
+    """Each consumer group has all partitions of a topic; connections and calls would have to be divided."""
+    for index, downstream in enumerate(spec.downstreams):
+        services = ((entry.name, entry.web or entry.worker) for entry in spec.demand)
+        users = [shown(name) for name, service in services if service and downstream.name in service.downstreams]
+        if len(users) > 1 and downstream.partitions is None:
+            yield (
+                f"spec.downstreams[{index}]: {', '.join(users)} do not share {shown(downstream.name)}: each has all of "
+                "it; give each a downstream with its part"
+            )
 
 
 def _check_clock(spec: SimulationSpec) -> None:

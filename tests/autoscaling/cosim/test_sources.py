@@ -178,3 +178,10 @@ def test_a_trigger_without_a_name_says_why_it_has_no_value(tmp_path: Path) -> No
 def test_other_queries_that_read_one_source_are_a_warning(tmp_path: Path, query: str, warnings: int) -> None:
     document = quiet(deployment("api"), scaled_object(), scaled_object("api", query))
     assert len(load_simulation(write(tmp_path, document)).warnings) == warnings
+
+
+@pytest.mark.parametrize(("kind", "warnings"), [({"quota": {"limit": 100}}, 1), ({"partitions": {"count": 4}}, 0)])
+def test_a_downstream_that_is_not_divided_is_a_warning(tmp_path: Path, kind: dict[str, Any], warnings: int) -> None:
+    demand = [visits(steps(("0s", 100)), name=name, downstreams=["behind"]) for name in "ab"]
+    report = play(tmp_path, scene(deployment(), demand=demand, downstreams=[{"name": "behind", **kind}])).report
+    assert sum('"a", "b" do not share "behind"' in each for each in report.warnings) == warnings
