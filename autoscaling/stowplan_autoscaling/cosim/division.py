@@ -143,19 +143,13 @@ class Division:
         """What was asked for of the division in force."""
 
     def renew(self, row: int, *, is_new: bool) -> None:
-        """A row of the roster came, or is about to go; until the next look a new one has nothing."""
+        """A row of the roster came, or is about to go. A new one was nobody's in the plan in force: it has nothing."""
         roster = self._roster
         self._renewed.add(row)
         sign = 1 if is_new else -1
         columns = roster.node, roster.workload, roster.request, roster.weight, roster.qos
         self._moves.append(_Move(sign, *[column.item(row) for column in columns]))
         self._limited += sign * (roster.limit.item(row) != UNLIMITED)
-        if is_new:
-            if row < len(self._quota):
-                self._quota[row] = 0.0
-            for column in self._columns.values():
-                if row < len(column):
-                    column[row] = 0.0
 
     # ---- the division in force ---------------------------------------------------------------
 
@@ -194,9 +188,6 @@ class Division:
             found = (np.minimum(plan.wanted, alone) - plan.asked) / NANO
         else:
             found = np.zeros(len(plan.asked))
-        fresh = [row for row in self._renewed if self._roster.alive[row]]
-        if fresh:
-            found[fresh] = 0.0
         return found
 
     def _available(self, plan: Plan, rows: Ints | slice) -> Floats:

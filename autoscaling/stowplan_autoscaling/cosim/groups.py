@@ -122,7 +122,7 @@ class Group:
         memory = np.zeros(len(self.rows))
         for entry in self.entries:
             memory = memory + entry.model.memory
-        self._roster.memory[self.rows] = memory
+        self._roster.hold(self.rows, memory)
 
     # ---- asking ------------------------------------------------------------------------------
 
@@ -160,7 +160,9 @@ class Group:
         found = math.inf
         for entry in self.entries:
             found = min(found, entry.model.load.next_change(now))
-            if isinstance(entry.model, WorkQueue) and entry.model.length > 0:
+            if isinstance(entry.model, Service):
+                found = min(found, entry.model.fleet.caught_up(now))
+            elif entry.model.length > 0:
                 found = min(found, entry.model.empty_at())
         self._next = found
         return found

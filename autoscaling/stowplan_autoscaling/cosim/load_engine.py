@@ -7,7 +7,8 @@ A look is made of these steps, for the groups concerned:
 Partial looks concern the groups whose pods or load have changed, and those to whom contention now leaves something
 else; full looks (before a scrape, a sample of the results, a check of memory) concern all. Changes of one instant make
 one look. Looks for changes of pods are at least `PER_POD` times the number of running pods apart, those for
-changes of a series a second: in between everything goes on with the cores of the look before.
+changes of a series a second, and none more than `LONGEST_GAP`: in between everything goes on with the cores of the look
+before.
 """
 
 from __future__ import annotations
@@ -29,6 +30,7 @@ from .members import Member
 from .roster import Floats, Ints, NodeColumns, Roster
 from .tasks import LOAD as TASKS
 from .tasks import Tasks
+from .use import Use
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.kubelet import Kubelets
@@ -47,6 +49,13 @@ microsecond of the machine per pod, so that looks take at most a share of a run 
 
 SERIES_GAP: Final = SECOND
 """Least time between two looks for changes of a series."""
+
+CAUGHT_UP_PER_POD: Final = 10 * PER_POD
+"""Least time from one full look to another for a backlog that is gone, per running pod."""
+
+LONGEST_GAP: Final = 20 * SECOND
+"""Most time between two full looks, for ramps, leaks and warm-up go on by themselves. A little more than between two
+rounds of metrics-server, whose looks will do."""
 
 _ENOUGH: Final = 0.25
 """Cores: where every node has so much left, nobody needs to know which has how much."""
@@ -79,8 +88,7 @@ class LoadEngine:
         """Those with other pods than at the last look, or the same in another state."""
         self.entries: dict[str, Entry] = {}
         """By name of the demand."""
-        self.throttled: dict[int, float] = {}
-        """Core seconds that limits refused since they were read last, by number of the workload."""
+        self.used = Use(self.roster)
         self.looked_at = self.fleet.all()
         """The services of the fleet that the last look brought up to now."""
         self.others_looked_at: list[Group] = []
@@ -266,14 +274,16 @@ class LoadEngine:
             self.look(full=False)
 
     def _plan_series(self) -> None:
-        now = self._world.seconds
-        following = self.fleet.next_change(now)
-        for group in self._others:
-            following = min(following, group.next_change(now))
-        if following >= self._world.spec.duration / SECOND:
+        """Plan the next full look for what changes by itself."""
+        if not self.groups:
             return
-        kernel = self._world.kernel
-        when = max(self._world.time_of(following), self._last + SERIES_GAP, kernel.now + 1)
+        world, kernel, now = self._world, self._world.kernel, self._world.seconds
+        last = max(self._full_at, world.start)
+        caught_up = max(self.fleet.caught_up(now), world.since_start(last + CAUGHT_UP_PER_POD * len(self.roster)))
+        following = min(caught_up, self.fleet.next_change(now), *[group.next_change(now) for group in self._others])
+        when = last + LONGEST_GAP
+        if following < world.since_start(when):
+            when = min(when, max(world.time_of(following), self._last + SERIES_GAP, kernel.now + 1))
         if self._series is not None:
             if self._series.when == when:
                 return
@@ -318,6 +328,8 @@ class LoadEngine:
             due = _Due(self.fleet.part(numbers), due.others + more.others)
         self.looked_at, self.others_looked_at = due
         self._grant(due, plan)
+        self.used.look()
+        self.roster.recycle()
         self._set_speeds(due)
         self._record(due, now)
         self._plan_series()
@@ -354,7 +366,6 @@ class LoadEngine:
         self.roster.demand[self.fleet.place[due.part.rows]] = self.fleet.want(due.part)
         for group in due.others:
             group.want()
-        self.tasks.want()
 
     def _grant(self, due: _Due, plan: Plan) -> None:
         """Hand on what the nodes leave to the pods, and put the memory in use into the roster."""
@@ -364,7 +375,7 @@ class LoadEngine:
         fleet.leave(due.part, self._spare(due.part, plan))
         moved = fleet.moved_memory(due.part)
         if moved.numbers.size:
-            self.roster.memory[fleet.place[moved.rows]] = fleet.memory(moved)
+            self.roster.hold(fleet.place[moved.rows], fleet.memory(moved))
         for group in due.others:
             group.grant()
             group.look_at()
@@ -385,19 +396,9 @@ class LoadEngine:
         """Book what went on since the last look."""
         length = seconds - self._time
         self._time = seconds
-        if length <= 0:
-            return
-        if not len(self.roster):
-            return
-        self.tasks.account(length)
-        if not self.roster.division.now.has_limits:
-            return
-        rows = self.roster.rows
-        throttled = self.roster.division.throttled[rows]
-        if throttled.any():
-            for row, amount in zip(rows[throttled > 0].tolist(), throttled[throttled > 0].tolist(), strict=True):
-                number = int(self.roster.workload[row])
-                self.throttled[number] = self.throttled.get(number, 0.0) + amount * length
+        if length > 0:
+            self.tasks.account(length)
+            self.used.book(length)
 
     def _rows_of(self, due: _Due) -> Ints:
         """The rows of some groups, and of all tasks."""

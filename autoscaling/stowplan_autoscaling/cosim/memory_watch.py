@@ -2,7 +2,7 @@
 
 Every 10 s, as the kubelet's eviction manager does, the nodes are looked at on which something may have run out: those
 with a pod that used more than `NEAR` of its limit at the last look, and those whose pods used more than `NEAR` of what
-there is. All others cost nothing.
+there is. All others cost nothing. A limit does not wait for that: who is found over it at any look is killed.
 """
 
 from __future__ import annotations
@@ -68,6 +68,12 @@ class MemoryWatch:
     def start(self) -> None:
         """Look every 10 s."""
         self._plan()
+        self._loads.after_look.append(self._looked)
+
+    def _looked(self) -> None:
+        if self._loads.roster.has_passed_limit:
+            self._loads.roster.has_passed_limit = False
+            self._world.kernel.soon(self._kill_over_limit)
 
     def _plan(self) -> None:
         self._checks += 1
@@ -78,7 +84,8 @@ class MemoryWatch:
         self._plan()
         if self._short_at or self._may_be_short():
             self._loads.look()
-            self._kill()
+            self._kill_over_limit()
+            self._kill_on_full_nodes()
             self._evict()
 
     def _may_be_short(self) -> bool:
@@ -87,27 +94,25 @@ class MemoryWatch:
         rows = roster.rows
         if not rows.size:
             return False
-        used = roster.memory[rows]
         if self._limits_as_of != roster.version:
             self._limits_as_of = roster.version
             self._has_limits = any_true(roster.memory_limit[rows] != UNLIMITED)
         if self._has_limits:
             limit = roster.memory_limit[rows]
-            if any_true((limit != UNLIMITED) & (used > NEAR * limit)):
+            if any_true((limit != UNLIMITED) & (roster.memory[rows] > NEAR * limit)):
                 return True
         nodes = self._loads.nodes
-        together = np.bincount(roster.node[rows], weights=used, minlength=len(nodes.names))
-        return any_true(together > NEAR * nodes.allocatable)
+        return any_true(nodes.memory_used > NEAR * nodes.allocatable)
 
     # ---- kills -------------------------------------------------------------------------------
 
-    def _kill(self) -> None:
+    def _kill_over_limit(self) -> None:
+        rows, used, _ = self._living()
+        for row in rows[over_limit(used, self._loads.roster.memory_limit[rows])].tolist():
+            self._oom(row, "Memory cgroup out of memory: its limit")
+
+    def _kill_on_full_nodes(self) -> None:
         roster, nodes = self._loads.roster, self._loads.nodes
-        rows = roster.rows
-        used = np.rint(roster.memory[rows]).astype(np.int64)
-        over = over_limit(used, roster.memory_limit[rows])
-        for row in rows[over].tolist():
-            self._oom(roster.keys[row], "Memory cgroup out of memory: its limit")
         rows, used, node = self._living()
         victims = kernel_victims(
             node=node,
@@ -118,26 +123,25 @@ class MemoryWatch:
         )
         for each in victims.values():
             for position in each:
-                self._oom(roster.keys[int(rows[position])], "Out of memory on the node")
+                self._oom(int(rows[position]), "Out of memory on the node")
 
     def _living(self) -> tuple[Ints, Ints, Ints]:
         """Rows, use and node of the pods that hold memory; what was killed just now holds none."""
         roster = self._loads.roster
         rows = roster.rows
-        used = np.rint(roster.memory[rows]).astype(np.int64)
-        return rows, used, roster.node[rows]
+        return rows, roster.memory[rows].astype(np.int64), roster.node[rows]
 
-    def _oom(self, key: str, why: str) -> None:
+    def _oom(self, row: int, why: str) -> None:
+        roster = self._loads.roster
+        key = roster.keys[row]
         life = self._book.lives.get(key)
         if life is None or not self._kubelets.kill(key):
             return
         name = "" if life.workload is None else life.workload.name
         self._world.recorder.count("oom_kills", name)
         self._world.event("OOMKilling", f"Pod {key}", why, source="kernel", kind="Warning")
-        rows = self._loads.roster
-        for row in rows.rows.tolist():
-            if rows.keys[row] == key:
-                rows.memory[row] = 0.0
+        if roster.alive[row]:
+            roster.hold(np.array([row]), np.zeros(1))
 
     # ---- evictions ---------------------------------------------------------------------------
 

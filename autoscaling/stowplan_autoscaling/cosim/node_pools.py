@@ -7,10 +7,11 @@ nodes change, so that a sample costs what has changed since the one before.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 import numpy as np
 
+from stowplan_autoscaling.cluster.controllers.node_lifecycle.conditions import ready_status
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.resources.known import labels_of_node
 from stowplan_autoscaling.resources.node_groups import GROUP_LABEL
@@ -18,6 +19,7 @@ from stowplan_autoscaling.results import NodeRecord, Paid, PoolSample
 from stowplan_autoscaling.supply.machines import FAILED, INITIAL, INTERRUPTED, LOST, RUNNING, Machine
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, ON_DEMAND, POOL_LABEL, Offer
 from stowplan_scheduler.cache.flags import any_true
+from stowplan_scheduler.quantity import milli_value, parse_quantity, value
 
 from .pods import DONE, PodBook
 
@@ -29,7 +31,8 @@ if TYPE_CHECKING:
     from .world import World
 
 _UNFORESEEN: Final = frozenset({INTERRUPTED, LOST, FAILED})
-_READY: Final = frozenset({"Ready", "Cordoned"})
+READY_STATES: Final = frozenset({"Ready", "Cordoned"})
+"""States in which a node's Ready condition is not against it."""
 _FREE: Final = Offer("", ON_DEMAND, 0.0)
 """Of a node without a price: its hours count all the same."""
 TYPICAL: Final = 0.95
@@ -47,8 +50,23 @@ class Room(NamedTuple):
     has_pods: int
 
 
-def _pool_name(labels: Mapping[str, str]) -> str:
+def pool_name(labels: Mapping[str, str]) -> str:
+    """The pool of a node with these labels."""
     return labels.get(POOL_LABEL) or labels.get(GROUP_LABEL, "")
+
+
+def allocatable_of(node: Node) -> tuple[int, int, int]:
+    """Milli cores, bytes, pods."""
+    amounts = node.status.allocatable or {}
+    cpu, memory, pods = (parse_quantity(amounts.get(name, 0)) for name in ("cpu", "memory", "pods"))
+    return milli_value(cpu), value(memory), value(pods)
+
+
+def state_of(node: Node) -> Literal["Ready", "Cordoned", "NotReady"]:
+    """As rows name it."""
+    if ready_status(node) not in {None, "True"}:
+        return "NotReady"
+    return "Cordoned" if node.spec.unschedulable else "Ready"
 
 
 class _Pool:
@@ -108,7 +126,7 @@ class NodePools:
             labels = labels_of_node(manifest)
             offer = simulation.node_offers.get(manifest.name, _FREE)
             paid = Paid(
-                pool=_pool_name(labels),
+                pool=pool_name(labels),
                 instance_type=labels.get(INSTANCE_TYPE_LABEL, ""),
                 zone=offer.zone,
                 capacity_type=offer.capacity_type,
@@ -126,16 +144,16 @@ class NodePools:
         if pool is None:
             if node is None:
                 return
-            pool = self._pool_of[name] = self._pool(_pool_name(node.metadata.labels))
+            pool = self._pool_of[name] = self._pool(pool_name(node.metadata.labels))
         before = self._rooms.pop(name, None)
-        if (before is None) == (node is not None and state in _READY):
+        if (before is None) == (node is not None and state in READY_STATES):
             self._machines_changed = True
         if before is not None:
             self._add(pool, before, -1)
             self._strand(pool, name, (0, 0))
         if node is None:
             del self._pool_of[name]
-        elif state in _READY:
+        elif state in READY_STATES:
             self._rooms[name] = room
             self._add(pool, room, 1)
             self._strand(pool, name, self._stranded_of(room))

@@ -1,14 +1,14 @@
 """What objectives about a demand count from look to look: requests that were too slow, time with a queue too old.
 
-What went on since the look before is judged by how it is now. Response times are worked out for all services that a
-look was about at once, and only for those that have an objective.
+Both are judged by how it was between the looks. How it is at a look says little of that: most are made because
+something has just changed.
 """
 
 from __future__ import annotations
 
 import math
 from collections import Counter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
@@ -16,11 +16,16 @@ from stowplan_autoscaling.demand import Fleet, Service, WorkQueue
 from stowplan_autoscaling.kernel import SECOND
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.demand.fleet_rows import Part
+    from stowplan_autoscaling.demand.latency import Response
     from stowplan_autoscaling.resources.faults import Objective
     from stowplan_autoscaling.results import Recorder
 
     from .load_engine import LoadEngine
     from .world import World
+
+_STEPS: Final = 20
+"""Where a queue may have been too old for a part of the time between two looks, that is judged in so many steps."""
 
 
 class Objectives:
@@ -64,15 +69,27 @@ class _QueueAge:
         self._name = name
         self._queue = queue
         self._age = age
-        self._time = 0.0
+        self._time, self._served, self._length = 0.0, queue.served, queue.length
+        """At the last look."""
 
     def look(self, seconds: float, recorder: Recorder) -> None:
         length = seconds - self._time
         if length <= 0 or self._queue.now != seconds:
             return
-        self._time = seconds
-        late = length if self._queue.age > self._age else 0.0
+        late = length * self._share_too_old()
+        self._time, self._served, self._length = seconds, self._queue.served, self._queue.length
         recorder.objective(self._name, total=length, missed=late, missed_seconds=late)
+
+    def _share_too_old(self) -> float:
+        """Of the time since the last look. Workers keep their pace while messages wait, and a look ends that."""
+        queue, then, had_served = self._queue, self._time, self._served
+        if not (self._length or queue.length) or queue.age_at(queue.now, had_served) <= self._age:
+            return 0.0
+        if queue.age_at(then, queue.served) > self._age:
+            return 1.0
+        middles = ((step + 0.5) / _STEPS for step in range(_STEPS))
+        length, served = queue.now - then, queue.served - had_served
+        return sum(queue.age_at(then + at * length, had_served + at * served) > self._age for at in middles) / _STEPS
 
 
 class _Latencies:
@@ -83,9 +100,17 @@ class _Latencies:
         self._fleet = fleet
         self._numbers = np.array(numbers, np.int64)
         self._objectives = [wanted[number][0] for number in numbers]
-        self._latency = np.array([wanted[number][1] for number in numbers])
+        self._latency = np.array([wanted[number][1] if number in wanted else 0.0 for number in range(len(fleet))])
+        self._late = np.zeros(len(fleet))
+        """Requests that took too long and were not counted yet. Both by service; of others they mean nothing."""
         self._before = [(0.0, 0.0, 0.0)] * len(numbers)
         """When each was counted last, and the requests that were served and dropped by then."""
+        fleet.watched[numbers] = True
+        fleet.on_timed.append(self._timed)
+
+    def _timed(self, part: Part, response: Response) -> None:
+        late = response.rate_above(self._latency[part.numbers][part.of])
+        self._late[part.numbers] += np.add.reduceat(late.sum(axis=0), part.starts)
 
     def look(self, seconds: float, recorder: Recorder) -> None:
         fleet = self._fleet
@@ -93,15 +118,15 @@ class _Latencies:
         if not due.size:
             return
         numbers = self._numbers[due]
-        shares = fleet.shares_above(fleet.part(numbers), self._latency[due])
-        columns = due, shares, fleet.served[numbers], fleet.dropped[numbers]
+        columns = due, self._late[numbers], fleet.served[numbers], fleet.dropped[numbers]
+        self._late[numbers] = 0.0
         for index, late, all_served, all_dropped in zip(*[each.tolist() for each in columns], strict=True):
             then, had_served, had_dropped = self._before[index]
             if then >= seconds:
                 continue
             self._before[index] = seconds, all_served, all_dropped
             objective, served, dropped = self._objectives[index], all_served - had_served, all_dropped - had_dropped
-            total, missed = served + dropped, dropped + late * served
+            total, missed = served + dropped, dropped + late
             is_missed = total > 0 and missed > (1 - objective.share) * total
             recorder.objective(
                 objective.name, total=total, missed=missed, missed_seconds=seconds - then if is_missed else 0.0

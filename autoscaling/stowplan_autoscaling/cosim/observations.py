@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import math
-from typing import TYPE_CHECKING, Final, Literal
+from collections import defaultdict
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from stowplan_autoscaling.cluster.controllers.node_lifecycle.conditions import ready_status
 from stowplan_autoscaling.cluster.pods import FAILED, SUCCEEDED, ClusterPod
 from stowplan_autoscaling.contention.memory import OOM_KILLED
 from stowplan_autoscaling.demand import Service
@@ -18,13 +17,13 @@ from stowplan_autoscaling.results import (
     ServiceSample,
     WorkloadSample,
 )
-from stowplan_scheduler.quantity import milli_value, parse_quantity, value
 
 from .metrics_engine import in_flight
-from .node_pools import NodePools, Room
+from .node_pools import READY_STATES, NodePools, Room, allocatable_of, state_of
 from .objectives import Objectives
 from .pods import PENDING, READY, STARTING, TERMINATING, PodBook, PodLife, Workload
 from .roster import Floats
+from .utilisation import Utilisation
 from .waiting import waiting_of
 
 if TYPE_CHECKING:
@@ -32,14 +31,15 @@ if TYPE_CHECKING:
 
     from stowplan_autoscaling.cluster.kubelet import Kubelets, PodTimeline
     from stowplan_autoscaling.cluster.objects.nodes import Node
+    from stowplan_autoscaling.demand.fleet_response import Traffic
 
     from .arrivals import JobStream
     from .groups import Entry
     from .load_engine import LoadEngine
     from .world import World
 
-_READY: Final = frozenset({"Ready", "Cordoned"})
-"""States in which a node's Ready condition is not against it."""
+_TRACE: Final = 1e-3
+"""So few requests are what rounding leaves."""
 
 
 class Observations:
@@ -66,6 +66,8 @@ class Observations:
         self._totals: dict[str, tuple[float, float, float]] = {}
         self._last = 0.0
         self._objectives = Objectives(world, loads)
+        self._utilisation = Utilisation(world, book, loads)
+        self._latencies: defaultdict[str, _Latency] = defaultdict(_Latency)
         self._nodes: dict[str, tuple[str, Room]] = {}
         """Those that exist: their state, what their pods request, and what they have for them."""
         self._whole = [0] * len(Room._fields)
@@ -97,9 +99,9 @@ class Observations:
         for workload, (cores, held, short) in zip(self._book.workloads.values(), used, strict=True):
             self._sample_workload(workload, seconds, cores, held, short)
         names = list(self._book.workloads)
-        for number, amount in self._loads.throttled.items():
+        for number, amount in self._loads.used.throttled.items():
             self._world.recorder.count("throttled_core_seconds", names[number], amount)
-        self._loads.throttled.clear()
+        self._loads.used.throttled.clear()
         for name, entry in self._loads.entries.items():
             self._sample_service(name, entry, seconds)
         for name, stream in self._streams.items():
@@ -107,6 +109,7 @@ class Observations:
         self._sample_nodes(seconds)
         self._pools.sample(seconds)
         self._sample_cluster(seconds, float(cpu.sum()), float(memory.sum()))
+        self._utilisation.tell()
         self._last = seconds
         self._on_sample(seconds)
 
@@ -147,9 +150,9 @@ class Observations:
         model = entry.model
         if isinstance(model, Service):
             offered, served, failed = self._rates(name, (model.arrived, model.served, model.dropped))
-            (rate, mean), waiting = model.traffic, model.waiting
-            latency = None if math.isnan(mean) else mean
-            flight = in_flight(rate, mean, waiting)
+            traffic, waiting = model.traffic, model.waiting
+            latency = self._latencies[name].since_before(model, traffic)
+            flight = in_flight(traffic.rate, traffic.mean, waiting)
             within = self._objectives.within(name, model)
             row = ServiceSample(seconds, name, offered, served, failed, flight, latency, within, waiting, 0.0)
         else:
@@ -189,9 +192,9 @@ class Observations:
                 row = NodeSample(seconds, name, "Gone", pods, cpu / 1000, 0.0, memory, 0)
                 room = Room(pods, cpu, memory, 0, 0, 0)
             else:
-                has_cpu, has_memory, has_pods = _allocatable_of(node)
-                row = NodeSample(seconds, name, _state_of(node), pods, cpu / 1000, has_cpu, memory, has_memory)
-                room = Room(pods, cpu, memory, round(has_cpu * 1000), has_memory, has_pods)
+                has_cpu, has_memory, has_pods = allocatable_of(node)
+                row = NodeSample(seconds, name, state_of(node), pods, cpu / 1000, has_cpu / 1000, memory, has_memory)
+                room = Room(pods, cpu, memory, has_cpu, has_memory, has_pods)
             self._world.recorder.row(row)
             self._pools.node_changed(name, node, row.state, room)
             self._add_up(name, row.state, room)
@@ -201,11 +204,11 @@ class Observations:
         """A node has another state or room than before; what is gone has none."""
         before = self._nodes.pop(name, None)
         if before is not None:
-            self._ready_nodes -= before[0] in _READY
+            self._ready_nodes -= before[0] in READY_STATES
             self._whole = [whole - amount for whole, amount in zip(self._whole, before[1], strict=True)]
         if state != "Gone":
             self._nodes[name] = state, room
-            self._ready_nodes += state in _READY
+            self._ready_nodes += state in READY_STATES
             self._whole = [whole + amount for whole, amount in zip(self._whole, room, strict=True)]
 
     def _sample_cluster(self, seconds: float, cpu: float, memory: float) -> None:
@@ -273,6 +276,30 @@ class Observations:
         )
 
 
+class _Latency:
+    """The mean response time of a service from row to row.
+
+    Requests that the fleet has not timed met no backlog: they took as long as those of the last row without one.
+    """
+
+    __slots__ = ("_easy", "_served", "_spent", "_timed")
+
+    def __init__(self) -> None:
+        self._easy: float | None = None
+        self._served = self._timed = self._spent = 0.0
+
+    def since_before(self, model: Service, traffic: Traffic) -> float | None:
+        """Seconds; None if nothing was served."""
+        now = traffic.mean if traffic.is_easy and traffic.rate else None
+        # Where no row has had any, they took what a request takes alone.
+        easy = self._easy or now or model.model.cpu_per_request + model.model.wait_per_request
+        served, (timed, spent) = model.served, model.timed
+        requests = served - self._served
+        seconds = spent - self._spent + easy * max(requests - (timed - self._timed), 0.0)
+        self._easy, self._served, self._timed, self._spent = now or self._easy, served, timed, spent
+        return seconds / requests if requests > _TRACE else None
+
+
 def _end_of(life: PodLife, pod: ClusterPod, timeline: PodTimeline | None, *, is_gone: bool) -> str:
     if life.end:
         return life.end
@@ -287,16 +314,3 @@ def _end_of(life: PodLife, pod: ClusterPod, timeline: PodTimeline | None, *, is_
     if is_gone:
         return "Deleted"
     return "Running" if pod.status.phase == "Running" else "Pending"
-
-
-def _allocatable_of(node: Node) -> tuple[float, int, int]:
-    """Cores, bytes, pods."""
-    amounts = node.status.allocatable or {}
-    cpu, memory, pods = (parse_quantity(amounts.get(name, 0)) for name in ("cpu", "memory", "pods"))
-    return milli_value(cpu) / 1000, value(memory), value(pods)
-
-
-def _state_of(node: Node) -> Literal["Ready", "Cordoned", "NotReady"]:
-    if ready_status(node) not in {None, "True"}:
-        return "NotReady"
-    return "Cordoned" if node.spec.unschedulable else "Ready"

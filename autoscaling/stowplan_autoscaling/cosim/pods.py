@@ -143,6 +143,8 @@ class PodBook:
         """By key of a Job: the name of the workload that it counts for, where that is not the Job itself."""
         self.listeners: list[Callable[[PodLife, ClusterPod | None, ClusterPod | None], None]] = []
         self.on_ended: Callable[[PodLife, ClusterPod], None] = _nobody
+        self.on_requested: Callable[[str, int, int], None] = _nobody
+        """Told by how many milli cores and bytes the requests on a node have changed."""
         self.cause: Callable[[str], Change | None] = _no_cause
         world.server.observe(self._pod_changed, "Pod")
         world.server.observe(self._observe, "Node", "Job", *_CONTROLLED)
@@ -313,6 +315,7 @@ class PodBook:
         count.memory += sign * life.memory
         self.in_use += (count.pods > count.own) - was
         self.changed_nodes[life.node] = None
+        self.on_requested(life.node, sign * life.cpu, sign * life.memory)
 
 
 _ACTIVE: Final = frozenset({PENDING, STARTING, READY})
@@ -353,7 +356,7 @@ def _replicas(kind: str, obj: Any) -> int:
     return 1 if found is None else int(found)
 
 
-def _nobody(life: PodLife, pod: ClusterPod) -> None:
+def _nobody(*told: object) -> None:
     """Nobody listens."""
 
 

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from stowplan_autoscaling.contention import PodResources, cpu_quota, pod_resources, pod_weight
+from stowplan_autoscaling.contention import PodResources, cpu_quota, over_limit, pod_resources, pod_weight
 from stowplan_autoscaling.demand import Ledger
-from stowplan_scheduler.cache.flags import true_at
+from stowplan_scheduler.cache.flags import any_true, true_at
 from stowplan_scheduler.quantity import parse_quantity, value
 from stowplan_scheduler.resources import CPU, MEMORY
 
@@ -54,6 +54,8 @@ class NodeColumns:
         self.cpu: Floats = np.zeros(0)
         self.memory: Ints = np.zeros(0, np.int64)
         self.allocatable: Ints = np.zeros(0, np.int64)
+        self.memory_used: Floats = np.zeros(0)
+        """Whole bytes that its pods hold; the roster keeps it."""
         self.works: Booleans = np.zeros(0, np.bool_)
         self.version = 0
         """How often the cores of nodes have changed, or whether they work."""
@@ -68,6 +70,7 @@ class NodeColumns:
             self.cpu = np.append(self.cpu, 0.0)
             self.memory = np.append(self.memory, 0)
             self.allocatable = np.append(self.allocatable, 0)
+            self.memory_used = np.append(self.memory_used, 0.0)
             self.works = np.append(self.works, True)
             self.version += 1
         status = node.status
@@ -104,6 +107,7 @@ class Roster:
     workload: Ints
     demand: Floats
     memory: Floats
+    """Bytes; set by `hold`."""
     quota: Floats
     """Nano cores that the limit leaves; 0 where there is no pod."""
 
@@ -121,6 +125,10 @@ class Roster:
             setattr(self, name, np.zeros(_FIRST_ROWS))
         self.keys: list[str] = [""] * _FIRST_ROWS
         self._free = list(range(_FIRST_ROWS - 1, 0, -1))
+        self._freed: list[int] = []
+        """Rows that were given back since the last look."""
+        self.has_passed_limit = False
+        """Whether a pod has come to hold more memory than its limit since somebody reset this."""
         self._rows: Ints | None = None
         self.version = 0
         """How often rows have come or gone."""
@@ -129,7 +137,7 @@ class Roster:
         """What contention leaves to each."""
 
     def __len__(self) -> int:
-        return len(self.keys) - len(self._free) - self._kept - 1
+        return len(self.keys) - len(self._free) - len(self._freed) - self._kept - 1
 
     @property
     def rows(self) -> Ints:
@@ -161,6 +169,20 @@ class Roster:
         self.version += 1
         return row
 
+    def hold(self, rows: Ints, memory: Floats) -> None:
+        """Pods hold so many bytes from now on; row 0 may be among them, with nothing."""
+        if not self.nodes.names:
+            return
+        whole = np.rint(memory)
+        np.add.at(self.nodes.memory_used, self.node[rows], whole - self.memory[rows])
+        self.memory[rows] = whole
+        self.has_passed_limit |= any_true(over_limit(whole.astype(np.int64), self.memory_limit[rows]))
+
+    def recycle(self) -> None:
+        """A look has settled what the pods did that are gone: until then models ask for the cores of their rows."""
+        self._free += self._freed
+        self._freed.clear()
+
     def remove(self, row: int) -> None:
         """The pod uses nothing any more."""
         self._end(row)
@@ -179,11 +201,12 @@ class Roster:
     def _give_back(self, row: int) -> None:
         self.ledger.clear(row)
         self.memory[row] = 0.0
-        self._free.append(row)
+        self._freed.append(row)
 
     def _end(self, row: int) -> None:
         self.division.renew(row, is_new=False)
         self.alive[row] = False
+        self.nodes.memory_used[self.node[row]] -= self.memory[row]
         self.demand[row] = self.quota[row] = 0.0
         self.keys[row] = ""
         self._rows = None

@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from stowplan_autoscaling.kernel import Timer
+from stowplan_scheduler.cache.flags import true_at
 
-from .roster import Floats, Ints, Roster
+from .roster import Booleans, Floats, Ints, Roster
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.kubelet import Kubelets
@@ -30,14 +31,10 @@ _EMPTY: Final = np.zeros(0, np.int64)
 
 
 class _Run:
-    __slots__ = ("cpu", "row", "speed", "timer", "uid")
+    __slots__ = ("row", "timer")
 
-    def __init__(self, row: int, uid: str, cpu: float) -> None:
+    def __init__(self, row: int) -> None:
         self.row = row
-        self.uid = uid
-        self.cpu = cpu
-        self.speed = np.nan
-        """What the kubelet was told; until then it has the speed of the container before."""
         self.timer: Timer | None = None
 
 
@@ -52,9 +49,9 @@ class Tasks:
         self._changed = changed
         self._runs: dict[str, _Run] = {}
         self._rows: Ints | None = _EMPTY
-        self._wanted: Floats = np.zeros(0)
+        self._at_work: Booleans = np.zeros(0, np.bool_)
         self._speeds: Floats = np.zeros(0)
-        self._list: list[tuple[str, _Run]] = []
+        """What the kubelet was told; NaN while it has the speed of the container before. Both by row."""
         self._ended: dict[str, int] = {}
         """Rows of pods that work no more; the history of use still knows them by these."""
         self.history: UsageHistory | None = None
@@ -73,20 +70,24 @@ class Tasks:
         if self.history is not None:
             self.history.assign(row, self.history.load(LOAD), life.uid)
         self._free(life.key)
-        run = self._runs[life.key] = _Run(row, life.uid, life.cpu / 1000 if task.cpu is None else task.cpu)
-        self._roster.memory[row] = life.memory if task.memory is None else task.memory
+        run = self._runs[life.key] = _Run(row)
+        if more := len(self._roster.keys) - len(self._at_work):
+            self._at_work, self._speeds = np.pad(self._at_work, (0, more)), np.pad(self._speeds, (0, more))
+        self._at_work[row], self._speeds[row] = True, np.nan
+        wanted = life.cpu / 1000 if task.cpu is None else task.cpu
+        self._roster.hold(np.array([row]), np.array([life.memory if task.memory is None else task.memory], np.float64))
         if task.wait:
             u = self._world.streams.uniform("kubelet/run", start)
-            wanted, run.cpu = run.cpu, 0.0
             when = self._world.kernel.now + round(task.run.of(u) * task.wait)
             run.timer = self._world.kernel.later(when, lambda: self._work(run, wanted))
+        else:
+            self._roster.demand[row] = wanted
         self._rows = None
 
     def _work(self, run: _Run, cpu: float) -> None:
         """The wait is over."""
         run.timer = None
-        run.cpu = cpu
-        self._rows = None
+        self._roster.demand[run.row] = cpu
         self._changed()
 
     def end(self, key: str) -> bool:
@@ -98,6 +99,7 @@ class Tasks:
             run.timer.cancel()
         self._roster.keep(run.row)
         self._ended[key] = run.row
+        self._at_work[run.row] = False
         self._rows = None
         return True
 
@@ -112,37 +114,29 @@ class Tasks:
 
     # ---- looks -------------------------------------------------------------------------------
 
-    def want(self) -> None:
-        """Put the cores that they want into the roster."""
-        if self._rows is None:
-            self._list = list(self._runs.items())
-            count = len(self._list)
-            self._rows = np.fromiter((run.row for _, run in self._list), np.int64, count)
-            self._wanted = np.fromiter((run.cpu for _, run in self._list), np.float64, count)
-            self._speeds = np.fromiter((run.speed for _, run in self._list), np.float64, count)
-        self._roster.demand[self._rows] = self._wanted
-
     def account(self, seconds: float) -> None:
         """Book the core seconds used since the last look by those that are still there."""
         if not self._runs:
             return
-        rows = np.fromiter((run.row for run in self._runs.values()), np.int64, len(self._runs))
+        rows = self.rows
         self._roster.ledger.seconds[rows] += self._roster.division.granted[rows] * seconds
 
     def set_speeds(self, kubelets: Kubelets) -> None:
         """Tell the kubelets how fast the work gets on."""
-        if self._rows is None or not self._rows.size:
+        if not self._runs:
             return
-        speeds = np.ones(len(self._rows))
-        np.divide(self._roster.division.available[self._rows], self._wanted, out=speeds, where=self._wanted > 0)
+        roster, rows = self._roster, self.rows
+        speeds, wanted = np.ones(len(rows)), roster.demand[rows]
+        np.divide(roster.division.available[rows], wanted, out=speeds, where=wanted > 0)
         speeds = np.minimum(speeds, 1.0)
-        for index in np.flatnonzero(speeds != self._speeds).tolist():
-            key, run = self._list[index]
-            run.speed = float(speeds[index])
-            kubelets.set_speed(key, run.speed)
-        self._speeds = speeds
+        changed = rows[speeds != self._speeds[rows]]
+        self._speeds[rows] = speeds
+        for row in changed.tolist():
+            kubelets.set_speed(roster.keys[row], self._speeds.item(row))
 
     @property
     def rows(self) -> Ints:
-        """Of those that were at work at the last look."""
-        return _EMPTY if self._rows is None else self._rows
+        """Of those that are at work, ascending."""
+        if self._rows is None:
+            self._rows = true_at(self._at_work)
+        return self._rows

@@ -9,26 +9,26 @@ What a service does with its load, and what the calls mean, is told in `service.
 all of them is some eighty operations on columns, instead of as many for each.
 
 Where the rows of a service are, and what the columns hold, is told in `fleet_rows.py`; what pods can do with their
-cores, and which they want, in `fleet_capacity.py`. Pods of a service that are in the same state do the same as long as
-nothing waits and all are well supplied: what such a kind of pods wants and uses is worked out once (`_by_kind`;
-`_by_row` is the same for each pod).
+cores, and which they want, in `fleet_capacity.py`; how long requests take, in `fleet_response.py`. Pods of a service
+that are in the same state do the same as long as nothing waits and all are well supplied: what such a kind of pods
+wants and uses is worked out once (`_by_kind`; `_by_row` is the same for each pod).
 """
 
 from __future__ import annotations
 
 import math
 from collections.abc import Collection, Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from stowplan_scheduler.cache.flags import all_true, any_true
+from stowplan_scheduler.cache.flags import all_true, any_true, true_at
 
 from .ceilings import Ceiling, bound
-from .fleet_capacity import ROUNDING, FleetCapacity
+from .fleet_capacity import ROUNDING
+from .fleet_response import FleetResponse
 from .fleet_rows import IDLE, UNUSED, WORKING, Ints, Part
-from .fluid import CATCH_UP, flow
-from .latency import Response, waiting_time
+from .fluid import flow
 from .ledger import NOBODY, Ledger
 from .pods import Booleans, PlacedPods, PodColumns, startup_ends, warm_from
 from .series import Floats, Series
@@ -41,31 +41,11 @@ _FEW: Final = 4
 _SLACK: Final = 0.9
 
 
-class Measured(NamedTuple):
-    """What rows do at one moment: requests per second, response times, cores and bytes in use."""
-
-    arriving: Floats
-    response: Response
-    cpu: Floats
-    memory: Floats
-
-
-class Traffic(NamedTuple):
-    """What a service does at one moment: requests served per second, and their mean response time, NaN without any."""
-
-    rate: float
-    mean: float
-
-
-class Fleet(FleetCapacity):
+class Fleet(FleetResponse):
     """What all services do with their loads. Times are seconds since the start of the run."""
 
     def __init__(self, ledger: Ledger | None = None) -> None:
         super().__init__(Ledger() if ledger is None else ledger)
-        self._measured: Measured | None = None
-        """Of all rows, as long as nothing has changed since."""
-        self._traffic: tuple[Measured, list[Traffic]] | None = None
-        """Of all services, with what they were made of."""
         self._change = -math.inf
         """What `next_change` found last."""
 
@@ -102,6 +82,8 @@ class Fleet(FleetCapacity):
         taken = self.takers[numbers] > 0
         # No pod waits and none gets more than it can serve: all goes through.
         easy = self._is_easy(numbers, taken & self.calm[numbers], np.maximum(value, value + slope * seconds))
+        if self.on_timed and any_true(timed := easy & self.watched[numbers]):
+            self._time_easy(self.part(numbers[timed]), value[timed], slope[timed], seconds[timed])
         if all_true(easy):
             self.served[numbers] += arrived
             self.through[numbers] += arrived
@@ -129,6 +111,7 @@ class Fleet(FleetCapacity):
         return easy
 
     def _busy_piece(self, part: Part, value: Floats, slope: Floats, seconds: Floats) -> None:
+        self._time_busy(part, value, slope, seconds)
         rows, share = part.rows, self.share[part.rows]
         flown = flow(
             self.backlog[rows],
@@ -344,6 +327,17 @@ class Fleet(FleetCapacity):
         self.backlog[part.rows] = backlog - over
         self.calm[part.numbers] = ~np.logical_or.reduceat(waits, part.starts)
 
+    def caught_up(self, now: float) -> float:
+        """When the first service has worked off the backlogs that shrink, if loads and cores stay; after `now`."""
+        if all_true(self.calm):
+            return math.inf
+        part = self.part(true_at(~self.calm))
+        self.refresh(part.numbers)
+        spare = self.rate[part.rows] - self.share[part.rows] * self.load(part)[part.of]
+        seconds = self.backlog[part.rows] / np.where(spare > 0, spare, np.inf)
+        ends = self.now[part.numbers] + np.maximum.reduceat(seconds, part.starts)
+        return float(ends[ends > now].min(initial=np.inf))
+
     def next_change(self, now: float) -> float:
         """When the first of the loads changes next by itself, after `now`. Times must not go back."""
         if self._change > now:
@@ -357,102 +351,3 @@ class Fleet(FleetCapacity):
             end = np.where(late, self._following, end)
         self._change = float(end.min(initial=np.inf))
         return self._change
-
-    # ---- how it is -------------------------------------------------------------------------------------------------
-
-    def measure(self, part: Part) -> Measured:
-        """Rates, response times, cores and memory at this moment, by row."""
-        if self._measured is not None:
-            every = self._measured
-            if part is self._all:
-                return every
-            rows, response = part.rows, every.response
-            return Measured(
-                every.arriving[rows],
-                Response(response.fixed[rows], response.waiting[rows], response.rate[rows]),
-                every.cpu[rows],
-                every.memory[rows],
-            )
-        self.refresh(part.numbers)
-        rows = part.rows
-        arriving, serving, response = self._response(part)
-        cpu = np.minimum(self._fixed_cpu(part), self.cores[rows])
-        found = Measured(
-            arriving,
-            response,
-            cpu + serving * self.work[rows] / self.speed[rows],
-            self._fixed_memory(part) + self._request_memory(part, response),
-        )
-        if part is self._all:
-            self._measured = found
-        return found
-
-    def foreseen(self, number: int, pod: int, then: float) -> float | None:
-        """Requests that a pod of a service will serve until then, if all go through; None where `advance` must tell."""
-        now = self.now.item(number)
-        loads = self._lines.ends(number, now, then)
-        if loads is None or not self.calm.item(number) or max(loads) > self.easy.item(number):
-            return None
-        return (then - now) * sum(loads) / 2 * self.share.item(self.first.item(number) + pod)
-
-    def shares_above(self, part: Part, seconds: Floats) -> Floats:
-        """By service: the share of the requests served now that take longer than its `seconds`; 0 if none is."""
-        self.refresh(part.numbers)
-        _, serving, response = self._response(part)
-        late = response.rate_above(seconds[part.of])
-        return _share(np.add.reduceat(late, part.starts), np.add.reduceat(serving, part.starts))
-
-    def traffic(self, number: int) -> Traffic:
-        """What a service does at this moment: of its `Response` the sum of the rates, and the mean."""
-        found = self.measure(self.all())
-        if self._traffic is None or self._traffic[0] is not found:
-            self._traffic = found, self._traffic_of(found.response)
-        return self._traffic[1][number]
-
-    def _traffic_of(self, response: Response) -> list[Traffic]:
-        rate, busy = response.rate, response.rate > 0
-        spent = np.zeros_like(rate)
-        # Pods that serve nothing may have no finite response time.
-        np.multiply(response.per_pod, rate, out=spent, where=busy)
-        # Nobody is busy in the rows beyond the last pod.
-        sums = zip(np.add.reduceat(rate, self.first).tolist(), np.add.reduceat(spent, self.first).tolist(), strict=True)
-        return [Traffic(served, seconds / served if served else math.nan) for served, seconds in sums]
-
-    def moved_memory(self, part: Part) -> Part:
-        """Those whose pods may hold other memory than when they were named here last."""
-        moved = part.numbers[~self._still[part.numbers]]
-        if moved.size:
-            self._still[moved] = self._keeps[moved] & (self.now[moved] >= self.quiet_from[moved])
-        return self.part(moved)
-
-    def memory(self, part: Part) -> Floats:
-        """Bytes in use, by row: of `measure` no more than that."""
-        fixed = self._fixed_memory(part)
-        if not self._holds_memory:
-            return fixed
-        self.refresh(part.numbers)
-        return fixed + self._request_memory(part, self._response(part)[2])
-
-    def _response(self, part: Part) -> tuple[Floats, Floats, Response]:
-        rows = part.rows
-        backlog, rate, alone = self.backlog[rows], self.rate[rows], self.alone[rows]
-        arriving = self.share[rows] * self.load(part)[part.of]
-        serving = np.minimum(arriving + backlog / CATCH_UP, rate)
-        waiting = waiting_time(alone, self.free[rows], _share(serving, self.by_cpu[rows]))
-        fixed = alone + self.wait[rows]
-        in_line = waiting_time(fixed, self.threads[rows], _share(serving, self.by_threads[rows]))
-        return arriving, serving, Response(fixed + _share(backlog, rate), waiting + in_line, serving)
-
-    def _request_memory(self, part: Part, response: Response) -> Floats:
-        """Bytes of the requests that are in each pod: rate times response time (Little), at most one per thread."""
-        inside = np.zeros_like(response.rate)
-        np.multiply(response.rate, response.per_pod, out=inside, where=response.rate > 0)
-        result: Floats = np.minimum(inside, self.threads[part.rows]) * self.request_memory[part.rows]
-        return result
-
-
-def _share(amount: Floats, capacity: Floats) -> Floats:
-    """amount / capacity; 0 where there is no capacity, or endless."""
-    result = np.zeros(len(amount))
-    np.divide(amount, capacity, out=result, where=(capacity > 0) & np.isfinite(capacity))
-    return result

@@ -27,7 +27,7 @@ Ints = NDArray[np.int64]
 _LEAST_ROWS: Final = 4
 _FLAGS: Final = {
     "calm": True, "_fresh": False, "_alike": True, "_ample": True, "_flown": False, "_owed": False,
-    "_still": False, "_keeps": False,
+    "_still": False, "_keeps": False, "watched": False,
 }  # fmt: skip
 """Columns of truth values, one entry per service, and what they hold for a new one."""
 _COUNTERS: Final = (
@@ -36,6 +36,8 @@ _COUNTERS: Final = (
     "arrived",
     "served",
     "dropped",
+    "timed",
+    "spent",
     "through",
     "easy",
     "ceiling",
@@ -130,6 +132,9 @@ class FleetRows:
     served: Floats
     dropped: Floats
     """Requests since the start: timed out, lost with their pod, or without a pod to go to."""
+    timed: Floats
+    spent: Floats
+    """Requests since the start whose response times were worked out, and the sum of these in seconds."""
     through: Floats
     """Requests since the last settling that went through evenly."""
     easy: Floats
@@ -208,6 +213,8 @@ class FleetRows:
         """By service: how many of them get work."""
         self.calm: Booleans = np.zeros(0, np.bool_)
         """By service: whether nothing waits."""
+        self.watched: Booleans = np.zeros(0, np.bool_)
+        """By service: whether all of its requests are timed, also while none waits."""
         self._fresh: Booleans = np.zeros(0, np.bool_)
         """By service: whether what its pods can do is known."""
         self._alike: Booleans = np.zeros(0, np.bool_)

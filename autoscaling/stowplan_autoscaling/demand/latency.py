@@ -45,12 +45,18 @@ class Response:
         return self.fixed + self.waiting
 
     @property
+    def inside(self) -> Floats:
+        """Requests in each pod: rate times response time (Little)."""
+        found = np.zeros_like(self.rate)
+        # Pods that serve nothing may have no finite response time.
+        np.multiply(self.rate, self.per_pod, out=found, where=self.rate > 0)
+        return found
+
+    @property
     def mean(self) -> float:
         """Mean response time over all requests served, seconds; NaN if none is."""
         served = float(self.rate.sum())
-        # Pods that serve nothing may have no finite response time.
-        busy = self.rate > 0
-        return float((self.per_pod[busy] * self.rate[busy]).sum()) / served if served else math.nan
+        return float(self.inside.sum()) / served if served else math.nan
 
     def share_above(self, seconds: float) -> float:
         """Share of the requests served that take longer; NaN if none is served."""

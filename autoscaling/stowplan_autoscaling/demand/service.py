@@ -26,7 +26,8 @@ import numpy as np
 
 from .ceilings import Bound, Ceiling
 from .checks import above, at_least, count
-from .fleet import Fleet, Traffic
+from .fleet import Fleet
+from .fleet_response import Traffic
 from .fleet_rows import Part
 from .latency import Response
 from .pods import PodColumns, PodModel
@@ -162,6 +163,11 @@ class Service:
     def dropped(self) -> float:
         """Requests since the start: timed out, lost with their pod, or without a pod to go to."""
         return float(self.fleet.dropped[self.number])
+
+    @property
+    def timed(self) -> tuple[float, float]:
+        """Requests since the start whose response times were worked out, and the sum of these in seconds."""
+        return self.fleet.timed.item(self.number), self.fleet.spent.item(self.number)
 
     @property
     def backlog(self) -> Floats:

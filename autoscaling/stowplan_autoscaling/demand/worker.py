@@ -200,13 +200,14 @@ class WorkQueue(LoadedPods):
     @property
     def age(self) -> float:
         """Seconds since the oldest waiting message arrived; those from before the start count from the start."""
-        if self.length <= 0:
-            return 0.0
+        return self.age_at(self.now, self.arrived - self.length) if self.length > 0 else 0.0
+
+    def age_at(self, time: float, served: float) -> float:
+        """The same at an earlier time, by which so many messages had been served."""
         # A trace of a message beyond those that are done: where nothing arrived for a while, the oldest that waits is
         # the first one after that while, not the last one before it.
-        done = self.arrived - self.length - self._before
-        head = self.load.time_of(done + min(self.length, _TRACE * max(self.arrived, 1.0)))
-        return self.now - min(max(head, self._start), self.now)
+        head = self.load.time_of(served - self._before + _TRACE * max(self.arrived, 1.0))
+        return time - min(max(head, self._start), time)
 
     @property
     def drain(self) -> float:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from .folder import FolderSink, read_summary
+from .levels import Integrals
 from .recorder import INTERRUPTED, Recorder, RunHeader, UnfinishedError
 from .records import (
     AttemptRecord,
@@ -31,6 +32,7 @@ __all__ = [
     "ClusterSample",
     "EventRecord",
     "FolderSink",
+    "Integrals",
     "LoopReport",
     "MemorySink",
     "NodeRecord",

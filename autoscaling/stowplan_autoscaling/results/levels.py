@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import math
 from array import array
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 import numpy as np
 from msgspec.structs import replace
@@ -68,15 +69,34 @@ class Held:
         )
 
 
+class Integrals(NamedTuple):
+    """Of some nodes since the start of the run, in core seconds and byte seconds."""
+
+    cpu_allocatable: float
+    memory_allocatable: float
+    cpu_requested: float
+    memory_requested: float
+    cpu_used: float
+    memory_used: float
+
+    def correct(self, shares: Mapping[str, Share]) -> None:
+        """Give the shares of the same names their means."""
+        for resource in ("cpu", "memory"):
+            for name in (f"{resource}_requested", f"{resource}_used"):
+                shares[name].integrals = getattr(self, name), getattr(self, f"{resource}_allocatable")
+
+
 class Share:
     """A part of a whole that both change. The mean is the quotient of their integrals: an hour of a hundred nodes
     counts as a hundred of one, and time without any does not count.
     """
 
-    __slots__ = ("_part", "_share", "_whole")
+    __slots__ = ("_part", "_share", "_whole", "integrals")
 
     def __init__(self) -> None:
         self._part, self._whole, self._share = Held(), Held(), Held()
+        self.integrals: tuple[float, float] | None = None
+        """Of the part and the whole, where somebody knows what happened between the values that were set."""
 
     def set(self, seconds: float, part: float, whole: float) -> None:
         """From now on they are these."""
@@ -86,8 +106,12 @@ class Share:
 
     def level(self, until: float) -> Level:
         """Over the time from the first values to `until`."""
-        found, whole = self._share.level(until), self._whole.area(until)
-        return replace(found, mean=rounded(self._part.area(until) / whole)) if whole else found
+        found = self._share.level(until)
+        part, whole = self.integrals or (self._part.area(until), self._whole.area(until))
+        if not whole:
+            return found
+        mean = rounded(part / whole)
+        return replace(found, minimum=min(found.minimum, mean), mean=mean, maximum=max(found.maximum, mean))
 
 
 class Curve:

@@ -22,7 +22,7 @@ from stowplan_autoscaling.supply.stock_outs import times_without_machines
 from stowplan_scheduler import __version__
 from stowplan_scheduler.timestamps import format_time
 
-from .levels import rounded
+from .levels import Integrals, rounded
 from .records import (
     AttemptRecord,
     AutoscalerSample,
@@ -236,6 +236,12 @@ class Recorder:
     def objective(self, name: str, *, total: float, missed: float, missed_seconds: float = 0.0) -> None:
         """So many requests (or so much time) more, of which so much missed the objective."""
         self._objectives[name].add(total, missed, missed_seconds)
+
+    def utilised(self, cluster: Integrals, pools: Mapping[str, Integrals]) -> None:
+        """What nodes have had and held so far, between the rows too."""
+        cluster.correct(self._cluster.shares)
+        for name, integrals in pools.items():
+            integrals.correct(self._pool(name).shares)
 
     def paid(self, node: str, paid: Paid) -> None:
         """A node is paid for from now on."""

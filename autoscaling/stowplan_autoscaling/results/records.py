@@ -36,8 +36,8 @@ class WorkloadSample(NamedTuple):
 class ServiceSample(NamedTuple):
     """One entry of spec.demand at one moment: units (requests, items, Jobs) per second, seconds, and counts.
 
-    offered, served, failed: means since the row before, so that they add up to what happened; the others: at the
-    moment.
+    offered, served, failed, latency: means since the row before, so that they add up to what happened; the others: at
+    the moment.
 
     within: share of the requests that meets the latency objective (1 without one). queue_length and queue_age are those
     of waiting items; of a web service, of requests that wait for a place.

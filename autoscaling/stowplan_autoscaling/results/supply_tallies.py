@@ -34,7 +34,7 @@ class PoolTally:
     def __init__(self, name: str, duration: float) -> None:
         self._name = name
         self._nodes, self._starting = Held(), Held()
-        self._shares = {
+        self.shares = {
             name: Share()
             for name in (
                 "cpu_requested",
@@ -61,7 +61,7 @@ class PoolTally:
             whole = getattr(row, f"{resource}_allocatable")
             for what in ("requested", "used", "stranded"):
                 part = getattr(row, f"{resource}_{what}")
-                self._shares[f"{resource}_{what}"].set(row.seconds, part, whole)
+                self.shares[f"{resource}_{what}"].set(row.seconds, part, whole)
 
     def take_node(self, row: NodeRecord) -> None:
         """A node that is gone, or one that is there at the end."""
@@ -118,7 +118,7 @@ class PoolTally:
             failed=self._counts["failed"],
             interrupted=self._counts["interrupted"],
             curve=self._curve.means(until),
-            **{name: held.level(until) for name, held in self._shares.items()},
+            **{name: held.level(until) for name, held in self.shares.items()},
         )
 
 

@@ -124,7 +124,7 @@ class WorkloadTally:
 
 
 class ServiceTally:
-    """One entry of spec.demand. Rates are those since the sample before; the latency is that of the moment."""
+    """One entry of spec.demand. Rates and latency are those since the sample before."""
 
     def __init__(self, name: str, duration: float) -> None:
         self._name = name
@@ -302,17 +302,17 @@ class ClusterTally:
 
     def __init__(self) -> None:
         self._held = {name: Held() for name in ("nodes", "in_use", "pods", "pending")}
-        self._shares = {name: Share() for name in ("cpu_requested", "cpu_used", "memory_requested", "memory_used")}
+        self.shares = {name: Share() for name in ("cpu_requested", "cpu_used", "memory_requested", "memory_used")}
 
     def take(self, row: ClusterSample) -> None:
         """A sample."""
         for name, held in self._held.items():
             held.set(row.seconds, getattr(row, name))
-        for name, share in self._shares.items():
+        for name, share in self.shares.items():
             whole = row.cpu_allocatable if name.startswith("cpu") else row.memory_allocatable
             share.set(row.seconds, getattr(row, name), whole)
 
     def report(self, until: float, packing: Sequence[NodeReport]) -> ClusterReport:
         """What it comes to."""
-        levels = {name: held.level(until) for name, held in (self._held | self._shares).items()}
+        levels = {name: held.level(until) for name, held in (self._held | self.shares).items()}
         return ClusterReport(**levels, packing=tuple(packing))

@@ -64,12 +64,12 @@ def test_each_objective_counts_the_requests_of_its_own_demand(tmp_path: Path) ->
 def test_a_leak_is_killed_at_its_limit_and_starts_again_after_the_back_off(tmp_path: Path) -> None:
     """100 MiB and 3600 MiB an hour: 1 MiB a second. Started at 1.001 s it passes 200 MiB after 101.001 s.
 
-    The check of 110 s kills it. The first restart is at once, the second waits the crash loop's 10 s.
+    The look of 105 s kills it. The first restart is at once, the second waits the crash loop's 10 s.
     """
     web = deployment(resources={"requests": {"cpu": "1", "memory": "100Mi"}, "limits": {"memory": "200Mi"}})
     demand = visits(steps(("0s", 1)), memory="100Mi", memoryGrowthPerHour="3600Mi")
     played = play(tmp_path, scene(web, demand=[demand], duration="5m"))
-    assert played.times("OOMKilling") == [110, 220]
+    assert played.times("OOMKilling") == [105, 210]
     (pod,) = played.pods(WEB)
     assert pod.restarts == 2
     assert played.report.contention.oom_kills == 2

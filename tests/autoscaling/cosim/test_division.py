@@ -106,6 +106,7 @@ def test_a_division_that_is_kept_is_the_one_that_is_made_anew(seed: int, has_lim
         plan = division.plan(None if is_full else rows)
         assert division.available.tolist() == before.tolist(), "a plan changes nothing until it is put"
         division.put(plan)
+        roster.recycle()
         shares, available = anew(roster)
         alive = roster.rows
         assert division.available[alive].tolist() == available.tolist()
@@ -153,7 +154,7 @@ def test_a_silent_node_matters_only_while_it_has_pods() -> None:
 
 
 def test_a_new_pod_may_use_nothing_before_the_next_look() -> None:
-    """Though its row was another's, who had 4 cores."""
+    """And the cores of one that has gone can be asked for until then."""
     cluster = Cluster(1, has_limits=False)
     roster = cluster.roster
     cluster.nodes.put(a_node("big", "4"))
@@ -162,7 +163,11 @@ def test_a_new_pod_may_use_nothing_before_the_next_look() -> None:
     roster.division.put(roster.division.plan(None))
     assert (roster.division.available[row], roster.division.granted[row]) == (4.0, 1.0)
     roster.remove(row)
-    assert roster.add(a_pod(2, "big", SIMPLE[0]), 1) == row
+    other = roster.add(a_pod(2, "big", SIMPLE[0]), 1)
+    assert (len(roster), *roster.division.available[[row, other]]) == (1, 4.0, 0.0)
+    roster.division.put(roster.division.plan(None))
+    roster.recycle()
+    assert roster.add(a_pod(3, "big", SIMPLE[0]), 1) == row
     assert (roster.division.available[row], roster.division.granted[row]) == (0.0, 0.0)
 
 
@@ -173,9 +178,11 @@ def test_a_row_that_is_kept_is_nobody_elses_until_it_is_free() -> None:
     row = roster.add(a_pod(1, "n0", SIMPLE[0]), 0)
     roster.memory[row], roster.ledger.seconds[row] = 9.0, 3.0
     roster.keep(row)
+    roster.recycle()
     assert (len(roster), roster.ledger.seconds[row]) == (0, 3.0)
     assert roster.add(a_pod(2, "n0", SIMPLE[0]), 0) != row
     roster.free(row)
+    roster.recycle()
     assert (roster.memory[row], roster.ledger.seconds[row]) == (0.0, 0.0)
     assert roster.add(a_pod(3, "n0", SIMPLE[0]), 0) == row
 

@@ -88,11 +88,9 @@ def test_services_of_one_fleet_do_what_they_do_alone(seed: int) -> None:
             alone[number].grant(own)
             cores[together[number].own] = own
         fleet.grant(part, cores[part.rows])
-        limits = {number: random.choice([0.005, 0.03, 0.1, 2.0]) for number in chosen}
-        late = np.nan_to_num([alone[number].response.share_above(limit) for number, limit in limits.items()])
-        assert fleet.shares_above(part, np.array(list(limits.values()))) == pytest.approx(late)
         for number in chosen:
             same(together[number], alone[number])
+            assert together[number].timed == pytest.approx(alone[number].timed)
 
 
 def test_rows_without_a_pod_are_nobodys() -> None:
