@@ -40,8 +40,6 @@ class FolderSink:
     def __init__(self, folder: str) -> None:
         self._folder = Path(folder)
         _claim(self._folder)
-        # From the first moment on, the folder says whose it is: who is killed now leaves one that can be used again.
-        replace_file(self._folder / SUMMARY_FILE, msgspec.json.encode({"schema": SCHEMA, "complete": False}))
         self._files: dict[str, BinaryIO] = {}
         self._rows: dict[type[Row], list[Row]] = {table: [] for table in TABLES}
         """By table: those that are not written yet."""
@@ -128,12 +126,14 @@ def _claim(folder: Path) -> None:
     """Makes the folder, and removes an earlier result from it. Raises InputError."""
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        found = sorted(path.name for path in folder.iterdir())
+        found = sorted(path.name for path in folder.iterdir() if path.name not in _DRAFTS)
         if found and not _is_result(folder):
             raise InputError(
                 str(folder), "", "", f"holds {found[0]} and no earlier result: name an empty or a new folder"
             )
-        for name in (*_OURS, *_PARQUET, *_DRAFTS):
+        # From the first moment on, the folder says whose it is: who is killed now leaves one that can be used again.
+        replace_file(folder / SUMMARY_FILE, msgspec.json.encode({"schema": SCHEMA, "complete": False}))
+        for name in {*_OURS, *_PARQUET, *_DRAFTS} - {SUMMARY_FILE}:
             (folder / name).unlink(missing_ok=True)
     except (FileExistsError, NotADirectoryError):
         raise InputError(str(folder), "", "", "is no folder") from None

@@ -192,3 +192,22 @@ def test_tables_become_parquet_where_pyarrow_is(tmp_path: Path) -> None:
     table = parquet.read_table(tmp_path / "out" / "pods.parquet")
     assert table.num_rows == 40
     assert (str(table.schema.field("ended").type), str(table.schema.field("attempts").type)) == ("double", "int64")
+
+
+@pytest.mark.parametrize("is_used", [False, True])
+def test_a_run_that_is_killed_before_its_first_summary_can_begin_again(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_used: bool
+) -> None:
+    """While it waits for the disk, in a new folder or in that of an earlier run."""
+
+    def killed(descriptor: int) -> None:
+        raise SystemExit
+
+    if is_used:
+        results(tmp_path)
+    with monkeypatch.context() as patch:
+        patch.setattr("os.fsync", killed)
+        with pytest.raises(SystemExit):
+            FolderSink(str(tmp_path / "out"))
+    results(tmp_path)
+    assert read_summary(str(tmp_path / "out")).complete
