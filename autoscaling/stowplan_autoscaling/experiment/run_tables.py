@@ -52,8 +52,10 @@ def read_rows(folder: str, name: str, *columns: str) -> Iterator[tuple[str, ...]
 
 
 def check_headers(folder: str) -> None:
-    """A quick look at the tables of a run that are there: their columns and first row. Raises DamagedTableError."""
+    """A look at the tables of a run: all are there, with columns and first row. Raises DamagedTableError."""
     for kind, name in TABLES.items():
+        if not Path(folder, name).exists():
+            raise DamagedTableError(f"{Path(folder, name)}: is missing")
         next(read_rows(folder, name, *header(kind)), None)
 
 

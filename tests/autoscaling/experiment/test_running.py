@@ -344,3 +344,13 @@ def _put(path: Path, text: str) -> None:
 def test_a_result_is_a_plain_pair() -> None:
     """It goes through a pipe."""
     assert CellResult("complete") == ("complete", "")
+
+
+def test_a_run_that_has_lost_a_table_runs_again(tmp_path: Path) -> None:
+    """The page would say that no pod had to wait."""
+    plan, root = plan_of(written(tmp_path, candidates=[{"name": "today"}], seeds=1)), tmp_path / "out"
+    compare(plan, str(root), InProcess())
+    before = contents(root)
+    (root / plan.cells[0].folder / "pods.csv").unlink()
+    compare(plan, str(root), InProcess())
+    assert contents(root) == before
