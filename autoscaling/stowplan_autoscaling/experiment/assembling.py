@@ -236,9 +236,15 @@ def _curves(runs: Sequence[Measures]) -> Iterator[CurveReport]:
 
 
 def write_comparison(report: ComparisonReport, root: str) -> None:
-    """comparison.json and comparison.csv, each in one step, the same bytes for the same runs."""
+    """comparison.json and comparison.csv, each in one step, the same bytes for the same runs.
+
+    A file that would not change keeps its time; a copy as Parquet does not outlast a change.
+    """
     for name, data in ((TABLE_FILE, _table(report).encode()), (COMPARISON_FILE, report_bytes(report))):
-        replace_file(Path(root, name), data)
+        path = Path(root, name)
+        if not path.exists() or path.read_bytes() != data:
+            path.with_suffix(".parquet").unlink(missing_ok=True)
+            replace_file(path, data)
 
 
 def _table(report: ComparisonReport) -> str:

@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 BELOW_LIMITS = 3
 """Exit code of --require-limits."""
 
+_PAGE = "report.html"
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CompareArguments:
@@ -62,6 +64,7 @@ def run_comparison(arguments: CompareArguments) -> int:
         if any(candidate.metrics for candidate in report.candidates) or arguments.output != "table":
             with reader_may_leave():
                 _show(report, arguments.output, root, "")
+        _warn_of_old_page(arguments, root)
         if failures:
             raise Failure(*failures)
         click.echo(f"stowplan: interrupted: {_kept(report, root)}", err=True)
@@ -71,6 +74,7 @@ def run_comparison(arguments: CompareArguments) -> int:
     page = _write_report(report, arguments, root)
     with reader_may_leave():
         _show(report, arguments.output, root, page)
+    _warn_of_old_page(arguments, root)
     return BELOW_LIMITS if arguments.require_limits and report.verdict.passes is False else 0
 
 
@@ -170,7 +174,7 @@ def _write_report(report: ComparisonReport, arguments: CompareArguments, root: s
         return ""
     from stowplan_autoscaling.report import write_report
 
-    path = arguments.report or str(Path(root, "report.html"))
+    path = arguments.report or str(Path(root, _PAGE))
     try:
         write_report(report, root, path)
     except OSError as error:
@@ -181,6 +185,14 @@ def _write_report(report: ComparisonReport, arguments: CompareArguments, root: s
             raise
         raise Failure(f"{damage}; without that folder the same command runs it again") from None
     return path
+
+
+def _warn_of_old_page(arguments: CompareArguments, root: str) -> None:
+    from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE
+
+    page = Path(root, _PAGE)
+    if not arguments.quiet and page.exists() and page.stat().st_mtime < Path(root, COMPARISON_FILE).stat().st_mtime:
+        click.echo(f"stowplan: warning: {page}: is of an earlier comparison", err=True)
 
 
 def _damage(report: ComparisonReport, root: str) -> str:

@@ -438,3 +438,18 @@ def test_one_candidate_can_be_run_alone(tmp_path: Path) -> None:
     assert (plain["cluster"]["nodes"]["final"], more["cluster"]["nodes"]["final"]) == (2, 3)
     wrong = CliRunner().invoke(cli, [*arguments, "--candidate", "mor"], prog_name="stowplan")
     assert wrong.exit_code == 2
+
+
+def test_what_an_earlier_comparison_left_does_not_pass_for_the_new_one(tmp_path: Path) -> None:
+    """Its Parquet goes; its page may be wanted, and is named. The same comparison again leaves both alone."""
+    out = tmp_path / "out"
+    path = written(tmp_path, seeds=1, candidates=[{"name": "today"}])
+    arguments = ("-f", path, "--results", str(out), "--no-report")
+    invoke(*arguments)
+    page, table = out / "report.html", out / "comparison.parquet"
+    page.touch()
+    table.touch()
+    assert "warning" not in invoke(*arguments).stderr
+    assert table.exists()
+    assert f"warning: {page}: is of an earlier comparison" in invoke(*arguments, "--seed", "7").stderr
+    assert (page.exists(), table.exists()) == (True, False)
