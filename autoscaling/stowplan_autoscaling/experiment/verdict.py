@@ -150,12 +150,12 @@ def _recommended(
     differences: Differences,
 ) -> str:
     """The one that is better on a goal and no worse on any, as is known; of several, the one the first goal prefers."""
+    # Where the baseline misses a limit, keeping all of them is what counts.
+    rescues = any(_outcome(goal, baseline).passes is False for goal in goals)
     found = ""
     for name in others:
         standings = _standings(name, goals)
         improves = "better" in standings and not {"worse", "unknown"} & set(standings)
-        # Where the baseline misses a limit, keeping all of them is what counts.
-        rescues = baseline not in keeping and bool(keeping)
         if name in keeping and (improves or rescues) and (not found or _prefers(name, found, goals, differences)):
             found = name
     return found or (baseline if baseline in keeping else "")
@@ -179,6 +179,8 @@ def _summary(
     metrics: Mapping[str, MetricReport],
     differences: Differences,
 ) -> str:
+    if not recommended and keeping:
+        return f"No verdict: {baseline} has no number for a goal with a limit."
     if not recommended:
         return f"No candidate keeps all limits: {_missed([baseline, *others], goals, metrics)}."
     if not others:

@@ -276,3 +276,13 @@ def test_nines_are_told_apart() -> None:
     ]
     assert step(-0.0004, "share") == "-0.04 pp"
     assert Goal(metric="slo.fast", tolerance="10%").tolerance_of(0.98) == pytest.approx(0.002)
+
+
+def test_a_baseline_without_a_number_has_not_missed_a_limit() -> None:
+    """Its runs have failed, or it has no prices: nobody is better than it for that."""
+    budget = Goal(metric="cost", limit="60")
+    found, _ = judged({"today": {}, "other": run(50, 30)}, budget)
+    assert (found.recommended, found.summary) == ("", "No verdict: today has no results.")
+    found, _ = judged({"today": {"waiting.p95": [1.0] * 6}, "other": run(50, 30)}, budget, WAIT)
+    assert (found.recommended, found.passes) == ("", True)
+    assert found.summary == "No verdict: today has no number for a goal with a limit."
