@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from math import comb, sqrt
-from statistics import stdev
+from statistics import fmean, stdev
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -102,7 +102,7 @@ def paired(
     downs = sum(step < 0 for step in steps)
     chance = sign_chance(ups, downs)
     outcome = _outcome(steps, middle, interval, tolerance, better)
-    unsure = chance > _SIGNIFICANT if outcome != "no difference" else _reaches_beyond(interval, tolerance)
+    unsure = chance > _SIGNIFICANT if outcome != "no difference" else _reaches_beyond(steps, interval, tolerance)
     return Difference(
         candidate=candidate,
         baseline=baseline,
@@ -132,5 +132,6 @@ def _outcome(steps: Sequence[float], middle: float, interval: Interval, toleranc
     return "better" if (middle > 0) == (better == "higher") else "worse"
 
 
-def _reaches_beyond(interval: Interval, tolerance: float) -> bool:
-    return interval.low < -tolerance or interval.high > tolerance
+def _reaches_beyond(steps: Sequence[float], interval: Interval, tolerance: float) -> bool:
+    """The mean shows what the interval of a median does not: a few seeds that are far off."""
+    return interval.low < -tolerance or interval.high > tolerance or abs(fmean(steps)) > tolerance

@@ -286,3 +286,9 @@ def test_a_baseline_without_a_number_has_not_missed_a_limit() -> None:
     found, _ = judged({"today": {"waiting.p95": [1.0] * 6}, "other": run(50, 30)}, budget, WAIT)
     assert (found.recommended, found.passes) == ("", True)
     assert found.summary == "No verdict: today has no number for a goal with a limit."
+
+
+def test_a_rare_disaster_is_not_called_the_same() -> None:
+    """Two seeds of eleven move neither the median nor its interval."""
+    numbers = {"today": {"waiting.p95": [30.0] * 11}, "risky": {"waiting.p95": [30.0] * 9 + [900.0] * 2}}
+    assert judged(numbers, WAIT)[0].summary.startswith("No difference shown: the seeds do not rule one out")
