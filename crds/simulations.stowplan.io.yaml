@@ -2733,7 +2733,7 @@ spec:
                 format: int32
               goals:
                 description: 'What candidates are judged by, the most important first. None: cost, waiting.p95, stuck, sloMisses,
-                  jobsFailed, unserved.'
+                  jobsFailed, unserved, each slo.NAME.'
                 type: array
                 items:
                   description: What counts. The first goal is the most important one.

@@ -118,7 +118,9 @@ def _usual_goals(loaded: LoadedSimulation) -> tuple[Goal, ...]:
     names += ["jobsFailed"] if loaded.of("Job", "CronJob") else []
     # What is under way at the end counts as not served: a percentage point more of that says nothing.
     served = [Goal(metric="unserved", tolerance="0.01")] if loaded.spec.demand else []
-    return (*(Goal(metric=name) for name in names), *served)
+    # The number of misses is the same for an objective that is missed narrowly and for one that never holds.
+    held = [Goal(metric=f"slo.{objective.name}", tolerance="0.01") for objective in loaded.spec.slo]
+    return (*(Goal(metric=name) for name in names), *served, *held)
 
 
 def _has_prices(loaded: LoadedSimulation) -> bool:

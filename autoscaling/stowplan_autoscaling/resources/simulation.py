@@ -93,7 +93,7 @@ class SimulationSpec(Part):
     seeds: int = option(5, "Runs of each candidate, with spec.seed, spec.seed + 1 and so on.", ge=1, le=1000)
     goals: Goals = parts(
         "What candidates are judged by, the most important first. None: cost, waiting.p95, stuck, sloMisses, "
-        "jobsFailed, unserved.",
+        "jobsFailed, unserved, each slo.NAME.",
         max_length=50,
     )
     sampling: Sampling = option({}, "Rows of the results.")

@@ -28,7 +28,7 @@ from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, TABLE_FI
 from stowplan_autoscaling.experiment.executor import Listener, Load
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.results import read_summary
-from support.experiments import Heard, contents, endless, written
+from support.experiments import WEB, Heard, contents, endless, written
 from support.simulations import write
 
 
@@ -109,7 +109,7 @@ def test_without_goals_it_is_about_waiting_and_objectives(tmp_path: Path) -> Non
     """And about cost, where there are prices."""
     slo = [{"name": "fast", "demand": "visits", "latency": "1s"}]
     names = [goal.metric for goal in plan_of(written(tmp_path, goals=[], slo=slo)).goals]
-    assert names == ["waiting.p95", "stuck", "sloMisses", "unserved"]
+    assert names == ["waiting.p95", "stuck", "sloMisses", "unserved", "slo.fast"]
     priced = {"nodeGroups": [{"name": "plain", "count": 2, "capacity": {"cpu": "4", "memory": "8Gi"}, "price": "0.2"}]}
     plan = plan_of(written(tmp_path, goals=[], cluster=priced, candidates=[{"name": "today"}]))
     assert [goal.metric for goal in plan.goals] == ["cost", "waiting.p95", "stuck", "unserved"]
@@ -354,3 +354,22 @@ def test_a_run_that_has_lost_a_table_runs_again(tmp_path: Path) -> None:
     (root / plan.cells[0].folder / "pods.csv").unlink()
     compare(plan, str(root), InProcess())
     assert contents(root) == before
+
+
+def test_an_objective_that_all_miss_still_counts_without_goals(tmp_path: Path) -> None:
+    """Half the cost, and pages are slow all the time; today only during a spike."""
+    group = {"name": "plain", "count": 2, "capacity": {"cpu": "4", "memory": "8Gi"}, "price": "1"}
+    series = {"constant": {"value": 100}, "spikes": [{"at": "5m", "duration": "20s", "height": 900}]}
+    demand = [{"name": "visits", "target": WEB, "series": series, "web": {"cpuPerRequest": "10m"}}]
+    slow = {
+        "cluster": {"nodeGroups": {"plain": {"price": "0.5"}}},
+        "demand": {"visits": {"web": {"waitPerRequest": "200ms"}}},
+    }
+    slo = [{"name": "fast", "demand": "visits", "latency": "100ms", "share": "0.999"}]
+    candidates = [{"name": "today"}, {"name": "slow", "spec": slow}]
+    path = written(
+        tmp_path, cluster={"nodeGroups": [group]}, demand=demand, slo=slo, candidates=candidates, goals=[], seeds=1
+    )
+    report = compare(plan_of(path), str(tmp_path / "out"), InProcess())
+    assert [each.metrics["sloMisses"].median for each in report.candidates] == [1, 1]
+    assert report.verdict.summary.startswith("Keep today, or weigh up")
