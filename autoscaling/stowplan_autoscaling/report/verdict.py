@@ -80,10 +80,7 @@ def _recommendation(comparison: ComparisonReport) -> Markup:
     if not name:
         return tag("p", chip("no recommendation", "bad"), class_="pick")
     if name == comparison.baseline:
-        decided = [one for one in comparison.differences if one.outcome != "no difference" and one.baseline == name]
-        goals = {goal.metric for goal in comparison.goals}
-        word = "stay with" if any(one.metric in goals for one in decided) else "no difference: stay with"
-        return tag("p", chip(word, "same"), " ", tag("strong", name), class_="pick")
+        return tag("p", chip("stay with", "same"), " ", tag("strong", name), class_="pick")
     return tag("p", chip("recommended", "good"), " ", tag("strong", name), class_="pick")
 
 
@@ -103,10 +100,12 @@ def _card(comparison: ComparisonReport, index: int, one: CandidateReport, names:
         marks.append(chip("baseline"))
     if one.name == comparison.verdict.recommended and not one.is_baseline:
         marks.append(chip("recommended", "good"))
-    outcomes = [outcome for goal in comparison.goals for outcome in goal.outcomes if outcome.candidate == one.name]
-    limits = [outcome.passes for outcome in outcomes if outcome.passes is not None]
-    if limits:
-        marks.append(chip("keeps all limits", "good") if all(limits) else chip("breaks a limit", "bad"))
+    limited = [goal for goal in comparison.goals if goal.limit is not None]
+    kept = {outcome.passes for goal in limited for outcome in goal.outcomes if outcome.candidate == one.name}
+    if False in kept:
+        marks.append(chip("breaks a limit", "bad"))
+    elif kept == {True}:
+        marks.append(chip("keeps all limits", "good"))
     metrics = metrics_by_name(comparison)
     lines = [_line(comparison, one, metrics[name]) for name in names if name in one.metrics]
     return tag(
@@ -223,7 +222,7 @@ def _outcome(outcome: GoalOutcome, unit: str, seeds: int) -> Child:
     if outcome.passes is not None:
         shown += [
             chip("pass", "good") if outcome.passes else chip("fail", "bad"),
-            f" {outcome.seeds_passing} of {seeds} seeds ",
+            f" kept in {outcome.seeds_passing} of {seeds} seeds ",
         ]
     if outcome.against not in {"baseline", "unknown"}:
         shown.append(chip(outcome.against, {"better": "good", "worse": "bad"}.get(outcome.against, "same")))

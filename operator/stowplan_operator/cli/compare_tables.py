@@ -91,7 +91,7 @@ def _limit_text(outcomes: Sequence[GoalOutcome], seeds: int, passes: bool | None
     for outcome in outcomes:
         if outcome.passes is passes:
             mixed = passes is not None and outcome.seeds_passing not in {0, seeds}
-            names.append(outcome.candidate + (f" (in {outcome.seeds_passing} of {seeds} seeds)" if mixed else ""))
+            names.append(outcome.candidate + (f" (kept in {outcome.seeds_passing} of {seeds} seeds)" if mixed else ""))
     word = "kept by" if passes else "missed by" if passes is False else "unknown for"
     return f"{word} {', '.join(names)}" if names else ""
 

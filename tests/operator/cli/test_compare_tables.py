@@ -135,8 +135,8 @@ def test_a_limit_says_who_keeps_it_who_misses_it_and_who_has_no_number() -> None
     goal = GoalReport(metric="wait", limit=300, tolerance="", outcomes=outcomes, best=())
     lines = lines_of(comparison(goals=(goal,), metrics=(metric("wait", "s"),)))
     assert lines[4] == (
-        "limit of wait, 5.0 min: kept by today, more (in 1 of 2 seeds); "
-        "missed by lean, mixed (in 1 of 2 seeds); unknown for none"
+        "limit of wait, 5.0 min: kept by today, more (kept in 1 of 2 seeds); "
+        "missed by lean, mixed (kept in 1 of 2 seeds); unknown for none"
     )
 
 

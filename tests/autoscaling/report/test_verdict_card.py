@@ -1,0 +1,35 @@
+"""The marks of the verdict say no more than is known."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.experiment.comparison import GoalOutcome, GoalReport
+from stowplan_autoscaling.report.verdict import build
+
+from .conftest import Written
+
+
+def with_limits(shop: Written, *kept: bool | None) -> str:
+    """The section, with limits that the baseline keeps, misses, or has no number for."""
+    outcomes = [
+        GoalOutcome(candidate="default", value=1, passes=each, seeds_passing=3 if each else 0, against="baseline")
+        for each in kept
+    ]
+    goals = tuple(GoalReport(metric="cost", limit=1, tolerance="", outcomes=(each,), best=()) for each in outcomes)
+    return build(replace(shop.comparison, goals=goals))
+
+
+def test_the_seeds_beside_a_missed_limit_are_those_that_keep_it(shop: Written) -> None:
+    assert "fail</span> kept in 0 of 3 seeds" in with_limits(shop, False)
+
+
+def test_a_limit_without_a_number_is_not_kept(shop: Written) -> None:
+    assert "keeps all limits</span>" in with_limits(shop, True, True)
+    assert "keeps all limits</span>" not in with_limits(shop, True, None)
+    assert "breaks a limit</span>" in with_limits(shop, False, None)
+
+
+def test_what_could_not_be_compared_is_not_marked_as_the_same(shop: Written) -> None:
+    verdict = replace(shop.comparison.verdict, recommended="default")
+    assert ">stay with<" in build(replace(shop.comparison, verdict=verdict, differences=()))
