@@ -178,12 +178,13 @@ def _print_curves(report: ComparisonReport, console: Console, sparks: str) -> No
         found = [
             (candidate, curve) for candidate in report.candidates for curve in candidate.curves if curve.name == name
         ]
-        if not any(max(curve.median, default=0.0) for _, curve in found):
+        top = max((value for _, curve in found for value in curve.median), default=0.0)
+        if not top:
             continue
         for index, (candidate, curve) in enumerate(found):
             least, most = (amount(value, curve.unit) for value in (min(curve.median), max(curve.median)))
             title = "" if index else curve.title
-            table.add_row(title, candidate.name, sparkline(curve.median, sparks, columns), least, most)
+            table.add_row(title, candidate.name, sparkline(curve.median, sparks, columns, top=top), least, most)
     if table.row_count:
         console.print(table)
 

@@ -74,14 +74,14 @@ def can_print(file: IO[str], text: str) -> bool:
     return True
 
 
-def sparkline(curve: Sequence[float], sparks: str = SPARKS, columns: int = SPARK_COLUMNS) -> str:
-    """A curve in one line, each column the largest value of its part; from 0 to the curve's maximum."""
+def sparkline(curve: Sequence[float], sparks: str = SPARKS, columns: int = SPARK_COLUMNS, *, top: float = 0.0) -> str:
+    """A curve in one line, each column the largest value of its part; from 0 to its maximum, or a higher `top`."""
     if not curve:
         return ""
     columns = min(columns, len(curve))
     bounds = [len(curve) * column // columns for column in range(columns + 1)]
     values = [max(curve[low:high]) for low, high in pairwise(bounds)]
-    highest = max(values)
+    highest = max(top, *values)
     steps = len(sparks) - 1
     return "".join(sparks[0 if value <= 0 else max(1, round(value / highest * steps))] for value in values)
 

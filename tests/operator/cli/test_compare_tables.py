@@ -247,3 +247,11 @@ def test_notes_name_findings_with_their_seeds_and_say_what_brackets_are(kind: st
     assert "lean: oscillates (seed 4)" in lines
     assert "lean: is late (seeds 4, 5)" in lines
     assert any(line.startswith(f"Medians over 2 seeds, in brackets {words}. Below, ") for line in lines)
+
+
+def test_curves_below_each_other_have_one_scale() -> None:
+    """One node must not look like more than two."""
+    today = candidate("today", curves=(curve("nodes", "nodes", 2, 8),))
+    lean = candidate("lean", curves=(curve("nodes", "nodes", 1, 1),))
+    lines = lines_of(comparison(today, lean))
+    assert {"the nodes today ▂█ 2 8", "lean ▁▁ 1 1"} <= set(lines)
