@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+import numpy as np
+
 from stowplan_autoscaling.experiment.run_tables import Floats
 from stowplan_autoscaling.experiment.wording import seconds
 
 from . import palette
-from .amounts import NOTHING
+from .amounts import NOTHING, counted
 from .markup import Child, Markup, key, legend, table, tag
 from .pods import PARTS, Pods, joined
 from .runs import CandidateRuns
@@ -17,6 +19,8 @@ from .sections import section
 
 SLOWEST: Final = 0.05
 """The share of pods that the second bar of each candidate is about."""
+
+_NEVER: Final = "never ready"
 
 WORDS: Final = {
     "metric": "until a metric showed the demand",
@@ -39,17 +43,22 @@ def build(runs: Sequence[CandidateRuns], pods: Mapping[str, Sequence[Pods]]) -> 
         if not pods[one.name]:
             continue
         every = joined(list(pods[one.name]))
-        for title, share in (("all pods", 1.0), ("the slowest 5 %", SLOWEST)):
+        for title, share in (("ready pods", 1.0), ("the slowest 5 %", SLOWEST)):
             split, count = every.split(share)
             if count:
                 rows.append((one.name, title, split, count))
+        never = every.waiting[np.isnan(every.ready)]
+        if len(never):
+            rows.append((one.name, _NEVER, never.mean(axis=0), len(never)))
     lead = (
         "From the change of demand to a ready pod, as the mean over pods that became ready, of all seeds together. The "
-        "tail is what a target misses, so it has a bar of its own."
+        "tail is what a target misses, so it has a bar of its own; so have pods that were never ready, up to their "
+        "end or that of the run (not to scale where it is full)."
     )
     if not rows:
         return section("waiting", "Why pods waited", lead, tag("p", "No new pod became ready.", class_="empty"))
-    longest = max(float(split.sum()) for _, _, split, _ in rows)
+    # One pod that waits all day would leave nothing to see of the others.
+    longest = max((float(split.sum()) for _, title, split, _ in rows if title != _NEVER), default=0.0)
     entries = legend(*(key(palette.WAITING[part], f"{part}: {WORDS[part]}") for part in PARTS))
     bars = [_bar(name, title, split, count, longest) for name, title, split, count in rows]
     head: list[Child] = ["candidate", *PARTS, "sum", "pods"]
@@ -77,15 +86,15 @@ def _bar(name: str, title: str, split: Floats, count: int, longest: float) -> Ma
     parts = [
         tag(
             "i",
-            style=f"width:{float(value) / longest * 100:.2f}%;--c:{palette.WAITING[part]}",
+            style=f"width:{float(value) / max(longest, total) * 100:.2f}%;--c:{palette.WAITING[part]}",
             title=f"{part}: {seconds(float(value))}",
         )
         for part, value in zip(PARTS, split, strict=True)
-        if value > 0 and longest > 0
+        if value > 0
     ]
     largest = max(zip(split, PARTS, strict=True), key=lambda pair: float(pair[0]))
     words = f"{name}, {title}: {seconds(total)}, most of it {largest[1]} ({seconds(float(largest[0]))})"
     heading = tag(
-        "p", tag("strong", name), f" {title} ", tag("span", f"{seconds(total)}, {count:,} pods", class_="unit")
+        "p", tag("strong", name), f" {title} ", tag("span", f"{seconds(total)}, {counted(count, 'pod')}", class_="unit")
     )
     return tag("div", heading, tag("div", parts, class_="stack", role="img", aria_label=words), class_="bar")
