@@ -20,6 +20,8 @@ from .sections import panel, picker
 
 _OVERVIEW: Final = ("ready", "pending", "nodes", "cost", "cpuRequested", "cpuUsed")
 _TITLES: Final = {"cpuRequested": "CPU requested, of what nodes have", "cpuUsed": "CPU used, of what nodes have"}
+_SHARES: Final = {"cpuRequested": "requested.cpu", "cpuUsed": "used.cpu"}
+"""The metric of each curve that is a share."""
 
 _Curves = dict[str, CurveReport]
 """A curve of each candidate that has it."""
@@ -44,7 +46,8 @@ def overview(comparison: ComparisonReport, services: Sequence[str], documents: D
         figures.append(_overlay(comparison, axis, [(curves, {})], ""))
         first = next(iter(curves.values()))
         unit = "" if first.unit == "share" else first.unit
-        titles.append((_TITLES.get(name) or first.title.capitalize(), unit, _overlay_words(curves)))
+        caption = _share_words(comparison, _SHARES[name]) if name in _SHARES else _overlay_words(curves)
+        titles.append((_TITLES.get(name) or first.title.capitalize(), unit, caption))
         controls.append(None)
     if not figures:
         return tag("p", "There are no curves: no run has come to its end.", class_="empty")
@@ -126,3 +129,13 @@ def _overlay_words(curves: dict[str, CurveReport]) -> str:
         mean = sum(curve.median) / len(curve.median)
         parts.append(f"{name} {short(mean, curve.unit)}")
     return "mean over time: " + "; ".join(parts) + "."
+
+
+def _share_words(comparison: ComparisonReport, metric: str) -> str:
+    """Not the mean of the curve, in which an hour of one node would count as much as one of a hundred."""
+    parts = [
+        f"{one.name} {short(one.metrics[metric].median, 'share')}"
+        for one in comparison.candidates
+        if metric in one.metrics
+    ]
+    return f"added up over the run: {'; '.join(parts)}."
