@@ -8,6 +8,7 @@ import bokeh
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.experiment.wording import seconds
+from stowplan_autoscaling.resources.values import format_duration
 
 from .amounts import listed
 from .markup import Child, Markup, chip, table, tag
@@ -25,6 +26,8 @@ def build(comparison: ComparisonReport) -> Markup:
     origin = comparison.origin
     same_luck = "the same for all candidates, so that they meet the same luck"
     how = f"{origin.resamples:,} samples, seed {origin.bootstrap_seed}"
+    duration = format_duration(round(comparison.duration * 1e9))
+    options = f"--seed {comparison.seeds[0]} --seeds {len(comparison.seeds)} --duration {duration}"
     facts: list[tuple[str, Child]] = [
         ("Simulation", comparison.name),
         ("Virtual time", f"{seconds(comparison.duration)} from {comparison.start}"),
@@ -32,7 +35,7 @@ def build(comparison: ComparisonReport) -> Markup:
         ("Stowplan", origin.version),
         ("Behaves as", f"Kubernetes {origin.kubernetes}"),
         ("Drawn with", f"Bokeh {bokeh.__version__}"),
-        ("Made again with", tag("code", "stowplan compare -f simulation.yaml --results DIR")),
+        ("Made again with", tag("code", f"stowplan compare -f simulation.yaml {options} --results DIR")),
         ("Bands", _bands(comparison)),
         (
             "Differences",

@@ -64,3 +64,9 @@ def test_replicas_that_a_quota_refuses_are_stuck(tmp_path: Path) -> None:
     report, page = reported(tmp_path, pooled(deployment(replicas=5), quota, duration="15m"))
     assert report.candidates[0].metrics["stuck"].median == 3
     assert "were never made: 3 at the end" in page
+
+
+def test_the_command_that_makes_it_again_has_seeds_and_duration(tmp_path: Path) -> None:
+    """They may have come from the command line, and not from the file."""
+    _, page = reported(tmp_path, pooled(deployment(), duration="2m", seed=7))
+    assert "--seed 7 --seeds 1 --duration 2m " in page
