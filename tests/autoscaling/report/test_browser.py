@@ -264,3 +264,11 @@ def test_the_page_prints(browser: Browser, shop: Written) -> None:
         assert not watched.page.locator("#time [role=tablist]").is_visible()
         assert watched.page.locator("#time .tab-title:visible").inner_text() == "All candidates"
         assert watched.page.pdf().startswith(b"%PDF")
+
+
+def test_on_a_phone_a_candidates_numbers_fit_beside_their_names(browser: Browser, shop: Written) -> None:
+    """They stand at the right of their column: of one that is too wide, only blanks are seen."""
+    with opened(browser, shop, width=NARROW) as watched:
+        page = watched.page
+        names, *columns = page.locator("#metrics thead th").evaluate_all("all => all.map(one => one.offsetWidth)")
+        assert names + max(columns) <= page.locator("#metrics .scroll").evaluate("one => one.clientWidth")
