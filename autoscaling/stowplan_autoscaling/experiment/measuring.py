@@ -18,7 +18,7 @@ from stowplan_autoscaling.results.records import MEASURES_FILE
 from stowplan_autoscaling.results.report import ReportPart, RunReport, report_bytes
 
 from .elasticity import elasticity_of_run, node_flapping, node_lives, replica_flapping
-from .pending import pending_times, ready_times, stuck_pods, wait_quantile
+from .pending import pending_times, pod_times, ready_times, stuck_pods, wait_quantile
 from .run_tables import Held, number, read_rows
 
 if TYPE_CHECKING:
@@ -157,8 +157,7 @@ def _costs(report: RunReport) -> Iterator[tuple[str, float | None]]:
 
 def _nodes(report: RunReport) -> Iterator[tuple[str, float | None]]:
     cluster = report.cluster
-    hours = sum(pool.node_hours for pool in report.pools)
-    yield "nodeHours", hours or cluster.nodes.mean * report.reached / _HOUR
+    yield "nodeHours", sum(pool.node_hours for pool in report.pools)
     for pool in report.pools:
         if pool.pool:
             yield f"nodeHours.{pool.pool}", pool.node_hours
@@ -184,17 +183,18 @@ def stranded(folder: str, end: float) -> Iterator[tuple[str, float | None]]:
 
 def _waiting(folder: str, report: RunReport) -> Iterator[tuple[str, float | None]]:
     """Where no pod had to be made, nobody has waited."""
-    until_ready = ready_times(folder, report.reached)
+    pods = pod_times(folder)
+    until_ready = ready_times(pods, report.reached)
     for name, share in _QUANTILES.items():
         yield f"waiting.{name}", wait_quantile(until_ready, share) or 0.0
     if any(wait.is_over for wait in until_ready):
         for part, seconds in report.waiting.split.items():
             yield f"waiting.{part}", seconds
-    until_placed = pending_times(folder, report.reached)
+    until_placed = pending_times(pods, report.reached)
     for name, share in _QUANTILES.items():
         yield f"pending.{name}", wait_quantile(until_placed, share) or 0.0
     yield "neverScheduled", sum(not wait.is_over for wait in until_placed)
-    yield "stuck", stuck_pods(folder, report.reached) + sum(each.never_made for each in report.workloads)
+    yield "stuck", stuck_pods(pods, report.reached) + sum(each.never_made for each in report.workloads)
     yield "neverReady", report.waiting.never_ready
 
 

@@ -10,7 +10,7 @@ from itertools import groupby
 from typing import NamedTuple
 
 from stowplan_autoscaling.results.records import TABLES, PodRecord, has_waited
-from stowplan_autoscaling.results.supply_findings import STUCK
+from stowplan_autoscaling.results.supply_findings import is_stuck
 
 from .run_tables import number, read_rows
 
@@ -29,39 +29,56 @@ class Step(NamedTuple):
     share: float
 
 
+class PodTimes(NamedTuple):
+    """Seconds of the run, None for what never was. `needed`: the change of demand that the pod was made for."""
+
+    needed: float
+    created: float
+    scheduled: float | None
+    ready: float | None
+    ended: float | None
+
+
 def waiting_pods(folder: str, *columns: str) -> Iterator[list[str]]:
     """The cells of some columns, of the pods that count in the waiting of all. Raises DamagedTableError."""
     for workload, ready, ended, *cells in read_rows(folder, TABLES[PodRecord], "workload", "ready", "ended", *columns):
-        if has_waited(workload, float(ready or ended) if ready or ended else None):
+        if has_waited(workload, _time(ready or ended)):
             yield cells
 
 
-def stuck_pods(folder: str, end: float) -> int:
-    """How many pods have no node at the end of a run, and have waited for one for long."""
-    rows = waiting_pods(folder, "created", "scheduled", "ended")
-    return sum(not scheduled and not ended and end - float(created) >= STUCK for created, scheduled, ended in rows)
-
-
-def pending_times(folder: str, end: float) -> list[Wait]:
-    """From the creation of each pod until it had a node, in a run that ended at a time."""
-    rows = waiting_pods(folder, "created", "scheduled", "ended")
-    return [_wait(float(created), scheduled, ended, end) for created, scheduled, ended in rows]
-
-
-def ready_times(folder: str, end: float) -> list[Wait]:
-    """From the change of demand that each pod was made for until it was ready."""
+def pod_times(folder: str) -> list[PodTimes]:
+    """Of the pods that count in the waiting of all. Raises DamagedTableError."""
     before = ("waiting_metric", "waiting_autoscaler", "waiting_controller")
-    rows = waiting_pods(folder, "created", "ready", "ended", *before)
+    rows = waiting_pods(folder, "created", "scheduled", "ready", "ended", *before)
     return [
-        _wait(float(created) - sum(map(number, parts)), ready, ended, end) for created, ready, ended, *parts in rows
+        PodTimes(float(created) - sum(map(number, parts)), float(created), _time(placed), _time(ready), _time(ended))
+        for created, placed, ready, ended, *parts in rows
     ]
 
 
-def _wait(begin: float, over: str, ended: str, end: float) -> Wait:
-    """`over`, `ended`: when it was over, and when the pod was gone; empty if that never was."""
-    if over:
-        return Wait(float(over) - begin, is_over=True)
-    return Wait(max(0.0, (number(ended) if ended else end) - begin), is_over=False)
+def _time(cell: str) -> float | None:
+    return float(cell) if cell else None
+
+
+def stuck_pods(pods: Sequence[PodTimes], end: float) -> int:
+    """How many are stuck at the end of a run."""
+    return sum(is_stuck(pod.created, pod.scheduled, pod.ended, end) for pod in pods)
+
+
+def pending_times(pods: Sequence[PodTimes], end: float) -> list[Wait]:
+    """From the creation of each pod until it had a node, in a run that ended at a time."""
+    return [_wait(pod.created, pod.scheduled, pod.ended, end) for pod in pods]
+
+
+def ready_times(pods: Sequence[PodTimes], end: float) -> list[Wait]:
+    """From the change of demand that each pod was made for until it was ready."""
+    return [_wait(pod.needed, pod.ready, pod.ended, end) for pod in pods]
+
+
+def _wait(begin: float, over: float | None, ended: float | None, end: float) -> Wait:
+    if over is not None:
+        return Wait(over - begin, is_over=True)
+    return Wait(max(0.0, (end if ended is None else ended) - begin), is_over=False)
 
 
 def survival(waits: Sequence[Wait]) -> list[Step]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Iterable, Mapping, Sequence
+from math import inf
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.resources.findings import some_of
@@ -22,6 +23,11 @@ STUCK: Final = 600.0
 """A pod is stuck that has no node at the end of a run, so many seconds or more after it was made."""
 _MOST_POOLS: Final = 3
 _NANO: Final = 10**9
+
+
+def is_stuck(created: float, scheduled: float | None, ended: float | None, until: float = inf) -> bool:
+    """Whether a pod with these times is stuck in a run that ends at `until`; without that, whether it can be."""
+    return scheduled is None and ended is None and until - created >= STUCK
 
 
 class _Misfit(NamedTuple):
@@ -100,7 +106,7 @@ class SupplyFindings:
         """A pod that is gone, or is there at the end; the same key may come again."""
         misfit = self._misfits.pop(row.pod, None)
         if misfit is None:
-            if row.scheduled is None and row.ended is None and row.has_waited():
+            if is_stuck(row.created, row.scheduled, row.ended) and row.has_waited():
                 self._left.append(row)
             return
         end = row.scheduled if row.scheduled is not None else row.ended
@@ -157,7 +163,7 @@ class SupplyFindings:
                 )
 
     def _stuck(self, until: float) -> Iterable[str]:
-        stuck = [row for row in self._left if until - row.created >= STUCK]
+        stuck = [row for row in self._left if is_stuck(row.created, row.scheduled, row.ended, until)]
         if stuck:
             whose = some_of(sorted({row.workload or "no workload" for row in stuck}))
             yield (
