@@ -46,7 +46,7 @@ def unused_prices(
 def doubtful_prices(
     book: PriceBook, pools: Sequence[Pool], offers: Mapping[str, Offer], objects: Sequence[Manifest]
 ) -> Iterator[str]:
-    """Warnings: nodes that are free where others are not, and spot machines that cost what all others do.
+    """Warnings: nodes that are free where others are not, spot machines at the full price, rows of other zones.
 
     offers: of the nodes among the objects, by name.
     """
@@ -66,6 +66,15 @@ def doubtful_prices(
     names = sorted({row.offering.instance_type for row in rows if row is not None and not row.offering.capacity_type})
     if names:
         yield f"spec.prices.file: spot machines get the price of a row without a capacityType: {_listed(names)}"
+    yield from _other_zones(book, pools)
+
+
+def _other_zones(book: PriceBook, pools: Sequence[Pool]) -> Iterator[str]:
+    bought = {(machine.name, offer.zone) for pool in pools for machine in pool.all_types for offer in machine.offers}
+    listed = {each.instance_type for each in book.rows} & {name for name, _ in bought}
+    met = {each.instance_type for each in book.rows if not each.zone or (each.instance_type, each.zone) in bought}
+    if names := sorted(listed - met):
+        yield f"spec.prices.file: instance types with rows only for zones in which no pool buys them: {_listed(names)}"
 
 
 def _label(node: Manifest) -> str:

@@ -69,3 +69,16 @@ def test_columns_that_mean_nothing_are_named(tmp_path: Path) -> None:
     assert warnings(tmp_path, "type,price,rebate,vcpu\nm,1,0.1,4\n") == [
         'spec.prices.file: columns that mean nothing here: "rebate", "vcpu"'
     ]
+
+
+def test_a_type_that_has_prices_for_other_zones_only_is_named(tmp_path: Path) -> None:
+    """Its machines keep their list price, and a commitment is paid beside it."""
+    types = [{"name": "p", "capacity": {"cpu": "4", "memory": "8Gi"}, "price": "2"}]
+    pools = [{"name": "general", "instanceTypes": ["p"], "zones": ["zone-a"]}]
+    fields: dict[str, Any] = {"instanceTypes": types, "nodePools": pools, "supply": {"karpenter": {}}}
+    book = "type,price,zone\np,1,eu-west-1a\n"
+    assert warnings(tmp_path, book, **fields) == [
+        'spec.prices.file: instance types with rows only for zones in which no pool buys them: "p"'
+    ]
+    assert warnings(tmp_path, f"{book}p,1,zone-a\n", **fields) == []
+    assert warnings(tmp_path, f"{book}p,1,\n", **fields) == []
