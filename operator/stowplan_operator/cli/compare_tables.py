@@ -173,7 +173,8 @@ def _print_curves(report: ComparisonReport, console: Console, sparks: str) -> No
     for curve in baseline.curves:
         if curve.name.startswith("demand."):
             least, most = (f"{value:,.1f}" for value in (min(curve.median), max(curve.median)))
-            table.add_row(curve.title, "all", sparkline(curve.median, sparks, columns), least, most)
+            whose = "all" if all(curve in each.curves for each in report.candidates) else baseline.name
+            table.add_row(curve.title, whose, sparkline(curve.median, sparks, columns), least, most)
     for name in _SHOWN_CURVES:
         found = [
             (candidate, curve) for candidate in report.candidates for curve in candidate.curves if curve.name == name

@@ -255,3 +255,9 @@ def test_curves_below_each_other_have_one_scale() -> None:
     lean = candidate("lean", curves=(curve("nodes", "nodes", 1, 1),))
     lines = lines_of(comparison(today, lean))
     assert {"the nodes today ▂█ 2 8", "lean ▁▁ 1 1"} <= set(lines)
+
+
+def test_demand_that_a_candidate_changes_is_not_that_of_all() -> None:
+    today = candidate("today", curves=(curve("demand.visits", "/s", 9, 3),))
+    grown = candidate("grown", curves=(curve("demand.visits", "/s", 18, 6),))
+    assert any(line.startswith("the demand.visits today") for line in lines_of(comparison(today, grown)))
