@@ -611,3 +611,11 @@ def test_a_group_that_loses_spot_machines_keeps_its_minimum(tmp_path: Path) -> N
     ]
     assert len(calm) > 40
     assert all(ready >= 2 for ready in calm)
+
+
+def test_a_pool_whose_machines_never_register_is_backed_off_from(tmp_path: Path) -> None:
+    """Each is given up after two minutes; the pause is one minute, then two."""
+    settings = {"maxNodeProvisionTime": "2m", "initialNodeGroupBackoffDuration": "1m"}
+    document = pooled(deployment(), engine="clusterAutoscaler", settings=settings, provider={"failures": 1})
+    first, second, third = (node.requested for node in play(tmp_path, document).rows(NodeRecord)[:3])
+    assert (second - first, third - second) == pytest.approx((180, 240), abs=15)

@@ -37,8 +37,8 @@ def test_a_pool_whose_machines_never_register_is_a_finding(engine: str, tmp_path
 
 
 def test_the_cluster_autoscaler_gives_machines_up_after_its_own_limit(tmp_path: Path) -> None:
-    """Two minutes, six times in a quarter of an hour; its loop says so as Karpenter's does."""
-    settings = {"maxNodeProvisionTime": "2m"}
+    """Two minutes, and again after a pause of one; its loop says so as Karpenter's does."""
+    settings = {"maxNodeProvisionTime": "2m", "initialNodeGroupBackoffDuration": "1m"}
     simulation = pooled(
         deployment(), engine="clusterAutoscaler", settings=settings, duration="7m", provider={"failures": 1}
     )  # fmt: skip

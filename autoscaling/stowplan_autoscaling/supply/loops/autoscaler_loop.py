@@ -289,8 +289,9 @@ class AutoscalerLoop:
                 continue
             leaves = machine.deleting is not None
             size += not leaves
-            state = DELETING if leaves else CREATING if machine.launched is None else RUNNING
-            instances.append(Instance(provider_id(machine.offer, machine.node), state))
+            # Listed from its request on, it would be overdue in the same loop as the request, which then looks met.
+            if machine.launched is not None:
+                instances.append(Instance(provider_id(machine.offer, machine.node), DELETING if leaves else RUNNING))
         for node, offer in self._refused[name].items():
             error = InstanceError(OUT_OF_RESOURCES, "OutOfStock", "no such machine can be had")
             instances.append(Instance(provider_id(offer, node), CREATING, error))
