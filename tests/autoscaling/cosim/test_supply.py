@@ -619,3 +619,9 @@ def test_a_pool_whose_machines_never_register_is_backed_off_from(tmp_path: Path)
     document = pooled(deployment(), engine="clusterAutoscaler", settings=settings, provider={"failures": 1})
     first, second, third = (node.requested for node in play(tmp_path, document).rows(NodeRecord)[:3])
     assert (second - first, third - second) == pytest.approx((180, 240), abs=15)
+
+
+def test_karpenter_turns_to_another_pool_of_the_same_machines_when_one_is_sold_out(tmp_path: Path) -> None:
+    document = pooled(deployment(), duration="2m", provider={"stockOuts": [{"at": "0s", "pool": "first"}]})
+    document["spec"]["nodePools"].append({"name": "first", "instanceTypes": ["m4"], "weight": 5})
+    assert [node.pool for node in play(tmp_path, document).rows(NodeRecord)] == ["general"]

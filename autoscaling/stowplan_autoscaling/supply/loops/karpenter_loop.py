@@ -194,7 +194,6 @@ class KarpenterLoop:
 
     def machine_failed(self, machine: Machine) -> None:
         """It could not be had after all; its pods will ask again."""
-        self._shelf.mark(machine.type.name, machine.offer.zone, machine.offer.capacity_type, self._kernel.now)
         self._out_of_stock(machine.pool, machine.type, machine.offer)
         self.state.delete_claim(machine.node, self._kernel.now)
 
@@ -215,14 +214,17 @@ class KarpenterLoop:
 
     def noticed(self, machine: Machine) -> None:
         """The provider will take it back. What it wants back it has no more of for a while."""
-        kind, offer = machine.type, machine.offer
-        self._shelf.mark(kind.name, offer.zone, offer.capacity_type, self._kernel.now)
+        self._shelf.mark(self._pools, machine.type.name, machine.offer, self._kernel.now)
         pods = len(self._informers.pods_on(machine.node))
         self._log.ran(INTERRUPTION)
         self._log.decided(INTERRUPTION, machine.pool.name, -1, pods, "SpotInterruption", machine.node)
         self._terminate(machine.node, INTERRUPTED)
 
     def _out_of_stock(self, pool: Pool, kind: MachineType, offer: Offer) -> None:
+        """It is left alone for a while, by all pools that the stock-out is about."""
+        is_in_stock = self._provider.is_in_stock
+        pools = [name for name in self._pools if not is_in_stock(name, kind.name, offer.zone, offer.capacity_type)]
+        self._shelf.mark(pools, kind.name, offer, self._kernel.now)
         where = f"{offer.capacity_type} in {offer.zone}" if offer.zone else offer.capacity_type
         self._log.stopped(UP, pool.name, 0, "OutOfStock", f"no {kind.name} can be had {where}")
 
@@ -269,7 +271,6 @@ class KarpenterLoop:
                 machine = self._provider.request(pool, kind, offer, began)
                 self._claim(machine, self._node_pools[pool.name])
                 return machine
-            self._shelf.mark(name, zone, capacity_type, self._kernel.now)
             self._out_of_stock(pool, kind, offer)
         return None
 

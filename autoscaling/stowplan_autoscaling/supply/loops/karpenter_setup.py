@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.kernel import MINUTE
@@ -22,7 +22,7 @@ from stowplan_autoscaling.supply.karpenter.node_pools import Budget, Disruption,
 from stowplan_autoscaling.supply.karpenter.requirement import Requirement, one_of
 from stowplan_autoscaling.supply.karpenter.requirements import Requirements
 from stowplan_autoscaling.supply.karpenter.scheduler import Catalogue, Engine, Options
-from stowplan_autoscaling.supply.pools import POOL_LABEL, MachineType, Pool
+from stowplan_autoscaling.supply.pools import POOL_LABEL, MachineType, Offer, Pool
 from stowplan_scheduler.selectors import DOES_NOT_EXIST
 
 if TYPE_CHECKING:
@@ -95,7 +95,7 @@ class Shelf:
         self._engine = engine
         self._pools = pools
         self._node_pools = node_pools
-        self._until: dict[tuple[str, str, str], int] = {}
+        self._until: dict[tuple[str, str, Offer], int] = {}
         self._daemons: tuple[Pod, ...] = ()
         self._catalogue: Catalogue | None = None
 
@@ -108,9 +108,10 @@ class Shelf:
         """A node pool has changed."""
         self._catalogue = None
 
-    def mark(self, machine: str, zone: str, capacity_type: str, now: int) -> None:
-        """An offering is not to be had."""
-        self._until[machine, zone, capacity_type] = now + BLACKLISTED
+    def mark(self, pools: Iterable[str], machine: str, offer: Offer, now: int) -> None:
+        """An offering is not to be had for these pools."""
+        for pool in pools:
+            self._until[pool, machine, offer] = now + BLACKLISTED
         self._catalogue = None
 
     def catalogue(self, now: int) -> Catalogue:
@@ -129,13 +130,12 @@ class Shelf:
     def _table(self, pool: Pool) -> TypeTable:
         given = {NODE_POOL, ZONE, CAPACITY_TYPE, *self._node_pools[pool.name].labels}
         open_keys = sorted(self._engine.options.well_known - given)
-        return self._engine.table([self._type(machine, open_keys) for machine in pool.all_types])
+        return self._engine.table([self._type(pool, machine, open_keys) for machine in pool.all_types])
 
-    def _type(self, machine: MachineType, open_keys: Sequence[str]) -> InstanceType:
+    def _type(self, pool: Pool, machine: MachineType, open_keys: Sequence[str]) -> InstanceType:
         """`open_keys`: labels that Karpenter takes a machine to get, unless its type says that it will not."""
         offerings = tuple(
-            Offering(*offer, available=(machine.name, offer.zone, offer.capacity_type) not in self._until)
-            for offer in machine.offers
+            Offering(*offer, available=(pool.name, machine.name, offer) not in self._until) for offer in machine.offers
         )
         labels = {INSTANCE_TYPE: machine.name, ARCH: machine.architecture, OS: machine.os, **machine.labels}
         capacity, allocatable = nano_amounts(machine.capacity), nano_amounts(machine.allocatable)
