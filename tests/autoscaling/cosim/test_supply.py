@@ -625,3 +625,8 @@ def test_karpenter_turns_to_another_pool_of_the_same_machines_when_one_is_sold_o
     document = pooled(deployment(), duration="2m", provider={"stockOuts": [{"at": "0s", "pool": "first"}]})
     document["spec"]["nodePools"].append({"name": "first", "instanceTypes": ["m4"], "weight": 5})
     assert [node.pool for node in play(tmp_path, document).rows(NodeRecord)] == ["general"]
+
+
+def test_of_max_and_a_limit_of_nodes_the_lower_one_holds(tmp_path: Path) -> None:
+    document = pooled(deployment(replicas=8), pool={"initial": 1, "max": 5, "limits": {"nodes": 1}}, duration="1m")
+    assert len(play(tmp_path, document).rows(NodeRecord)) == 1

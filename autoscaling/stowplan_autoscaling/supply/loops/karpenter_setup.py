@@ -55,7 +55,8 @@ def node_pool_of(pool: Pool, *, names_types: bool = False) -> NodePool:
     names = (one_of(INSTANCE_TYPE, *(machine.name for machine in pool.types)),) if names_types else ()
     limits = nano_amounts(spec.limits)
     if spec.max is not None:
-        limits["nodes"] = spec.max * 10**9
+        most = spec.max * 10**9
+        limits["nodes"] = min(most, limits.get("nodes", most))
     disruption = spec.disruption
     offers = [offer for machine in pool.types for offer in machine.offers]
     return NodePool(
