@@ -203,10 +203,10 @@ class Waiting(NamedTuple):
 
     metric: from the change of demand to the sample that showed it (pods that an HPA wanted). autoscaler: from there to
     the decision (sync period, stabilisation, limits). controller: from the decision to the pod (client limits, quota).
-    queue: waiting for its turn at the scheduler, with the attempts. supply: after a failed attempt, until the node that
-    it got was asked for. node: until that node took pods. backoff: all other time after a failed attempt. image:
-    pulling, and waiting for the turn to pull. start: sandbox, init containers,
-    start of the containers. readiness: start of the application, probes.
+    queue: waiting for its turn at the scheduler, with the attempts. supply: after a failed attempt, until there was
+    room or the node that it got was asked for. node: until that node took pods. backoff: the scheduler's, before the
+    attempt that succeeded. image: pulling, and waiting for the turn to pull. start: sandbox, init containers, start of
+    the containers. readiness: start of the application, probes.
     """
 
     metric: float = 0.0

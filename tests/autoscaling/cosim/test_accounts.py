@@ -9,7 +9,7 @@ import pytest
 
 from autoscaling.cosim.scenes import daemon_set, deployment, hpa, node, play, scene, steps, visits
 from autoscaling.cosim.test_supply import pooled
-from stowplan_autoscaling.results import ClusterSample, PodRecord, WorkloadSample
+from stowplan_autoscaling.results import ClusterSample, NodeRecord, PodRecord, WorkloadSample
 from stowplan_autoscaling.results.tallies import WorkloadTally
 
 TYPE = "node.kubernetes.io/instance-type"
@@ -221,3 +221,23 @@ def test_a_run_time_is_that_of_the_pod_however_many_containers_it_has(tmp_path: 
     alone, _ = run_times(tmp_path, work)
     work["spec"]["template"]["spec"]["containers"].append({"name": "second", "image": "job:1"})
     assert run_times(tmp_path, work)[0] == pytest.approx(alone, abs=2)
+
+
+@pytest.mark.parametrize("initial", [0, 1])
+def test_waiting_for_room_in_a_full_pool_is_no_back_off(tmp_path: Path, initial: int) -> None:
+    """Two pods of a minute each, of which the only node holds one; a third never fits."""
+    twice = job("3")
+    twice["spec"].update(parallelism=2, completions=2)
+    large = deployment(resources={"requests": {"cpu": "5"}})
+    document = pooled(twice, large, engine="clusterAutoscaler", pool={"initial": initial, "max": 1}, duration="3m")
+    waits = [pod.waiting for pod in play(tmp_path, document).rows(PodRecord)]
+    assert sum(each.supply > 55 for each in waits) == 2
+    assert all(each.backoff <= 11 for each in waits)
+
+
+def test_a_pod_that_sits_out_its_back_off_beside_a_ready_node_is_told_so(tmp_path: Path) -> None:
+    """Without any node an attempt is an error, after which nothing but the timer brings the pod back."""
+    played = play(tmp_path, pooled(deployment(), settings={"batchIdleDuration": "5s"}, duration="1m"))
+    (pod,), (machine,) = played.rows(PodRecord), played.rows(NodeRecord)
+    assert pod.waiting.backoff > 1
+    assert pod.waiting.supply == pytest.approx(machine.requested, abs=0.1)
