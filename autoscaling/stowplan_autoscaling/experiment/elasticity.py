@@ -112,12 +112,13 @@ class NodeLife(NamedTuple):
 
 
 def node_lives(folder: str) -> list[NodeLife]:
-    """Those of a run."""
-    columns = ("pool", "requested", "disrupted", "ended", "began")
+    """Those of a run; a machine that has not registered was no node."""
+    columns = ("pool", "requested", "registered", "disrupted", "ended", "began")
     lives = []
-    for pool, requested, disrupted, ended, began in read_rows(folder, "nodes.csv", *columns):
-        going = disrupted or ended
-        lives.append(NodeLife(pool, number(requested), float(going) if going else None, began))
+    for pool, requested, registered, disrupted, ended, began in read_rows(folder, "nodes.csv", *columns):
+        if registered:
+            going = disrupted or ended
+            lives.append(NodeLife(pool, number(requested), float(going) if going else None, began))
     return lives
 
 

@@ -24,7 +24,7 @@ from .run_tables import Held, number, read_rows
 if TYPE_CHECKING:
     from stowplan_autoscaling.resources import LoadedSimulation
 
-SCHEMA: Final = "stowplan.io/measures/v4"
+SCHEMA: Final = "stowplan.io/measures/v5"
 
 MOST_DEMANDS: Final = 8
 """So many entries of spec.demand get a curve."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pytest
@@ -11,9 +12,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
+from autoscaling.cosim.scenes import deployment
+from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.experiment.cell import COMPLETE, finished, run_cell
 from stowplan_autoscaling.experiment.elasticity import NodeLife, elasticity, node_flapping, node_lives, turns
 from stowplan_autoscaling.experiment.measuring import (
+    Measures,
     _costs,
     _replicas,
     read_measures,
@@ -162,7 +166,7 @@ def test_a_node_soon_after_another_one_went_flaps() -> None:
 def test_a_node_goes_when_somebody_begins_to_empty_it(tmp_path: Path) -> None:
     """Not when it is gone; one that nobody emptied goes at its end."""
     (tmp_path / "nodes.csv").write_text(
-        "pool,requested,disrupted,ended,began\na,0,100,900,ScaleUp\na,0,,900,ScaleUp\na,0,,,ScaleUp\n"
+        "pool,requested,disrupted,ended,began,registered\na,0,100,900,ScaleUp,9\na,0,,900,ScaleUp,9\na,0,,,ScaleUp,9\n"
     )
     assert [life.going for life in node_lives(str(tmp_path))] == [100, 900, None]
 
@@ -358,3 +362,15 @@ def test_autoscalers_are_known_by_what_they_scale(tmp_path: Path) -> None:
     assert scaled_by(load_simulation(write(tmp_path, small()))) == {"shop/web": "Deployment shop/web"}
     found = scaled_by(load_simulation(write(tmp_path, simulation, "keda.yaml")))
     assert found == {"shop/keda-hpa-so": "Deployment shop/web"}
+
+
+def measured(folder: Path, simulation: dict[str, Any]) -> Measures:
+    """Of a run of it."""
+    run_cell(load_simulation(write(folder, simulation)), str(folder / "out"))
+    return some(read_measures(str(folder / "out")))
+
+
+def test_machines_that_were_sold_out_do_not_flap(tmp_path: Path) -> None:
+    document = pooled(deployment(replicas=8), engine="clusterAutoscaler", provider={"stockOuts": [{"at": "0s"}]})
+    found = measured(tmp_path, document).values
+    assert (found["nodesFailed"], found["flapping.nodes"]) == (4, 0)
