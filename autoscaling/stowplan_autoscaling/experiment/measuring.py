@@ -5,7 +5,7 @@ Measuring is part of a run and happens where it ran, so that a comparison need n
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -18,7 +18,7 @@ from stowplan_autoscaling.results.records import MEASURES_FILE
 from stowplan_autoscaling.results.report import ReportPart, RunReport, report_bytes
 
 from .elasticity import elasticity_of_run, node_flapping, node_lives, replica_flapping
-from .pending import pending_times, pod_times, ready_times, stuck_pods, wait_quantile
+from .pending import PodTimes, pending_times, pod_times, ready_times, stuck_pods, wait_quantile, without_node
 from .run_tables import Held, number, read_rows
 
 if TYPE_CHECKING:
@@ -65,8 +65,8 @@ class Measures(ReportPart, frozen=True, kw_only=True):
 
 def measure(folder: str, report: RunReport, loaded: LoadedSimulation) -> Measures:
     """Of a complete run in a folder."""
-    targets = scaled_by(loaded)
-    values = {name: rounded(value) for name, value in _values(folder, report, targets) if value is not None}
+    targets, pods = scaled_by(loaded), pod_times(folder)
+    values = {name: rounded(value) for name, value in _values(folder, report, targets, pods) if value is not None}
     return Measures(
         schema=SCHEMA,
         version=report.inputs.version,
@@ -75,7 +75,7 @@ def measure(folder: str, report: RunReport, loaded: LoadedSimulation) -> Measure
         seed=report.inputs.seed,
         currency="" if report.cost is None else report.cost.currency,
         values=values,
-        curves=tuple(_curves(folder, report, targets)),
+        curves=tuple(_curves(folder, report, targets, pods)),
         findings=report.findings,
         warnings=report.warnings,
     )
@@ -111,13 +111,15 @@ def scaled_by(loaded: LoadedSimulation) -> dict[str, str]:
 # ---- numbers ---------------------------------------------------------------------------------------------------------
 
 
-def _values(folder: str, report: RunReport, targets: Mapping[str, str]) -> Iterator[tuple[str, float | None]]:
+def _values(
+    folder: str, report: RunReport, targets: Mapping[str, str], pods: Sequence[PodTimes]
+) -> Iterator[tuple[str, float | None]]:
     """(name, number) of all measures."""
     yield from _costs(report)
     yield from _nodes(report)
     if report.pools:
         yield from stranded(folder, report.reached)
-    yield from _waiting(folder, report)
+    yield from _waiting(pods, report)
     yield from _service(report)
     contention = report.contention
     yield "evictions", contention.evictions
@@ -181,9 +183,8 @@ def stranded(folder: str, end: float) -> Iterator[tuple[str, float | None]]:
             yield f"stranded.{resource}", lost / whole
 
 
-def _waiting(folder: str, report: RunReport) -> Iterator[tuple[str, float | None]]:
+def _waiting(pods: Sequence[PodTimes], report: RunReport) -> Iterator[tuple[str, float | None]]:
     """Where no pod had to be made, nobody has waited."""
-    pods = pod_times(folder)
     until_ready = ready_times(pods, report.reached)
     for name, share in _QUANTILES.items():
         yield f"waiting.{name}", wait_quantile(until_ready, share) or 0.0
@@ -225,9 +226,10 @@ def _scheduling(report: RunReport) -> Iterator[tuple[str, float | None]]:
 # ---- curves ----------------------------------------------------------------------------------------------------------
 
 
-def _curves(folder: str, report: RunReport, targets: Mapping[str, str]) -> Iterator[RunCurve]:
+def _curves(folder: str, report: RunReport, targets: Mapping[str, str], pods: Sequence[PodTimes]) -> Iterator[RunCurve]:
     yield from _demands(folder, report)
     yield from _replicas(folder, report, targets)
+    yield _curve("pending", "pods without a node", "pods", without_node(pods, report.reached), report.duration)
     yield from _cluster(folder, report)
     if report.cost is not None:
         rate = Held.of((float(at), number(cost)) for at, cost in read_rows(folder, _CLUSTER, "seconds", "cost"))
@@ -280,10 +282,9 @@ def _replicas(folder: str, report: RunReport, targets: Mapping[str, str]) -> Ite
 
 
 def _cluster(folder: str, report: RunReport) -> Iterator[RunCurve]:
-    columns = ("seconds", "pending", "nodes", "cpu_requested", "cpu_used", "cpu_allocatable")
+    columns = ("seconds", "nodes", "cpu_requested", "cpu_used", "cpu_allocatable")
     rows = [[number(cell) for cell in row] for row in read_rows(folder, _CLUSTER, *columns)]
-    yield _curve("pending", "pods without a node", "pods", Held.of((row[0], row[1]) for row in rows), report.duration)
-    yield _curve("nodes", "nodes", "nodes", Held.of((row[0], row[2]) for row in rows), report.duration)
-    for name, title, index in (("cpuRequested", "cpu requested", 3), ("cpuUsed", "cpu used", 4)):
-        share = Held.of((row[0], row[index] / row[5] if row[5] else 0.0) for row in rows)
+    yield _curve("nodes", "nodes", "nodes", Held.of((row[0], row[1]) for row in rows), report.duration)
+    for name, title, index in (("cpuRequested", "cpu requested", 2), ("cpuUsed", "cpu used", 3)):
+        share = Held.of((row[0], row[index] / row[4] if row[4] else 0.0) for row in rows)
         yield _curve(name, title, "share", share, report.duration)

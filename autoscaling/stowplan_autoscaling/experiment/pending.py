@@ -12,7 +12,7 @@ from typing import NamedTuple
 from stowplan_autoscaling.results.records import TABLES, PodRecord, has_waited
 from stowplan_autoscaling.results.supply_findings import is_stuck
 
-from .run_tables import number, read_rows
+from .run_tables import Held, number, read_rows
 
 
 class Wait(NamedTuple):
@@ -68,6 +68,12 @@ def stuck_pods(pods: Sequence[PodTimes], end: float) -> int:
 def pending_times(pods: Sequence[PodTimes], end: float) -> list[Wait]:
     """From the creation of each pod until it had a node, in a run that ended at a time."""
     return [_wait(pod.created, pod.scheduled, pod.ended, end) for pod in pods]
+
+
+def without_node(pods: Sequence[PodTimes], end: float) -> Held:
+    """How many had none, over time. Samples would not do: they are taken when autoscalers have just made pods."""
+    waits = zip(pods, pending_times(pods, end), strict=True)
+    return Held.counting((pod.created, pod.created + wait.seconds) for pod, wait in waits)
 
 
 def ready_times(pods: Sequence[PodTimes], end: float) -> list[Wait]:

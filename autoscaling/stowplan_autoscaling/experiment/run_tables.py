@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Final, NamedTuple, get_type_hints
@@ -92,6 +93,16 @@ class Held(NamedTuple):
         """From (time, mean since the time before)."""
         held = cls.of(points)
         return cls(held.times[:-1], held.values[1:])
+
+    @classmethod
+    def counting(cls, spans: Iterable[tuple[float, float]]) -> Held:
+        """How many of some spans (begin, end) there are at a time."""
+        changes = Counter({0.0: 0})
+        for begin, end in spans:
+            changes[begin] += 1
+            changes[end] -= 1
+        held = cls.of(sorted(changes.items()))
+        return cls(held.times, np.cumsum(held.values))
 
     def at(self, moments: Floats) -> Floats:
         """The values at some moments; that of the first time before it."""

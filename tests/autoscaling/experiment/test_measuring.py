@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from autoscaling.cosim.scenes import deployment
+from autoscaling.cosim.scenes import deployment, hpa, scene, steps, visits
 from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.experiment.cell import COMPLETE, finished, run_cell
 from stowplan_autoscaling.experiment.elasticity import NodeLife, elasticity, node_flapping, node_lives, turns
@@ -374,3 +374,15 @@ def test_machines_that_were_sold_out_do_not_flap(tmp_path: Path) -> None:
     document = pooled(deployment(replicas=8), engine="clusterAutoscaler", provider={"stockOuts": [{"at": "0s"}]})
     found = measured(tmp_path, document).values
     assert (found["nodesFailed"], found["flapping.nodes"]) == (4, 0)
+
+
+def grown(folder: Path, period: str) -> Measures:
+    """Of ten minutes in which an HPA adds pods that have a node at once, and are ready a second later."""
+    demand = [visits(steps(("0s", 40), ("2m", 90)))]
+    return measured(folder, scene(deployment(), hpa(), demand=demand, sampling={"period": period}))
+
+
+def test_pods_are_without_a_node_for_as_long_as_they_were(tmp_path: Path) -> None:
+    """Rows are written at the moment of the HPA's sync, when its pods have just been made."""
+    (curve,) = (curve for curve in grown(tmp_path, "15s").curves if curve.name == "pending")
+    assert 0 < sum(curve.values) * 5 < 0.1
