@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from .run_tables import Held, number, read_rows
+from .run_tables import Floats, Held, number, read_rows
 
 FLAPPING_WITHIN: Final = 600.0
 """Seconds after the end of a node within which a new one of its pool is one too many."""
@@ -30,14 +30,14 @@ class Elasticity(NamedTuple):
     instability: float
 
 
-def elasticity(demanded: Held, supplied: Held, end: float) -> Elasticity | None:
-    """Of one autoscaler over [0, end]; None if nothing is known of it."""
+def elasticity(demanded: Held, supplied: Held, end: float, readied: Sequence[float] = ()) -> Elasticity | None:
+    """Of one autoscaler over [0, end]; None if nothing is known of it. `readied`: when its pods became ready."""
     if not len(demanded.times) or not len(supplied.times) or end <= 0:
         return None
-    edges = np.unique(np.concatenate(([0.0, end], demanded.times, supplied.times)))
+    edges = np.unique(np.concatenate(([0.0, end], demanded.times, supplied.times, readied)))
     edges = edges[(edges >= 0) & (edges <= end)]
     lengths = np.diff(edges)
-    want, have = demanded.at(edges[:-1]), supplied.at(edges[:-1])
+    want, have = demanded.at(edges[:-1]), _ready_at(edges[:-1], supplied, readied)
     base = np.maximum(want, 1.0)
     return Elasticity(
         under=float(np.sum(np.maximum(want - have, 0) / base * lengths) / end),
@@ -46,6 +46,16 @@ def elasticity(demanded: Held, supplied: Held, end: float) -> Elasticity | None:
         over_time=float(np.sum(lengths[have > want]) / end),
         instability=_instability(demanded, supplied, end),
     )
+
+
+def _ready_at(moments: Floats, supplied: Held, readied: Sequence[float]) -> Floats:
+    """What a sample shows more than the one before counts from when those pods became ready."""
+    before = np.maximum(np.searchsorted(supplied.times, moments, side="right") - 1, 0)
+    times = np.sort(readied)
+    come = np.searchsorted(times, moments, side="right") - np.searchsorted(times, supplied.times[before], side="right")
+    rise = np.maximum(np.diff(supplied.values, append=supplied.values[-1]), 0)
+    found: Floats = supplied.values[before] + np.clip(come, 0, rise[before])
+    return found
 
 
 def _instability(demanded: Held, supplied: Held, end: float) -> float:
@@ -69,11 +79,16 @@ def elasticity_of_run(folder: str, targets: Mapping[str, str], end: float) -> El
     for seconds, name, ready in read_rows(folder, "series/workloads.csv", "seconds", "workload", "ready"):
         if name in supplied:
             supplied[name].append((float(seconds), number(ready)))
-    found = [
-        each
+    readied: dict[str, list[float]] = {name: [] for name in wanted}
+    for name, ready in read_rows(folder, "pods.csv", "workload", "ready"):
+        if ready and name in readied:
+            readied[name].append(float(ready))
+    measured = (
+        elasticity(Held.of(points), Held.of(supplied[targets[name]]), end, readied[targets[name]])
         for name, points in sorted(demanded.items())
-        if name in targets and (each := elasticity(Held.of(points), Held.of(supplied[targets[name]]), end)) is not None
-    ]
+        if name in targets
+    )
+    found = [each for each in measured if each is not None]
     if not found:
         return None
     return Elasticity(*(sum(values) / len(found) for values in zip(*found, strict=True)))

@@ -386,3 +386,9 @@ def test_pods_are_without_a_node_for_as_long_as_they_were(tmp_path: Path) -> Non
     """Rows are written at the moment of the HPA's sync, when its pods have just been made."""
     (curve,) = (curve for curve in grown(tmp_path, "15s").curves if curve.name == "pending")
     assert 0 < sum(curve.values) * 5 < 0.1
+
+
+@pytest.mark.parametrize("period", ["1s", "15s", "1m"])
+def test_replicas_are_missing_until_they_are_ready_not_until_the_next_row(tmp_path: Path, period: str) -> None:
+    """A second for the first pod, and a second for the other one."""
+    assert grown(tmp_path, period).values["underProvisionedTime"] * 600 == pytest.approx(2, abs=0.1)
