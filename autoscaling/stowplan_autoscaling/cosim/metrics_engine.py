@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.demand import WorkQueue
-from stowplan_autoscaling.kernel import Timer
+from stowplan_autoscaling.kernel import SECOND, Timer
 from stowplan_autoscaling.metrics import (
     Exposed,
     MetricsApis,
@@ -106,14 +106,19 @@ class MetricsEngine:
         for name, entry in self._loads.entries.items():
             sources = [each for each in self._sources if each.demand == name and each.type != "Pods"]
             if sources:
-                self.prometheus.add_target(f"demand/{name}", {}, self._exposes(entry, sources), now)
-                # It was there before the run, so that there is a sample from the start.
-                self.prometheus.scrape(f"demand/{name}", now)
+                self._add_demand(f"demand/{name}", entry, sources)
         self.prometheus.advance(now)
         self.prometheus.remove_target(_WARM_UP)
         self.adapter.advance(now)
         self._plan_scrape()
         kernel.later(self.adapter.next_event(), self._relist)
+
+    def _add_demand(self, key: str, entry: Entry, sources: list[MetricSource]) -> None:
+        """Its target was there before the run, for as long as any rate looks back: all have a value from the start."""
+        lead = max(self._world.spec.metrics.window_of(source) or 0 for source in sources)
+        began = self._world.kernel.now - lead
+        self.prometheus.add_target(key, {}, self._exposes(entry, sources, lead), began)
+        self.prometheus.scrape(key, began)
 
     # ---- what happens in the cluster ---------------------------------------------------------
 
@@ -195,7 +200,9 @@ class MetricsEngine:
     def _names(self, now: int) -> Iterable[Exposed]:
         return [Exposed(series_of(source), 0.0) for source in self._sources if source.type == "Pods"]
 
-    def _exposes(self, entry: Entry, sources: list[MetricSource]) -> Callable[[int], Iterable[Exposed]]:
+    def _exposes(self, entry: Entry, sources: list[MetricSource], lead: int) -> Callable[[int], Iterable[Exposed]]:
+        """Counters have run for `lead` before the start, at the rate that the demand begins with."""
+        first_rate, began = entry.model.load.at(0.0), self._world.start - lead
         namespace = "" if entry.demand.target is None else entry.demand.target.namespace
 
         def expose(now: int) -> Iterable[Exposed]:
@@ -205,7 +212,10 @@ class MetricsEngine:
                 if source.type == "Object":
                     kind, _, name = source.object.partition("/")
                     labels |= {"namespace": namespace, kind.lower(): name}
-                yield Exposed(series_of(source), _value(entry, source.value), tuple(sorted(labels.items())))
+                value = _value(entry, source.value)
+                if source.value == "Rate":
+                    value += first_rate * min(now - began, lead) / SECOND
+                yield Exposed(series_of(source), value, tuple(sorted(labels.items())))
 
         return expose
 

@@ -170,7 +170,9 @@ def test_a_metric_is_as_old_as_its_scrape_whatever_the_api_stamps_on_it(tmp_path
 
 
 def test_a_trigger_without_a_name_says_why_it_has_no_value(tmp_path: Path) -> None:
-    first = next(each for each in play(tmp_path, quiet(scaled_object())).sink.events if "ScalerFailed" in each.reason)
+    document = quiet(scaled_object())
+    document["spec"]["metrics"]["sources"][1]["window"] = "30s"
+    first = next(each for each in play(tmp_path, document).sink.events if "ScalerFailed" in each.reason)
     assert "no metrics returned" in first.message
 
 
@@ -185,3 +187,11 @@ def test_a_downstream_that_is_not_divided_is_a_warning(tmp_path: Path, kind: dic
     demand = [visits(steps(("0s", 100)), name=name, downstreams=["behind"]) for name in "ab"]
     report = play(tmp_path, scene(deployment(), demand=demand, downstreams=[{"name": "behind", **kind}])).report
     assert sum('"a", "b" do not share "behind"' in each for each in report.warnings) == warnings
+
+
+@pytest.mark.parametrize("interval", ["15s", "1m"])
+def test_the_rate_of_a_whole_demand_is_known_from_the_start(tmp_path: Path, interval: str) -> None:
+    """Reads that fail until the second scrape would count towards a fallback of KEDA."""
+    whole = {"metric": {"name": "rps"}, "target": {"type": "Value", "value": "60"}}
+    played = scaled_by(tmp_path, [{"type": "External", "external": whole}], [source("rps")], scrapeInterval=interval)
+    assert all(row.value == pytest.approx(60, rel=0.01) for row in played.rows(AutoscalerSample))
