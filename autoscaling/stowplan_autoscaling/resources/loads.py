@@ -29,6 +29,7 @@ from stowplan_autoscaling.streams import Streams
 from .demand import CsvSeries, Demand, Diurnal, Ramp, Series, Steps
 from .findings import some_of
 from .manifests import Files
+from .typed import TYPES
 
 _NANO = 10**9
 _DAY = 86_400 * _NANO
@@ -73,7 +74,7 @@ def load_of(demand: Demand, clock: Clock, field: str) -> Load:
             trace = read_trace(path)
         except InputError as error:
             raise FieldError(f"{field}.trace.file", str(error)) from None
-        return Load(trace=trace, notes=_untimed(trace, f"{field}.trace"))
+        return Load(trace=trace, notes=_untimed(trace, f"{field}.trace") + _skipped(trace, f"{field}.trace"))
     if demand.series is None:
         raise FieldError(f"{field}.series", "must be set")
     curve, notes = _curve(demand.series, clock, demand.name, f"{field}.series")
@@ -116,6 +117,12 @@ def _untimed(trace: Trace, field: str) -> tuple[str, ...]:
     jobs = {object_key(each) for event in trace.events for each in event.applied if each["kind"] in {"Job", "CronJob"}}
     names = [str(key) for key in sorted(jobs) if not trace.durations(key)]
     return (f"{field}: no pod of {some_of(names)} ends in the recording: a minute is assumed",) if names else ()
+
+
+def _skipped(trace: Trace, field: str) -> tuple[str, ...]:
+    """A warning about objects of the recording that the run will be without."""
+    kinds = sorted({each["kind"] for event in trace.events for each in event.applied} - TYPES.keys())
+    return (f"{field}: these kinds are not replayed: {', '.join(kinds)}",) if kinds else ()
 
 
 def _curve(series: Series, clock: Clock, name: str, field: str) -> tuple[Curve, tuple[str, ...]]:

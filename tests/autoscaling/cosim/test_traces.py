@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 
-from autoscaling.cosim.scenes import deployment, play, scene
+from autoscaling.cosim.scenes import deployment, hpa, play, scene
 from autoscaling.cosim.test_accounts import job
 from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.results import PodRecord
@@ -53,3 +53,8 @@ def test_a_job_of_which_no_pod_ended_in_the_recording_is_a_warning(tmp_path: Pat
         demand = recorded(tmp_path, [job("1")], lives={("batch/v1.Job", "shop/job"): {1: [run]}})
         found = play(tmp_path, scene(demand=demand)).report.warnings
         assert sum("a minute is assumed" in each for each in found) == warnings
+
+
+def test_kinds_that_are_not_replayed_are_a_warning(tmp_path: Path) -> None:
+    played = play(tmp_path, scene(demand=recorded(tmp_path, [deployment(), hpa()], [hpa()])))
+    assert played.report.warnings == ("spec.demand[0].trace: these kinds are not replayed: HorizontalPodAutoscaler",)
