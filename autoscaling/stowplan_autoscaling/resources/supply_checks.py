@@ -37,6 +37,8 @@ def _without_effect(pool: NodePool, supply: SupplySpec, field: str) -> Iterator[
         yield f"{field}.priority: is the Cluster Autoscaler's: Karpenter does not heed it"
     if supply.cluster_autoscaler is None:
         return
+    if pool.priority and "priority" not in supply.cluster_autoscaler.expander:
+        yield f"{field}.priority: has no effect without priority in spec.supply.clusterAutoscaler.expander"
     if pool.weight:
         yield f"{field}.weight: is Karpenter's: the Cluster Autoscaler does not heed it"
     untouched = Disruption()

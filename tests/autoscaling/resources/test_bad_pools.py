@@ -334,7 +334,7 @@ def test_a_pool_without_zones_has_the_cheapest_price_of_any(tmp_path: Path) -> N
             {"weight": 7, "disruption": {"consolidateAfter": "1h", "expireAfter": "720h", "budgets": []}},
             ("weight", "disruption.consolidateAfter", "disruption.budgets"),
         ),
-        ("clusterAutoscaler", {"priority": 7, "weight": 0, "disruption": {"budgets": [{"nodes": "10%"}]}}, ()),
+        ("clusterAutoscaler", {"weight": 0, "disruption": {"budgets": [{"nodes": "10%"}]}}, ()),
         ("karpenter", {"priority": 7, "weight": 7, "disruption": {"expireAfter": "1h"}}, ("priority",)),
         ("none", {"priority": 7, "weight": 7, "disruption": {"expireAfter": "1h"}}, ()),
     ],
@@ -354,3 +354,13 @@ def test_settings_of_the_engine_that_does_not_decide_are_a_warning(
     assert load_simulation(write(tmp_path, simulation)).warnings == tuple(
         f"spec.nodePools[0].{name}: is {owner}: {other} does not heed it" for name in warned
     )
+
+
+@pytest.mark.parametrize(("expander", "count"), [(["least-waste"], 1), (["priority", "least-waste"], 0)])
+def test_a_priority_without_its_expander_is_a_warning(expander: list[str], count: int, tmp_path: Path) -> None:
+    simulation = small()
+    pool()(simulation)
+    simulation["spec"]["nodePools"][0]["priority"] = 7
+    simulation["spec"].update(supply={"clusterAutoscaler": {"expander": expander}}, cluster={})
+    warning = "spec.nodePools[0].priority: has no effect without priority in spec.supply.clusterAutoscaler.expander"
+    assert load_simulation(write(tmp_path, simulation)).warnings == (warning,) * count
