@@ -2,7 +2,7 @@
 
 Every 10 s, as the kubelet's eviction manager does, the nodes are looked at on which something may have run out: those
 with a pod that used more than `NEAR` of its limit at the last look, and those whose pods used more than `NEAR` of what
-there is. All others cost nothing. A limit does not wait for that: who is found over it at any look is killed.
+there is. All others cost nothing. The kernel does not wait for that: it kills at any look that finds too much.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ class MemoryWatch:
     def _looked(self) -> None:
         if self._loads.roster.has_passed_limit:
             self._loads.roster.has_passed_limit = False
-            self._world.kernel.soon(self._kill_over_limit)
+            self._world.kernel.soon(self._kill)
 
     def _plan(self) -> None:
         self._checks += 1
@@ -84,8 +84,7 @@ class MemoryWatch:
         self._plan()
         if self._short_at or self._may_be_short():
             self._loads.look()
-            self._kill_over_limit()
-            self._kill_on_full_nodes()
+            self._kill()
             self._evict()
 
     def _may_be_short(self) -> bool:
@@ -105,6 +104,10 @@ class MemoryWatch:
         return any_true(nodes.memory_used > NEAR * nodes.allocatable)
 
     # ---- kills -------------------------------------------------------------------------------
+
+    def _kill(self) -> None:
+        self._kill_over_limit()
+        self._kill_on_full_nodes()
 
     def _kill_over_limit(self) -> None:
         rows, used, _ = self._living()

@@ -128,7 +128,7 @@ class Roster:
         self._freed: list[int] = []
         """Rows that were given back since the last look."""
         self.has_passed_limit = False
-        """Whether a pod has come to hold more memory than its limit since somebody reset this."""
+        """Whether a pod has come to hold more memory than its limit, or its node has room for, since this was reset."""
         self._rows: Ints | None = None
         self.version = 0
         """How often rows have come or gone."""
@@ -173,10 +173,11 @@ class Roster:
         """Pods hold so many bytes from now on; row 0 may be among them, with nothing."""
         if not self.nodes.names:
             return
-        whole = np.rint(memory)
-        np.add.at(self.nodes.memory_used, self.node[rows], whole - self.memory[rows])
+        whole, node = np.rint(memory), self.node[rows]
+        np.add.at(self.nodes.memory_used, node, whole - self.memory[rows])
         self.memory[rows] = whole
-        self.has_passed_limit |= any_true(over_limit(whole.astype(np.int64), self.memory_limit[rows]))
+        is_full = self.nodes.memory_used[node] > self.nodes.allocatable[node]
+        self.has_passed_limit |= any_true(is_full | over_limit(whole.astype(np.int64), self.memory_limit[rows]))
 
     def recycle(self) -> None:
         """A look has settled what the pods did that are gone: until then models ask for the cores of their rows."""

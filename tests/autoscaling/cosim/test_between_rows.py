@@ -100,6 +100,12 @@ def test_a_short_job_over_its_memory_limit_is_killed(reported: Reported) -> None
     assert (contention.oom_kills, contention.jobs_failed) == (9, 9)
 
 
+def test_a_short_job_that_is_too_large_for_its_node_is_killed(reported: Reported) -> None:
+    report = reported(each_minute({}, "5s", memory="100Gi"))
+    assert (report.contention.oom_kills, report.contention.jobs_failed) == (9, 9)
+    assert report.cluster.memory_used.mean == pytest.approx(0, abs=1e-4)
+
+
 def test_a_leak_does_not_wait_for_a_row(tmp_path: Path) -> None:
     """1Gi is reached 200 s after the start of the container, which was 59 s before that of the run."""
     leak = visits(steps(("0s", 10)), memoryGrowthPerHour="18Gi")
