@@ -134,4 +134,7 @@ def _outcome(steps: Sequence[float], middle: float, interval: Interval, toleranc
 
 def _reaches_beyond(steps: Sequence[float], interval: Interval, tolerance: float) -> bool:
     """The mean shows what the interval of a median does not: a few seeds that are far off."""
+    if len(steps) == 1:
+        # It says nothing of how much seeds differ.
+        return True
     return interval.low < -tolerance or interval.high > tolerance or abs(fmean(steps)) > tolerance

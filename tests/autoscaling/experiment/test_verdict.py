@@ -173,7 +173,7 @@ def test_what_is_not_known_is_not_judged() -> None:
         (None, "baseline"),
         (None, "unknown"),
     ]
-    assert found.lines[0] == "other: no difference in waiting p95; cost unknown."
+    assert found.lines[0] == "other: no difference shown in waiting p95; cost unknown."
 
 
 def test_who_has_no_number_for_a_goal_of_the_others_is_not_recommended() -> None:
@@ -291,4 +291,9 @@ def test_a_baseline_without_a_number_has_not_missed_a_limit() -> None:
 def test_a_rare_disaster_is_not_called_the_same() -> None:
     """Two seeds of eleven move neither the median nor its interval."""
     numbers = {"today": {"waiting.p95": [30.0] * 11}, "risky": {"waiting.p95": [30.0] * 9 + [900.0] * 2}}
+    assert judged(numbers, WAIT)[0].summary.startswith("No difference shown: the seeds do not rule one out")
+
+
+def test_one_seed_does_not_rule_out_a_difference() -> None:
+    numbers = {"today": {"waiting.p95": [30.0]}, "other": {"waiting.p95": [30.0]}}
     assert judged(numbers, WAIT)[0].summary.startswith("No difference shown: the seeds do not rule one out")
