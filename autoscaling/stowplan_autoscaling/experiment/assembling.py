@@ -9,6 +9,8 @@ from itertools import permutations
 from pathlib import Path
 from typing import Final
 
+from msgspec.structs import replace
+
 from stowplan_autoscaling.resources.candidates import Goal
 from stowplan_autoscaling.resources.measures import CURRENCY, MEASURES, SECONDS, Measure, measure_of
 from stowplan_autoscaling.results.folder import replace_file
@@ -50,6 +52,9 @@ Found = Mapping[Cell, Measures]
 def report_of(plan: Plan, found: Found, stopped: Mapping[Cell, str] | None = None) -> ComparisonReport:
     """What the runs come to that are there. `stopped`: why others are not."""
     names = [candidate.name for candidate in plan.candidates]
+    # A run knows nothing of the pools of other candidates.
+    no_hours = {f"nodeHours.{pool}": 0.0 for pool in plan.pools}
+    found = {cell: replace(each, values=no_hours | each.values) for cell, each in found.items()}
     bands = {name: _bands(plan, name, found) for name in names}
     metrics = _metrics(plan, bands, found)
     differences = _differences(plan, names, metrics, found)

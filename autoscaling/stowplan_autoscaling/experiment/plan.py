@@ -43,6 +43,11 @@ class Plan:
         """metadata.name."""
         return self.first.name
 
+    @property
+    def pools(self) -> set[str]:
+        """Names of the node pools and groups of all candidates."""
+        return _members("nodeHours", self.loaded) or set()
+
     def load(self, cell: Cell) -> LoadedSimulation:
         """The simulation of a cell. Raises InputError, also where its files have changed since the plan was made."""
         first = self.loaded[cell.candidate]

@@ -373,3 +373,12 @@ def test_an_objective_that_all_miss_still_counts_without_goals(tmp_path: Path) -
     report = compare(plan_of(path), str(tmp_path / "out"), InProcess())
     assert [each.metrics["sloMisses"].median for each in report.candidates] == [1, 1]
     assert report.verdict.summary.startswith("Keep today, or weigh up")
+
+
+def test_a_candidate_without_a_pool_has_no_hours_of_it(tmp_path: Path) -> None:
+    cluster = {"nodeGroups": {"plain": None, "new": {"count": 2, "capacity": {"cpu": "4", "memory": "8Gi"}}}}
+    candidates = [{"name": "today"}, {"name": "moved", "spec": {"cluster": cluster}}]
+    path = written(tmp_path, candidates=candidates, goals=[{"metric": "nodeHours.plain", "limit": "0.1"}], seeds=1)
+    report = compare(plan_of(path), str(tmp_path / "out"), InProcess())
+    assert report.verdict.recommended == "moved"
+    assert report.candidates[0].metrics["nodeHours.new"].values == (0,)
