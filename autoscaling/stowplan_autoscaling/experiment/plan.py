@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from itertools import pairwise
+from itertools import pairwise, permutations
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.resources import LoadedSimulation, load_simulation
 from stowplan_autoscaling.resources.candidates import Candidate, Goal
-from stowplan_autoscaling.resources.findings import near
+from stowplan_autoscaling.resources.findings import near, some_of
+from stowplan_autoscaling.resources.measures import CURRENCY
 from stowplan_autoscaling.resources.simulation import MAX_SEED
 
 from .cell import Cell
@@ -98,15 +99,19 @@ def plan_of(
     }
     _check_goals(source, spec.goals, loaded)
     _check_currencies(source, loaded)
+    baseline = spec.baseline or spec.candidates[0].name
+    goals = spec.goals or _usual_goals(loaded[baseline])
+    if any(goal.measure.unit == CURRENCY for goal in goals):
+        _check_free_nodes(source, loaded)
     # Seed by seed, so that what is finished when a run is interrupted can be compared.
     pairs = [(candidate.name, number) for number in numbers for candidate in spec.candidates]
     return Plan(
         source=source,
         duration=duration,
         seeds=numbers,
-        baseline=spec.baseline or spec.candidates[0].name,
+        baseline=baseline,
         candidates=spec.candidates,
-        goals=spec.goals or _usual_goals(loaded[spec.baseline or spec.candidates[0].name]),
+        goals=goals,
         loaded=loaded,
         cells=tuple(Cell(index, name, number) for index, (name, number) in enumerate(pairs)),
         third_party=third_party or {},
@@ -138,6 +143,24 @@ def _check_currencies(source: str, loaded: Mapping[str, LoadedSimulation]) -> No
         if currency != wanted:
             message = f"are in {currency}, those of {other} in {wanted}: all candidates must have one currency"
             raise InputError(source, f"candidate {name}", "spec.prices", message)
+
+
+def _check_free_nodes(source: str, loaded: Mapping[str, LoadedSimulation]) -> None:
+    """Who has more nodes without a price than another, or larger ones, would seem to save."""
+    free = [(name, _free_nodes(each)) for name, each in loaded.items() if _has_prices(each)]
+    for (name, mine), (other, theirs) in permutations(free, 2):
+        if names := [node for node, capacity in mine.items() if theirs.get(node) != capacity]:
+            message = (
+                f"cost cannot be compared: {some_of(names)} would count as free, and {other} has not the same; "
+                "give their node group or instance type a price, 0 if they cost nothing"
+            )
+            raise InputError(source, f"candidate {name}", "spec.cluster", message)
+
+
+def _free_nodes(loaded: LoadedSimulation) -> dict[str, object]:
+    """The capacity of each node without a price."""
+    nodes = (node for node in loaded.of("Node") if node.name not in loaded.node_offers)
+    return {node.name: (node.value.get("status") or {}).get("capacity") or {} for node in nodes}
 
 
 def _check_goals(source: str, goals: tuple[Goal, ...], loaded: Mapping[str, LoadedSimulation]) -> None:

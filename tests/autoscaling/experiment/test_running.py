@@ -98,6 +98,24 @@ def test_candidates_that_have_prices_need_one_currency(tmp_path: Path) -> None:
         plan_of(written(tmp_path, candidates=[{"name": "a", "spec": priced}, yen]))
 
 
+@pytest.mark.parametrize("baseline", ["a", "b"])
+@pytest.mark.parametrize("change", [{"count": 3}, {"capacity": {"cpu": "64"}}])
+def test_cost_is_not_judged_where_nodes_without_a_price_differ(tmp_path: Path, baseline: str, change: Any) -> None:
+    """Those that all candidates have, as of a control plane, favour nobody."""
+
+    def plan(own: dict[str, Any], metric: str = "cost") -> Plan:
+        group = {"name": "own", "count": 1, "capacity": {"cpu": "4", "memory": "8Gi"}}
+        cluster = {"nodeGroups": [group, group | {"name": "paid", "count": 2, "price": "1"}]}
+        other = {"name": "b", "spec": {"cluster": {"nodeGroups": {"own": own, "paid": {"count": 1}}}}}
+        fields = {"candidates": [{"name": "a"}, other], "baseline": baseline, "goals": [{"metric": metric}]}
+        return plan_of(written(tmp_path, cluster=cluster, **fields))
+
+    assert plan({"labels": {"team": "red"}}).cells
+    assert plan(change, "nodeHours").cells
+    with pytest.raises(InputError, match=r"spec\.cluster: cost cannot be compared: own-.* would count as free"):
+        plan(change)
+
+
 def test_all_candidates_are_checked_before_any_runs(tmp_path: Path) -> None:
     """The last one has no nodes."""
     candidates = [{"name": "today"}, {"name": "none", "spec": {"cluster": {"nodeGroups": []}}}]
