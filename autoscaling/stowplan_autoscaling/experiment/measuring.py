@@ -5,7 +5,7 @@ Measuring is part of a run and happens where it ran, so that a comparison need n
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -18,7 +18,8 @@ from stowplan_autoscaling.results.records import MEASURES_FILE
 from stowplan_autoscaling.results.report import ReportPart, RunReport, report_bytes
 
 from .elasticity import elasticity_of_run, node_flapping, node_lives, replica_flapping
-from .pending import PodTimes, pending_times, pod_times, ready_times, stuck_pods, wait_quantile, without_node
+from .pending import wait_quantile
+from .pods import Pods, read_pods
 from .run_tables import Held, number, read_rows
 
 if TYPE_CHECKING:
@@ -65,7 +66,7 @@ class Measures(ReportPart, frozen=True, kw_only=True):
 
 def measure(folder: str, report: RunReport, loaded: LoadedSimulation) -> Measures:
     """Of a complete run in a folder."""
-    targets, pods = scaled_by(loaded), pod_times(folder)
+    targets, pods = scaled_by(loaded), read_pods(Path(folder))
     values = {name: rounded(value) for name, value in _values(folder, report, targets, pods) if value is not None}
     return Measures(
         schema=SCHEMA,
@@ -112,7 +113,7 @@ def scaled_by(loaded: LoadedSimulation) -> dict[str, str]:
 
 
 def _values(
-    folder: str, report: RunReport, targets: Mapping[str, str], pods: Sequence[PodTimes]
+    folder: str, report: RunReport, targets: Mapping[str, str], pods: Pods
 ) -> Iterator[tuple[str, float | None]]:
     """(name, number) of all measures."""
     yield from _costs(report)
@@ -183,19 +184,19 @@ def stranded(folder: str, end: float) -> Iterator[tuple[str, float | None]]:
             yield f"stranded.{resource}", lost / whole
 
 
-def _waiting(pods: Sequence[PodTimes], report: RunReport) -> Iterator[tuple[str, float | None]]:
+def _waiting(pods: Pods, report: RunReport) -> Iterator[tuple[str, float | None]]:
     """Where no pod had to be made, nobody has waited."""
-    until_ready = ready_times(pods, report.reached)
+    until_ready = pods.until_ready(report.reached).each()
     for name, share in _QUANTILES.items():
         yield f"waiting.{name}", wait_quantile(until_ready, share) or 0.0
     if any(wait.is_over for wait in until_ready):
         for part, seconds in report.waiting.split.items():
             yield f"waiting.{part}", seconds
-    until_placed = pending_times(pods, report.reached)
+    until_placed = pods.until_placed(report.reached).each()
     for name, share in _QUANTILES.items():
         yield f"pending.{name}", wait_quantile(until_placed, share) or 0.0
     yield "neverScheduled", sum(not wait.is_over for wait in until_placed)
-    yield "stuck", stuck_pods(pods, report.reached) + sum(each.never_made for each in report.workloads)
+    yield "stuck", pods.stuck(report.reached) + sum(each.never_made for each in report.workloads)
     yield "neverReady", report.waiting.never_ready
 
 
@@ -226,10 +227,10 @@ def _scheduling(report: RunReport) -> Iterator[tuple[str, float | None]]:
 # ---- curves ----------------------------------------------------------------------------------------------------------
 
 
-def _curves(folder: str, report: RunReport, targets: Mapping[str, str], pods: Sequence[PodTimes]) -> Iterator[RunCurve]:
+def _curves(folder: str, report: RunReport, targets: Mapping[str, str], pods: Pods) -> Iterator[RunCurve]:
     yield from _demands(folder, report)
     yield from _replicas(folder, report, targets)
-    yield _curve("pending", "pods without a node", "pods", without_node(pods, report.reached), report.duration)
+    yield _curve("pending", "pods without a node", "pods", pods.without_node(report.reached), report.duration)
     yield from _cluster(folder, report)
     if report.cost is not None:
         rate = Held.of((float(at), number(cost)) for at, cost in read_rows(folder, _CLUSTER, "seconds", "cost"))

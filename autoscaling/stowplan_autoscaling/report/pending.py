@@ -13,7 +13,8 @@ from bokeh.models.annotations import Span
 from bokeh.plotting import figure
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.experiment.pending import Wait, survival
+from stowplan_autoscaling.experiment.pending import survival
+from stowplan_autoscaling.experiment.pods import Pods, Waits
 from stowplan_autoscaling.experiment.run_tables import Floats
 from stowplan_autoscaling.experiment.statistics import FEW
 from stowplan_autoscaling.experiment.wording import seconds
@@ -24,7 +25,6 @@ from .embedding import Documents
 from .figures import hover_lines, plain, seconds_axis, source
 from .markup import Child, Markup, key, legend, table, tag
 from .metric_table import band_words, metrics_by_name
-from .pods import Pods, Waits
 from .runs import CandidateRuns
 from .sections import panel, section
 
@@ -139,7 +139,7 @@ def distributions(waits: Mapping[str, Sequence[Waits]]) -> tuple[dict[str, Distr
 
 def share_done(waits: Waits, times: Floats) -> Floats:
     """The share for which it was over by each time."""
-    steps = survival([Wait(*pair) for pair in zip(waits.seconds.tolist(), waits.is_over.tolist(), strict=True)])
+    steps = survival(waits.each())
     shares = np.array([1.0, *(step.share for step in steps)])
     return 1.0 - shares[np.searchsorted([step.seconds for step in steps], times, side="right")]
 

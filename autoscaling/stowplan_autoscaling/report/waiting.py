@@ -7,13 +7,13 @@ from typing import Final
 
 import numpy as np
 
+from stowplan_autoscaling.experiment.pods import PARTS, Pods, joined
 from stowplan_autoscaling.experiment.run_tables import Floats
 from stowplan_autoscaling.experiment.wording import seconds
 
 from . import palette
 from .amounts import NOTHING, counted
 from .markup import Child, Markup, key, legend, table, tag
-from .pods import PARTS, Pods, joined
 from .runs import CandidateRuns
 from .sections import section
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.experiment.pods import read_pods
 from stowplan_autoscaling.experiment.wording import seconds
 from stowplan_autoscaling.results.folder import replace_file
 
@@ -12,7 +13,6 @@ from . import loops, metric_table, origin, packing, pending, settings, supply, t
 from .amounts import counted
 from .embedding import Documents
 from .page import page
-from .pods import read_pods
 from .runs import load_runs
 
 

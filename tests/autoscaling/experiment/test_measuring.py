@@ -24,17 +24,8 @@ from stowplan_autoscaling.experiment.measuring import (
     scaled_by,
     stranded,
 )
-from stowplan_autoscaling.experiment.pending import (
-    PodTimes,
-    Step,
-    Wait,
-    pending_times,
-    pod_times,
-    ready_times,
-    stuck_pods,
-    survival,
-    wait_quantile,
-)
+from stowplan_autoscaling.experiment.pending import Step, Wait, survival, wait_quantile
+from stowplan_autoscaling.experiment.pods import PARTS, Pods, read_pods
 from stowplan_autoscaling.experiment.run_tables import DamagedTableError, Held, check_tables, read_rows
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.resources.measures import measure_of
@@ -93,29 +84,29 @@ def test_without_censoring_a_quantile_is_the_nearest_rank(seconds: list[int], sh
     assert sum(each < found for each in seconds) < share * len(seconds)
 
 
-def pods_of(folder: Path, *rows: str) -> list[PodTimes]:
+def pods_of(folder: Path, *rows: str) -> Pods:
     """Rows of workload, ready, created, scheduled, ended; demand changed 1 + 2 + 4 s before each pod was made."""
-    head = "workload,ready,created,scheduled,ended,waiting_metric,waiting_autoscaler,waiting_controller\n"
-    (folder / "pods.csv").write_text(head + "".join(f"{row},1,2,4\n" for row in rows))
-    return pod_times(str(folder))
+    head = "workload,ready,created,scheduled,ended," + ",".join(f"waiting_{part}" for part in PARTS) + "\n"
+    (folder / "pods.csv").write_text(head + "".join(f"{row},1,2,4{',8' * len(PARTS[3:])}\n" for row in rows))
+    return read_pods(folder)
 
 
 def test_a_pod_that_was_removed_waited_until_then(tmp_path: Path) -> None:
     """Made at 10 s, gone at 30 s without a node; another one waits from 40 s to the end of the run."""
     pods = pods_of(tmp_path, ",,10,,30", ",,40,,", ",,50,53,90")
-    assert pending_times(pods, 100.0) == [*still(20, 60), *over(3)]
-    assert [stuck_pods(pods, end) for end in (639.0, 640.0)] == [0, 1]
+    assert pods.until_placed(100.0).each() == [*still(20, 60), *over(3)]
+    assert [pods.stuck(end) for end in (639.0, 640.0)] == [0, 1]
 
 
 def test_daemons_and_pods_that_were_ready_at_the_start_have_not_waited(tmp_path: Path) -> None:
     pods = pods_of(tmp_path, "DaemonSet a/b,9,7,7,", ",0,0,0,50", ",-5,-9,-8,", ",3,-9,1,")
-    assert pending_times(pods, 100.0) == [*over(10)]
+    assert pods.until_placed(100.0).each() == [*over(10)]
 
 
 def test_the_wait_for_readiness_begins_with_the_change_of_demand(tmp_path: Path) -> None:
     """7 s before the pods were made at 10 s: ready at 20 s, gone at 60 s, still waiting at the end."""
     pods = pods_of(tmp_path, ",20,10,10,", ",,10,,60", ",,10,,")
-    assert ready_times(pods, 100.0) == [*over(17), *still(57, 97)]
+    assert pods.until_ready(100.0).each() == [*over(17), *still(57, 97)]
 
 
 # ---- elasticity ------------------------------------------------------------------------------------------------------

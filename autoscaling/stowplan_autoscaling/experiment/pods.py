@@ -4,15 +4,18 @@ from __future__ import annotations
 
 from array import array
 from dataclasses import dataclass
+from math import isnan
 from pathlib import Path
 from typing import Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from stowplan_autoscaling.experiment.pending import waiting_pods
-from stowplan_autoscaling.experiment.run_tables import Floats
-from stowplan_autoscaling.results.records import Waiting
+from stowplan_autoscaling.results.records import TABLES, PodRecord, Waiting, has_waited
+from stowplan_autoscaling.results.supply_findings import is_stuck
+
+from .pending import Wait
+from .run_tables import Floats, Held, read_rows
 
 PARTS: Final = Waiting._fields
 _TIMES: Final = ("created", "scheduled", "ready", "ended")
@@ -24,6 +27,10 @@ class Waits(NamedTuple):
 
     seconds: Floats
     is_over: NDArray[np.bool_]
+
+    def each(self) -> list[Wait]:
+        """Pod by pod."""
+        return list(map(Wait, self.seconds.tolist(), self.is_over.tolist()))
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +52,16 @@ class Pods:
         before = self.waiting[:, : PARTS.index("queue")].sum(axis=1)
         return _until(self.ready, self.ended, self.created - before, end)
 
+    def without_node(self, end: float) -> Held:
+        """How many had none, over time. Samples would not do: they are taken when autoscalers have just made pods."""
+        placed = self.created + self.until_placed(end).seconds
+        return Held.counting(zip(self.created.tolist(), placed.tolist(), strict=True))
+
+    def stuck(self, end: float) -> int:
+        """How many are stuck at the end of a run."""
+        rows = zip(self.created.tolist(), self.scheduled.tolist(), self.ended.tolist(), strict=True)
+        return sum(is_stuck(created, _time(scheduled), _time(ended), end) for created, scheduled, ended in rows)
+
     def split(self, slowest: float = 1.0) -> tuple[Floats, int]:
         """The mean of each part over the pods that became ready, or over the slowest share of them; and how many."""
         parts = self.waiting[~np.isnan(self.ready)]
@@ -55,6 +72,10 @@ class Pods:
         return np.asarray(parts[order].mean(axis=0), dtype=np.float64), count
 
 
+def _time(seconds: float) -> float | None:
+    return None if isnan(seconds) else seconds
+
+
 def _until(came: Floats, ended: Floats, since: Floats, end: float) -> Waits:
     is_over = ~np.isnan(came)
     seconds = np.where(is_over, came, np.where(np.isnan(ended), end, ended)) - since
@@ -62,10 +83,12 @@ def _until(came: Floats, ended: Floats, since: Floats, end: float) -> Waits:
 
 
 def read_pods(folder: Path) -> Pods:
-    """The pods that waited in a run; none if the table is not there."""
+    """The pods that waited in a run; none if the table is not there. Raises DamagedTableError."""
     cells = array("d")
-    for row in waiting_pods(str(folder), *_COLUMNS):
-        cells.extend(float(cell or "nan") for cell in row)
+    rows = read_rows(str(folder), TABLES[PodRecord], "workload", "ready", "ended", *_COLUMNS)
+    for workload, ready, ended, *row in rows:
+        if has_waited(workload, float(ready or ended) if ready or ended else None):
+            cells.extend(float(cell or "nan") for cell in row)
     table = np.array(cells, dtype=np.float64).reshape(-1, len(_COLUMNS))
     return Pods(table[:, 0], table[:, 1], table[:, 2], table[:, 3], np.nan_to_num(table[:, len(_TIMES) :]))
 
