@@ -26,6 +26,9 @@ Sample = ServiceSample | QueueSample
 
 _EMPTY: Final = np.zeros(0, np.int64)
 
+_LEAST_WEIGHT: Final = 0.001
+"""Cores that an entry counts for where a pod has too few for all: else its share shrinks with its backlog, for ever."""
+
 
 class Entry:
     """One entry of spec.demand at work."""
@@ -111,10 +114,11 @@ class Group:
             self.entries[0].model.grant(available)
             return
         together = np.sum(self.demands, axis=0)
+        weights = [np.where(wanted > 0, np.maximum(wanted, _LEAST_WEIGHT), 0.0) for wanted in self.demands]
         part = np.ones(len(available))
-        np.divide(available, together, out=part, where=together > 0)
-        for entry, wanted in zip(self.entries, self.demands, strict=True):
-            entry.model.grant(np.where(together <= available, wanted + available - together, wanted * part))
+        np.divide(available, np.sum(weights, axis=0), out=part, where=together > 0)
+        for entry, wanted, weight in zip(self.entries, self.demands, weights, strict=True):
+            entry.model.grant(np.where(together <= available, wanted + available - together, weight * part))
 
     def look_at(self) -> None:
         """Put the memory in use into the roster."""

@@ -153,3 +153,10 @@ def test_a_queue_is_too_old_until_it_is_empty(reported: Reported) -> None:
     del burst["web"]
     report = reported(one_core(burst, slo=[{"name": "fresh", "demand": "visits", "queueAge": "20s"}]))
     assert report.objectives[0].missed_seconds == pytest.approx(25, abs=0.5)
+
+
+def test_a_backlog_ends_beside_a_demand_that_overloads_the_pod(tmp_path: Path) -> None:
+    """Cores go by what each wants, so the less waits the less it gets. Nothing comes after 10 s."""
+    demand = visits(steps(("0s", 50), ("10s", 0))), visits(steps(("0s", 200)), name="flood", timeout="2s")
+    report = play(tmp_path, one_core(*demand, slo=FAST, duration="4m", sampling={"period": "1s"})).report
+    assert report.objectives[0].missed_seconds < 60
