@@ -74,6 +74,15 @@ def test_a_node_that_no_row_has_seen_counts_for_its_pool(tmp_path: Path) -> None
     assert used == pytest.approx({"small": 0, node.pool: 2 * 60 / (4 * (node.ended - node.ready))}, rel=0.01)
 
 
+def test_a_silent_node_counts_for_the_cluster_and_uses_nothing(reported: Reported) -> None:
+    """A Job holds a quarter of the memory; the node is lost after half of the run."""
+    lost = [{"at": "5m", "nodeLost": {"nodeGroup": "node"}}]
+    document = scene(job("1", "16Gi"), faults=lost, settle="1m")
+    target = {"kind": "Job", "namespace": "shop", "name": "job"}
+    document["spec"]["workloads"]["tasks"] = [{"target": target, "runTime": {"median": "1h"}}]
+    assert reported(document).cluster.memory_used.mean == pytest.approx(1 / 8, rel=0.01)
+
+
 def test_what_was_held_before_the_run_does_not_count(reported: Reported) -> None:
     assert reported(one_core()).cluster.cpu_requested.mean == 1 / 16
 
@@ -127,6 +136,17 @@ def test_requests_are_judged_by_the_load_that_they_met(reported: Reported) -> No
     (objective,), wait = report.objectives, 0.01 * 0.97 / 0.03
     assert (objective.missed, objective.missed_seconds) == pytest.approx((970 * math.exp(-0.49 / wait), 10), rel=1e-4)
     assert report.services[0].latency == pytest.approx((970 * 0.01 / 0.03 + 5900 * 0.01 / 0.9) / 6870, rel=1e-4)
+
+
+def test_a_ramp_is_judged_by_its_middle(reported: Reported) -> None:
+    """From 0 to 50 %: the mean of 10 ms / (1 - u), weighed by u."""
+    (service,) = reported(one_core(visits({"ramp": {"start": 0, "end": 50, "over": "10m"}}), slo=FAST)).services
+    assert service.latency == pytest.approx(0.01 * 8 * (math.log(2) - 0.5), rel=2e-3)
+
+
+def test_requests_that_are_dropped_miss_the_objective(reported: Reported) -> None:
+    (objective,) = reported(scene(deployment(replicas=0), demand=[visits(steps(("0s", 10)))], slo=FAST)).objectives
+    assert (objective.missed, objective.missed_seconds) == pytest.approx((6000, 600))
 
 
 def test_requests_that_have_waited_are_late_although_none_waits_any_more(reported: Reported) -> None:
