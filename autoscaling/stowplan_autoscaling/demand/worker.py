@@ -27,7 +27,7 @@ from .service import BY_CPU, BY_NO_POD, BY_THREADS
 
 _NO_LIMIT: Final = np.asarray([np.inf])
 _TRACE: Final = 1e-9
-"""Share of all messages; more than what sums lose to rounding, and far less than one message."""
+"""Share of some messages; more than what sums lose to rounding, and far less than one message."""
 _LOOK_AHEAD: Final = 100_000
 """So many pieces of load `empty_at` looks at."""
 
@@ -106,7 +106,8 @@ class WorkQueue(LoadedPods):
         else:
             one = np.asarray([[self.length], [value], [slope], [self.capacity]])
             part = flow(one[0], one[1], one[2], one[3], _NO_LIMIT, seconds)
-            done, self.length = float(part.served[0]), float(part.backlog[0])
+            done, left = float(part.served[0]), float(part.backlog[0])
+            self.length = left if left > _TRACE * done else 0.0
         self.served += done
         self._done += done
 

@@ -206,3 +206,10 @@ def test_start_up_work_and_warm_up_cost_a_worker_until_they_are_over() -> None:
         capacities.append(made.capacity)
     assert capacities == pytest.approx([10 / 3, 5, 10, 10])
     assert made.cpu_seconds.tolist() == [2.0]
+
+
+def test_what_rounding_leaves_is_no_backlog() -> None:
+    """0.3 cores are just enough for three messages a second; with a backlog the pod would want a whole one."""
+    jobs = queue(constant(3), 1, cores=0.3)
+    jobs.advance(15)
+    assert (jobs.length, *jobs.cpu_demand()) == (0, pytest.approx(0.3))
