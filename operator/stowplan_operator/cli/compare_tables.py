@@ -172,7 +172,8 @@ def _print_curves(report: ComparisonReport, console: Console, sparks: str) -> No
     baseline = next(candidate for candidate in report.candidates if candidate.is_baseline)
     for curve in baseline.curves:
         if curve.name.startswith("demand."):
-            least, most = (f"{value:,.1f}" for value in (min(curve.median), max(curve.median)))
+            form = ",.1f" if max(curve.median) >= 1 else ".2g"
+            least, most = (format(value, form) for value in (min(curve.median), max(curve.median)))
             whose = "all" if all(curve in each.curves for each in report.candidates) else baseline.name
             table.add_row(curve.title, whose, sparkline(curve.median, sparks, columns), least, most)
     for name in _SHOWN_CURVES:

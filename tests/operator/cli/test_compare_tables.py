@@ -261,3 +261,9 @@ def test_demand_that_a_candidate_changes_is_not_that_of_all() -> None:
     today = candidate("today", curves=(curve("demand.visits", "/s", 9, 3),))
     grown = candidate("grown", curves=(curve("demand.visits", "/s", 18, 6),))
     assert any(line.startswith("the demand.visits today") for line in lines_of(comparison(today, grown)))
+
+
+def test_a_demand_of_a_few_an_hour_is_not_shown_as_none() -> None:
+    rare = candidate("today", curves=(curve("demand.reports", "/s", 1 / 600, 1 / 30),))
+    found = [line.split()[-2:] for line in lines_of(comparison(rare)) if line.startswith("the demand.reports")]
+    assert found == [["0.0017", "0.033"]]
