@@ -80,7 +80,7 @@ class _Moment(NamedTuple):
     is_late: Booleans
     """Whether there was no look since."""
     is_final: Booleans
-    """Whether this will always be the answer."""
+    """Whether this will always be the answer, unless another look is noted at the moment of the latest one."""
 
 
 class UsageHistory:
@@ -209,6 +209,7 @@ class UsageHistory:
     def _slot(self, now: int) -> int:
         """Where a look of now goes: one slot for all looks of a moment."""
         if self._newest != UNKNOWN and now == self._now:
+            self._told.fill(_NEVER)
             return self._newest
         self._now = now
         if not self._free:
@@ -320,11 +321,15 @@ class UsageHistory:
         after = np.minimum(np.maximum(following, first + 1), last)
         before = np.maximum(after - 1, first)
         start, end = times.take(before), times.take(after)
-        part = np.minimum(np.maximum((t - start) / np.maximum(end - start, 1), 0.0), 1.0)
+        length = end - start
+        part = np.minimum(np.maximum((t - start) / np.maximum(length, 1), 0.0), 1.0)
         low, high = slots.take(before) * len(self._load) + rows, slots.take(after) * len(self._load) + rows
         earlier = cpu.take(low)
-        # As at the first look before it, as at the last after it. The last look may still be moved.
-        return _Moment(earlier + part * (cpu.take(high) - earlier), low, high, following > last, after < last)
+        is_late = following > last
+        # Only the last look may still be moved, and only if it came too soon after the one before.
+        is_final = (after < last) | ((length >= _GAP) & ~is_late)
+        # As at the first look before it, as at the last after it.
+        return _Moment(earlier + part * (cpu.take(high) - earlier), low, high, is_late, is_final)
 
     def _marks(self, origin: int, end: int) -> _Marks:
         """Marks between two moments."""

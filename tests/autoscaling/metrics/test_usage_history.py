@@ -243,6 +243,21 @@ def test_what_was_said_of_a_row_does_not_hold_for_its_next_pod() -> None:
     assert history.cpu("b", 5, 30) == 2
 
 
+@pytest.mark.parametrize(
+    ("last", "again", "expected"),
+    [(10.5, 11, 8 - 0.25 * 8), (12, 12, 8 - 0.125 * 8)],
+    ids=["too soon after the one before", "at the same moment"],
+)
+def test_what_was_said_does_not_hold_once_the_last_look_is_replaced(last: float, again: float, expected: float) -> None:
+    """Nothing is used until 10 s. The question up to 10.25 s is answered by a look that then gives way to another."""
+    history = Noted()
+    for seconds, used in ((0, 0), (10, 0), (last, 1)):
+        history.note(seconds, a=(used, 1))
+    history.cpu("a", 0, 10.25)
+    history.note(again, a=(8, 1))
+    assert history.cpu("a", 10.25, again) == pytest.approx(expected)
+
+
 def test_a_row_that_is_used_again_starts_without_a_past_where_its_load_has_not_been_looked_at_since() -> None:
     """The old look at the load is taken as made now, in a slot where the old pod was still there."""
     history = Noted()
