@@ -200,13 +200,12 @@ def startup_ends(model: PodModel, pods: PodColumns) -> Floats:
 
 def warm_factor(costs: Costs, times: Times, now: Amount) -> Floats:
     """What work costs now, as a multiple of its usual cost, per pod."""
-    age = np.nan_to_num(now - times.ready_since, nan=0.0)
-    warmup = np.broadcast_to(np.asarray(costs.warmup, dtype=np.float64), age.shape)
+    # NaN, not ready yet: fmax takes the other one.
+    age = np.fmax(now - times.ready_since, 0.0)
     # Without a warm-up nothing is left of it, however young the pod.
-    passed = np.ones_like(age)
-    np.divide(age, warmup, out=passed, where=warmup > 0)
-    left = np.clip(1 - passed, 0.0, 1.0)
-    result: Floats = 1 + (costs.warmup_factor - 1) * left
+    passed = np.ones(age.shape)
+    np.divide(age, costs.warmup, out=passed, where=costs.warmup > 0)
+    result: Floats = 1 + (costs.warmup_factor - 1) * np.maximum(1 - passed, 0.0)
     return result
 
 
