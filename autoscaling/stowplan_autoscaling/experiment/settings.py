@@ -7,6 +7,7 @@ the scheduler's configuration, of Kubernetes objects.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
@@ -64,8 +65,12 @@ def _flat(path: str, value: Any) -> Iterator[tuple[str, str]]:
         for key, entry in value.items():
             yield from _flat(f"{path}{key}" if path.endswith(": ") else f"{path}.{key}", entry)
     elif isinstance(value, list) and any(isinstance(entry, dict | list) for entry in value):
+        seen: Counter[str] = Counter()
         for index, entry in enumerate(value):
-            yield from _flat(f"{path}[{_label(entry, index)}]", entry)
+            label = _label(entry, index)
+            seen[label] += 1
+            # Sources of metrics may share a name, and so may the mounts of a volume.
+            yield from _flat(f"{path}[{label}]" if seen[label] == 1 else f"{path}[{label} #{seen[label]}]", entry)
     elif value not in (None, {}, [], ""):
         yield path, _text(value)
 

@@ -112,3 +112,15 @@ def test_a_setting_that_never_changes_alone_is_not_forgotten() -> None:
     settings = {**SETTINGS, "c": {"x": "3", "y": "2", "z": "0"}}
     effects = effects_of(settings, [step("b", "a", -1), step("c", "a", -6), step("c", "b", -5)], ["cost"])
     assert [effect.settings for effect in effects] == [("x", "y"), ("x",)]
+
+
+def test_entries_of_one_name_are_told_apart(tmp_path: Path) -> None:
+    """A Pods metric and an External one are both called rps; the first one changes."""
+    sources = [{"name": "rps", "type": kind, "demand": "visits", "value": "Rate"} for kind in ("Pods", "External")]
+    other = {"metrics": {"sources": [{**sources[0], "window": "5m"}, {**sources[1], "window": "4m"}]}}
+    path = write(tmp_path, comparison(metrics={"sources": sources}, candidates=[{"name": "x", "spec": other}]))
+    found = changes(*(settings_of(load_simulation(path, candidate=name)) for name in ("", "x")))
+    assert [(each.path, each.value) for each in found] == [
+        ("metrics.sources[rps #2].window", "4m"),
+        ("metrics.sources[rps].window", "5m"),
+    ]
