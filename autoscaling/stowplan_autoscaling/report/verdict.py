@@ -14,6 +14,8 @@ from stowplan_autoscaling.experiment.comparison import (
     MetricReport,
 )
 from stowplan_autoscaling.experiment.wording import majority
+from stowplan_autoscaling.resources.measures import SHARE
+from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 from . import palette
 from .amounts import amount, counted, listed
@@ -209,12 +211,15 @@ def _goal_title(goal: GoalReport, metric: MetricReport | None) -> Child:
     if goal.limit is not None:
         sign = "at least" if metric.better == "higher" else "at most"
         limit = tag("small", f"{sign} {amount(goal.limit, metric.unit)}")
-    of = " of what missed it" if goal.metric.startswith("slo.") and goal.tolerance.endswith("%") else ""
-    return (
-        metric.title,
-        limit,
-        tag("small", f"less than {goal.tolerance}{of} is no difference") if goal.tolerance else None,
-    )
+    same = tag("small", f"less than {_tolerance(goal, metric)} is no difference") if goal.tolerance else None
+    return metric.title, limit, same
+
+
+def _tolerance(goal: GoalReport, metric: MetricReport) -> str:
+    """Shares are shown in percent, so that 0.01 beside them would be misread."""
+    if goal.tolerance.endswith("%"):
+        return goal.tolerance + " of what missed it" * goal.metric.startswith("slo.")
+    return f"{100 * parse_quantity(goal.tolerance) / NANOS:g} pp" if metric.unit == SHARE else goal.tolerance
 
 
 def _outcome(outcome: GoalOutcome, unit: str, seeds: int) -> Child:

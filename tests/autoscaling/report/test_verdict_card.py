@@ -33,3 +33,9 @@ def test_a_limit_without_a_number_is_not_kept(shop: Written) -> None:
 def test_what_could_not_be_compared_is_not_marked_as_the_same(shop: Written) -> None:
     verdict = replace(shop.comparison.verdict, recommended="default")
     assert ">stay with<" in build(replace(shop.comparison, verdict=verdict, differences=()))
+
+
+def test_the_tolerance_of_a_share_is_in_percentage_points(shop: Written) -> None:
+    share = next(metric.name for metric in shop.comparison.metrics if metric.unit == "share")
+    goal = replace(shop.comparison.goals[0], metric=share, limit=None, tolerance="0.001")
+    assert "less than 0.1 pp is no difference" in build(replace(shop.comparison, goals=(goal,)))
