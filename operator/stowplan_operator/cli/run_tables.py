@@ -107,6 +107,8 @@ def _workloads(report: RunReport, room: _Room) -> Table | None:
     shown = sorted(report.workloads, key=lambda workload: -workload.ready.maximum)[:MOST_ROWS]
     if not shown:
         return None
+    # The percentiles are those of pods that became ready: a starved workload has short ones.
+    are_any_left = any(workload.waiting.never_ready for workload in shown)
     table = _table(
         room,
         (workload.workload for workload in shown),
@@ -119,6 +121,7 @@ def _workloads(report: RunReport, room: _Room) -> Table | None:
         ("made", "right"),
         ("wait p50", "right"),
         ("wait p99", "right"),
+        *[("never ready", "right")] * are_any_left,
     )
     for workload in shown:
         ready = workload.waiting.ready
@@ -132,6 +135,7 @@ def _workloads(report: RunReport, room: _Room) -> Table | None:
             f"{workload.pods_created:,}",
             _seconds(ready.p50) if ready.count else "",
             _seconds(ready.p99) if ready.count else "",
+            *[f"{workload.waiting.never_ready:,}"] * are_any_left,
         )
     left = len(report.workloads) - len(shown)
     if left:
@@ -305,9 +309,11 @@ def _scaled(report: RunReport) -> list[WorkloadReport]:
 
 def _waiting(waiting: WaitingReport) -> str:
     ready = waiting.ready
+    if waiting.never_ready and not ready.count:
+        return f"all {waiting.never_ready:,} were never ready"
     text = f"p50 {_seconds(ready.p50)}, p90 {_seconds(ready.p90)}, p99 {_seconds(ready.p99)}"
     text += f", at most {_seconds(ready.maximum)}"
-    return f"{text}; {waiting.never_ready:,} never ready" if waiting.never_ready else text
+    return f"{text}; without {waiting.never_ready:,} that were never ready" if waiting.never_ready else text
 
 
 def _split(waiting: WaitingReport) -> str:

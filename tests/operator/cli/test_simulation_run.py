@@ -172,6 +172,16 @@ def test_each_workload_has_its_numbers_in_order_the_largest_first(tmp_path: Path
     assert "2 more; -o json shows them all" in shown
 
 
+def test_pods_that_were_never_ready_stand_beside_the_short_waits_of_the_others(tmp_path: Path) -> None:
+    report = run_report(tmp_path)
+    waiting = WaitingReport(ready=Distribution(count=1, p50=2, p99=2), split={}, never_ready=7)
+    starved = msgspec.structs.replace(report.workloads[0], workload="shop/starved", waiting=waiting)
+    none = msgspec.structs.replace(waiting, ready=Distribution())
+    shown = screen_of(msgspec.structs.replace(report, workloads=(starved,), waiting=none))
+    assert row_of(shown, "shop/starved")[-3:] == ["2.0", "s", "7"]
+    assert "all 7 were never ready" in shown
+
+
 def test_each_demand_and_objective_has_its_numbers_in_order(tmp_path: Path) -> None:
     """Total, served, latency, worst latency, longest queue, oldest item; wanted, held, missed for."""
     service = ServiceReport(
@@ -241,7 +251,7 @@ def test_facts_say_what_happened(tmp_path: Path) -> None:
         "nodes 1 to 3 (mean 2.0); in use 2 cpu",
         "cpu requested, used 50.0 % (at most 75.0 %), 25.0 % (at most 37.5 %) of allocatable",
         "memory requested, used 62.5 % (at most 87.5 %), 12.5 % (at most 100.0 %)",
-        "pods that wait p50 1.0 s, p90 2.0 s, p99 3.0 s, at most 4.0 s; 5 never ready",
+        "pods that wait p50 1.0 s, p90 2.0 s, p99 3.0 s, at most 4.0 s; without 5 that were never ready",
         "on average: queue 250 ms, node 40.0 s",
         "scheduling attempts 9: 4 placed, 3 found no node, 2 errors, 1 preemptions",
         "filtered (M) 2.0, in all 18; scored (K) 1.5, in all 8",
