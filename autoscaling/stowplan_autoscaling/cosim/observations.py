@@ -279,7 +279,8 @@ class Observations:
 class _Latency:
     """The mean response time of a service from row to row.
 
-    Requests that the fleet has not timed met no backlog: they took as long as those of the last row without one.
+    Requests that the fleet has not timed met no backlog, and about the load of the last row without one: they took
+    as long as those did.
     """
 
     __slots__ = ("_easy", "_served", "_spent", "_timed")

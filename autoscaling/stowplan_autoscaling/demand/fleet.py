@@ -82,7 +82,7 @@ class Fleet(FleetResponse):
         taken = self.takers[numbers] > 0
         # No pod waits and none gets more than it can serve: all goes through.
         easy = self._is_easy(numbers, taken & self.calm[numbers], np.maximum(value, value + slope * seconds))
-        if self.on_timed and any_true(timed := easy & self.watched[numbers]):
+        if any_true(timed := easy & self._is_to_be_timed(numbers, value + slope * seconds / 2)):
             self._time_easy(self.part(numbers[timed]), value[timed], slope[timed], seconds[timed])
         if all_true(easy):
             self.served[numbers] += arrived

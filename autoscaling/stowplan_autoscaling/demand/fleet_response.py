@@ -1,7 +1,7 @@
 """How long the requests of all services take, and what pods hold for them: at one moment, and over a piece of load.
 
 A part of `Fleet` (`fleet.py`). Response times are worked out pod by pod, which is dear: over time only while requests
-wait, and for services that are `watched`.
+wait, for services that are `watched`, and while pods have another load than at the last moment that was asked about.
 """
 
 from __future__ import annotations
@@ -13,14 +13,18 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from .fleet_capacity import FleetCapacity
-from .fleet_rows import Part
+from .fleet_rows import Ints, Part
 from .fluid import CATCH_UP, flow
 from .latency import Response, waiting_time
 from .ledger import Ledger
+from .pods import Booleans
 from .series import Floats
 
 _STEPS: Final = np.linspace(0.0, 1.0, 9)[:, None]
 """A piece of load with a backlog is judged in eight steps: their bounds, as shares of its length."""
+
+_ALIKE: Final = 0.1
+"""Share by which another load may move response times, and those of the moment before still stand in for them."""
 
 
 class Measured(NamedTuple):
@@ -54,6 +58,16 @@ class FleetResponse(FleetCapacity):
         """Of all services, with what they were made of."""
 
     # ---- over a piece of load: `value`, `slope` and `seconds` by service ---------------------------------------------
+
+    def _is_to_be_timed(self, numbers: Ints, load: Floats) -> Booleans:
+        """Of services without a backlog: those for which what `traffic` said last will not do.
+
+        A response time is at worst inverse to the rate that a pod has to spare (`latency.py`, one server).
+        """
+        shown, portion = self._shown[numbers], self._portion[numbers]
+        each = load * portion
+        found: Booleans = np.abs(each - shown) > _ALIKE * (self.easy[numbers] * portion - each)
+        return found | self.watched[numbers]
 
     def _time_easy(self, part: Part, value: Floats, slope: Floats, seconds: Floats) -> None:
         """Nothing waits: all is judged by the load in the middle."""
@@ -126,10 +140,12 @@ class FleetResponse(FleetCapacity):
         rate, spent = response.rate, response.inside
         # Nobody is busy in the rows beyond the last pod.
         sums = zip(np.add.reduceat(rate, self.first).tolist(), np.add.reduceat(spent, self.first).tolist(), strict=True)
-        are_easy = (self.calm & (self.load(self.all()) <= self.easy)).tolist()
+        load = self.load(self.all())
+        are_easy = self.calm & (load <= self.easy)
+        np.multiply(load, self._portion, out=self._shown, where=are_easy & (load > 0))
         return [
             Traffic(served, seconds / served if served else math.nan, is_easy)
-            for (served, seconds), is_easy in zip(sums, are_easy, strict=True)
+            for (served, seconds), is_easy in zip(sums, are_easy.tolist(), strict=True)
         ]
 
     def moved_memory(self, part: Part) -> Part:

@@ -38,6 +38,7 @@ _COUNTERS: Final = (
     "dropped",
     "timed",
     "spent",
+    "_shown",
     "through",
     "easy",
     "ceiling",
@@ -135,6 +136,8 @@ class FleetRows:
     timed: Floats
     spent: Floats
     """Requests since the start whose response times were worked out, and the sum of these in seconds."""
+    _shown: Floats
+    """Requests per second of each pod that got work when `traffic` last told of a service without a backlog."""
     through: Floats
     """Requests since the last settling that went through evenly."""
     easy: Floats

@@ -138,6 +138,14 @@ def test_requests_are_judged_by_the_load_that_they_met(reported: Reported) -> No
     assert report.services[0].latency == pytest.approx((970 * 0.01 / 0.03 + 5900 * 0.01 / 0.9) / 6870, rel=1e-4)
 
 
+@pytest.mark.parametrize("begin", [290, 295], ids=["between two rows", "around a row"])
+def test_a_burst_counts_in_the_latency_of_a_service_without_an_objective(reported: Reported, begin: int) -> None:
+    """The same requests as above."""
+    series = steps(("0s", 10), (f"{begin}s", 97), (f"{begin + 10}s", 10))
+    (service,) = reported(one_core(visits(series))).services
+    assert service.latency == pytest.approx((970 * 0.01 / 0.03 + 5900 * 0.01 / 0.9) / 6870, rel=1e-4)
+
+
 def test_a_ramp_is_judged_by_its_middle(reported: Reported) -> None:
     """From 0 to 50 %: the mean of 10 ms / (1 - u), weighed by u."""
     (service,) = reported(one_core(visits({"ramp": {"start": 0, "end": 50, "over": "10m"}}), slo=FAST)).services
