@@ -266,7 +266,7 @@ class Autoscalers:
     def _source(self, scaled_object: ScaledObject, trigger: ExternalTrigger, now: int) -> TriggerReading:
         """Triggers of type prometheus see Prometheus' samples; others read their source itself."""
         through = trigger.type == "prometheus"
-        name = trigger.name if trigger.name in self._metrics.externals else trigger.metric
+        name = trigger.source_among(self._metrics.externals)
         try:
             value = self._metrics.reading(name, through_prometheus=through, now=now)
         except MetricsError as failure:

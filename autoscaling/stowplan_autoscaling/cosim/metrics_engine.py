@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.demand import WorkQueue
@@ -24,6 +25,7 @@ from stowplan_autoscaling.metrics import (
     Rule,
     UsageHistory,
 )
+from stowplan_autoscaling.metrics.adapter import WhenStale
 from stowplan_autoscaling.resources.wiring import adapter_config, metrics_server_config, prometheus_config
 
 from .groups import Entry
@@ -39,7 +41,7 @@ if TYPE_CHECKING:
     from .scaled_pods import ScaledPods
     from .world import World
 
-_STALE: Final = {"Lookback": "lookback", "Error": "error", "Keep": "keep"}
+_STALE: Final[dict[str, WhenStale]] = {"Lookback": "lookback", "Error": "error", "Keep": "keep"}
 _WARM_UP: Final = "stowplan/names"
 """A target that shows all series once at the start: the adapter has known their names for long."""
 
@@ -268,20 +270,17 @@ def rule_of(source: MetricSource, window: int | None) -> Rule:
     """How the adapter makes the metric of a source; `window` as in `Rule`."""
     series = series_of(source)
     if source.type == "Pods":
-        return Rule.of_pods(source.name, series, window=window)
-    if source.type == "Object":
+        rule = Rule.of_pods(source.name, series, window=window)
+    elif source.type == "Object":
         kind = source.object.partition("/")[0]
         plural = kind.lower() + ("es" if kind.endswith("s") else "s")
-        return Rule(metric=source.name, series=series, kind=kind, resource=plural, label=kind.lower(), window=window)
+        rule = Rule(metric=source.name, series=series, kind=kind, resource=plural, label=kind.lower(), window=window)
+    else:
+        rule = Rule(metric=source.name, series=series, window=window, namespaced=False)
     stale = _STALE[source.when_stale]
-    return Rule(
-        metric=source.name,
-        series=series,
-        window=window,
-        namespaced=False,
-        when_stale="lookback" if window is not None and stale == "keep" else stale,  # type: ignore[arg-type]
-        fresh_for=source.fresh_for,
-    )
+    # A rate needs samples within its window: there is nothing to keep.
+    stale = "lookback" if window is not None and stale == "keep" else stale
+    return replace(rule, when_stale=stale, fresh_for=source.fresh_for)
 
 
 def _value(entry: Entry, what: str) -> float:

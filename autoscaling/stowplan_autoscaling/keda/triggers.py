@@ -9,7 +9,7 @@ Follows pkg/scalers/{prometheus,rabbitmq,kafka,aws_sqs_queue,redis,cpu_memory}_s
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass
 from typing import Final
 from urllib.parse import quote_plus
@@ -37,6 +37,10 @@ class ExternalTrigger:
     metric_type: str = AVERAGE_VALUE
     cached: bool = False
     """The HPA gets the value of the last poll instead of a fresh one."""
+
+    def source_among(self, names: Container[str]) -> str:
+        """Which of some sources it reads: the one with its name, else that of its metric, which may not be there."""
+        return self.name if self.name in names else self.metric
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -86,20 +86,25 @@ def rivals(known: Known) -> Iterator[str]:
             yield f"{manifest.described} and {other.described} both scale {scaled}: neither will (AmbiguousSelector)"
 
 
-def namesakes(known: Known) -> Iterator[str]:
+def namesakes(spec: SimulationSpec, known: Known) -> Iterator[str]:
     """KEDA calls the metrics of triggers of type prometheus alike, whatever they ask."""
     first: dict[str, tuple[Manifest, object]] = {}
+    offered = _externals(spec)
     for manifest in known.scaled_objects:
         scaled = scaled_object_of(manifest)
         for trigger in check_scaled_object(scaled):
             if isinstance(trigger, ExternalTrigger):
-                name, query = trigger.name or trigger.metric, scaled.spec.triggers[trigger.index].metadata.get("query")
+                name, query = trigger.source_among(offered), scaled.spec.triggers[trigger.index].metadata.get("query")
                 other, asked = first.setdefault(name, (manifest, query))
                 if asked != query:
                     yield (
                         f"{manifest.described} and {other.described} have different queries, but both read the source "
-                        f"{name}: give their triggers names of their own"
+                        f"{name}: give their triggers names of their own, and each a source of its name"
                     )
+
+
+def _externals(spec: SimulationSpec) -> list[str]:
+    return [source.name for source in spec.metrics.sources if source.type == "External"]
 
 
 def _need_scaled(kind: str, name: str, manifest: Manifest, known: Known) -> str:
@@ -155,13 +160,13 @@ def check_scaled_object_of(manifest: Manifest, spec: SimulationSpec, known: Know
     """Raises InputError for a ScaledObject without target, or without the metrics that it asks for."""
     scaled = scaled_object_of(manifest)
     _need_scaled(scaled.spec.scale_target_ref.kind, scaled.spec.scale_target_ref.name, manifest, known)
-    offered = [source.name for source in spec.metrics.sources if source.type == "External"]
+    offered = _externals(spec)
     try:
         triggers = check_scaled_object(scaled)
     except FieldError as error:
         raise InputError.of(manifest.place, manifest.described, error) from None
     for trigger in triggers:
-        if isinstance(trigger, ExternalTrigger) and trigger.metric not in offered and trigger.name not in offered:
+        if isinstance(trigger, ExternalTrigger) and trigger.source_among(offered) not in offered:
             message = (
                 f"no source of type External called {shown(trigger.name or trigger.metric)} in spec.metrics.sources"
             )

@@ -54,7 +54,7 @@ def check(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:
     for manifest in known.autoscalers:
         yield from check_autoscaler(manifest, spec, known)
     yield from rivals(known)
-    yield from namesakes(known)
+    yield from namesakes(spec, known)
 
 
 def _shared_downstreams(spec: SimulationSpec) -> Iterator[str]:
@@ -212,11 +212,13 @@ def _check_names(metrics: MetricsSpec, demands: Mapping[str, Demand]) -> None:
         for each in metrics.sources
     ]
     unique(names, "spec.metrics.sources")
-    rules: dict[tuple[str, str], tuple[str, int | None]] = {}
+    rules: dict[tuple[str, str], tuple[object, ...]] = {}
     for index, source in enumerate(metrics.sources):
-        rule = source.value, metrics.window_of(source)
+        rule = source.value, metrics.window_of(source), source.when_stale, source.fresh_for
         if rules.setdefault((source.type, source.name), rule) != rule:
-            message = f"must have the value and window of the first source called {shown(source.name)}"
+            message = (
+                f"must have the value, window, whenStale and freshFor of the first source called {shown(source.name)}"
+            )
             raise FieldError(f"spec.metrics.sources[{index}]", message)
 
 

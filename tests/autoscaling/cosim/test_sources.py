@@ -130,7 +130,8 @@ def test_workloads_share_the_name_of_a_metric_of_pods(tmp_path: Path) -> None:
     [
         ([], "no source of that name measures Deployment shop/api"),
         ([source("rps", "Pods")], "occurs twice"),
-        ([source("rps", "Pods", demand="calls", window="5m")], "must have the value and window"),
+        ([source("rps", "Pods", demand="calls", window="5m")], "must have the value, window"),
+        ([source("rps", "Pods", demand="calls", whenStale="Error")], "whenStale and freshFor of the first"),
     ],
 )
 def test_a_metric_of_pods_has_one_rule_and_a_source_per_workload(tmp_path: Path, more: list[Any], message: str) -> None:
@@ -195,3 +196,25 @@ def test_the_rate_of_a_whole_demand_is_known_from_the_start(tmp_path: Path, inte
     whole = {"metric": {"name": "rps"}, "target": {"type": "Value", "value": "60"}}
     played = scaled_by(tmp_path, [{"type": "External", "external": whole}], [source("rps")], scrapeInterval=interval)
     assert all(row.value == pytest.approx(60, rel=0.01) for row in played.rows(AutoscalerSample))
+
+
+@pytest.mark.parametrize(("sources", "warnings"), [((), 1), (("api",), 0)])
+def test_names_of_triggers_help_only_with_sources_of_these_names(
+    tmp_path: Path, sources: tuple[str, ...], warnings: int
+) -> None:
+    named = scaled_object("api", "calls")
+    named["spec"]["triggers"][0]["name"] = "api"
+    document = quiet(deployment("api"), scaled_object(), named)
+    document["spec"]["metrics"]["sources"] += [source(name) for name in sources]
+    assert len(load_simulation(write(tmp_path, document)).warnings) == warnings
+
+
+@pytest.mark.parametrize("kind", ["Pods", "Object"])
+def test_custom_metrics_get_stale_as_their_source_says(tmp_path: Path, kind: str) -> None:
+    """Scraped every minute and fresh for 30 s: two of four syncs have a value."""
+    wanted, described = metric("rps", 100, kind), {}
+    if kind == "Object":
+        wanted["object"]["describedObject"] = {"kind": "Ingress", "name": "shop"}
+        described = {"object": "Ingress/shop"}
+    played = scaled_by(tmp_path, [wanted], [source("rps", kind, whenStale="Error", freshFor="30s", **described)])
+    assert sum(row.value is not None for row in played.rows(AutoscalerSample)[-8:]) == 4
