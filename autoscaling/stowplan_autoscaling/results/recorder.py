@@ -322,16 +322,8 @@ class Recorder:
     def _take_pod(self, row: PodRecord) -> None:
         self._supply.take_pod(row)
         for name, objective in self.header.pending:
-            late = self._is_late(row, objective.within)
-            if late is not None and row.has_waited(among=objective.workload):
-                self._objectives[name].add(1, late, 0.0)
-
-    def _is_late(self, row: PodRecord, within: float) -> bool | None:
-        """None for a pod that was removed before it was ready, or is too young to tell."""
-        if row.ready is not None:
-            return row.ready - row.created > within
-        waits_still = row.ended is None and self._now - row.created > within
-        return True if waits_still else None
+            if row.has_waited(among=objective.workload):
+                self._objectives[name].take_pod(row, objective.within, self._now)
 
     def _workload(self, name: str) -> WorkloadTally:
         found = self._workloads.get(name)

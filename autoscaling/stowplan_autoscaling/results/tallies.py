@@ -179,12 +179,32 @@ class ObjectiveTally:
         self._name = name
         self._wanted = wanted
         self._total = self._missed = self._seconds = 0.0
+        self._overdue: list[tuple[float, float]] = []
+        """From when to when each pod was waiting for longer than it may."""
 
     def add(self, total: float, missed: float, missed_seconds: float) -> None:
         """So much more."""
         self._total += total
         self._missed += missed
         self._seconds += missed_seconds
+
+    def take_pod(self, row: PodRecord, within: float, now: float) -> None:
+        """It is to be ready `within` seconds. One that is gone before that, or too young to tell, does not count."""
+        over = next(time for time in (row.ready, row.ended, now) if time is not None)
+        is_late = over - row.created > within
+        if is_late:
+            self._overdue.append((row.created + within, over))
+        if is_late or row.ready is not None:
+            self.add(1, is_late, 0.0)
+
+    def _time_overdue(self) -> float:
+        """Seconds of the run in which any pod was."""
+        self._overdue.sort()
+        seconds = reached = 0.0
+        for begin, end in self._overdue:
+            seconds += max(end - max(begin, reached), 0.0)
+            reached = max(reached, end)
+        return seconds
 
     def report(self) -> ObjectiveReport:
         """What it comes to. Nothing at all is no miss."""
@@ -196,7 +216,7 @@ class ObjectiveTally:
             met=share >= self._wanted,
             total=rounded(self._total),
             missed=rounded(self._missed),
-            missed_seconds=rounded(self._seconds),
+            missed_seconds=rounded(self._seconds + self._time_overdue()),
         )
 
 

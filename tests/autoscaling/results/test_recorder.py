@@ -113,6 +113,19 @@ def test_an_objective_about_pending_counts_pods() -> None:
     assert found.share == pytest.approx(1 / 3, abs=1e-6)
 
 
+def test_an_objective_about_pending_is_missed_while_any_pod_is_overdue() -> None:
+    """Within 20 s: from 0 to 5 (made before the start), from 30 to 50 (two pods), from 60 to 65, from 90 to the end."""
+    from stowplan_autoscaling.results.recorder import PendingObjective
+
+    records = recorder(objectives=(("starts", 0.5),), pending=(("starts", PendingObjective(workload="", within=20)),))
+    records.reached(100)
+    removed = pod("d", 40, None, ended=65)
+    for row in (pod("c", 15, 45), pod("a", -60, 5), pod("b", 10, 50), removed, pod("e", 70, None)):
+        records.row(row)
+    (found,) = records.report(100).objectives
+    assert (found.total, found.missed, found.missed_seconds) == (5, 5, 40)
+
+
 def test_an_objective_that_the_engine_measures_adds_up() -> None:
     """Requests and the time in which they were too slow."""
     records = recorder(objectives=(("fast", 0.9),))
