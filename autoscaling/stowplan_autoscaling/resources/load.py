@@ -42,6 +42,7 @@ from .pool_loading import catalog_types, node_offers, pools_of
 from .pool_members import strangers
 from .pool_use import groups_over_zones, unusable_pools
 from .price_use import doubtful_prices, unused_prices
+from .settling import hidden_kills
 from .simulation import API_VERSION, KIND, Simulation, SimulationSpec
 from .typed import OWN_READERS, typed_object
 from .values import format_duration
@@ -257,6 +258,7 @@ def _loaded(
     warnings.extend(strangers(pools, manifests.objects))
     offers = node_offers(spec, catalog, prices.price, manifests.objects)
     warnings.extend(doubtful_prices(prices, pools, offers, manifests.objects))
+    warnings.extend(hidden_kills(spec, manifests.objects))
     warnings.extend(unusable_pools(pools, manifests.objects, spec.demand))
     if spec.supply.cluster_autoscaler is not None:
         warnings.extend(groups_over_zones(pools, manifests.objects, spec.demand))

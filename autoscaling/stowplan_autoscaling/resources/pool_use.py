@@ -23,7 +23,7 @@ def unusable_pools(pools: Sequence[Pool], objects: Sequence[Manifest], demands: 
     """A warning for each such pool, with what keeps the first workload off it."""
     if not pools:
         return
-    pods = list(_pods(objects, demands))
+    pods = list(workload_pods(objects, demands))
     if not pods:
         return
     for index, pool in enumerate(pools):
@@ -38,7 +38,7 @@ def unusable_pools(pools: Sequence[Pool], objects: Sequence[Manifest], demands: 
 def groups_over_zones(pools: Sequence[Pool], objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[str]:
     """A warning for each pool of the Cluster Autoscaler with several zones whose pods are not free in their choice."""
     wide = [(index, pool) for index, pool in enumerate(pools) if len(pool.spec.zones) > 1]
-    picky = [(name, pod) for name, pod in _pods(objects, demands) if _minds_zones(pod)] if wide else []
+    picky = [(name, pod) for name, pod in workload_pods(objects, demands) if _minds_zones(pod)] if wide else []
     for index, pool in wide:
         name = next((name for name, pod in picky if not problem_of(pod, pool)), None)
         if name is not None:
@@ -63,7 +63,7 @@ def _minds_zones(pod: Pod) -> bool:
     return ZONE_LABEL in keys
 
 
-def _pods(objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[tuple[str, Pod]]:
+def workload_pods(objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[tuple[str, Pod]]:
     """A pod of each workload. Those of DaemonSets are no reason for a node; what cannot be read is reported before."""
     for manifest in objects:
         if manifest.kind == "Pod":
