@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
+from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.results import AttemptRecord, EventRecord
 from stowplan_scheduler.effects import AttemptFailed, Bind, DeleteVictim, Effect, RecordEvent
 
@@ -44,11 +45,18 @@ class Attempts:
         if life is None:
             return
         life.attempts += 1
-        if life.failed is not None:
-            begun = self._world.kernel.now - self._world.spec.controllers.scheduler.attempt
-            if begun > life.failed:
-                life.failures.append((life.failed, begun))
-            life.failed = None
+        life.backoff = None
+        if life.failed is None:
+            return
+        over = self._world.kernel.now - self._world.spec.controllers.scheduler.attempt
+        if decision is not None and pod.woken_timestamp is not None:
+            # There was room from then on. What is not back-off of the time since, the pod stood in line.
+            woken, expiry = pod.woken_timestamp, pod.backoff_expiration
+            over = min(over, woken if expiry is None else max(woken, expiry + SECOND))
+            life.backoff = woken, over
+        if over > life.failed:
+            life.failures.append((life.failed, over))
+        life.failed = None
 
     def effect(self, effect: Effect) -> None:
         """The scheduler asks for something."""

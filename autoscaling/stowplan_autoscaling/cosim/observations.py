@@ -271,7 +271,7 @@ class Observations:
                 _end_of(life, pod, timeline, is_gone=ended is not None),
                 life.attempts,
                 life.restarts,
-                waiting_of(life, timeline, max(now, life.created), world.simulation.scheduler.pod_max_backoff_seconds),
+                waiting_of(life, timeline, max(now, life.created)),
             )
         )
 

@@ -75,9 +75,9 @@ class PodLife:
     """One pod from its creation to its end. Times in nanoseconds, exact, unlike those in the object."""
 
     __slots__ = (
-        "attempts", "bound", "cause", "cpu", "created", "end", "failed", "failures", "holds", "is_own", "key", "memory",
-        "node", "node_asked", "node_came", "preempted_in", "ready", "ready_since", "restarts", "state", "uid",
-        "was_deleted", "workload",
+        "attempts", "backoff", "bound", "cause", "cpu", "created", "end", "failed", "failures", "holds", "is_own",
+        "key", "memory", "node", "node_asked", "node_came", "preempted_in", "ready", "ready_since", "restarts", "state",
+        "uid", "was_deleted", "workload",
     )  # fmt: skip
 
     def __init__(self, pod: ClusterPod, workload: Workload | None, now: int, request: Resource) -> None:
@@ -102,7 +102,9 @@ class PodLife:
         self.failed: int | None = None
         """When the last attempt failed."""
         self.failures: list[tuple[int, int]] = []
-        """From each failed attempt to the next one."""
+        """From each failed attempt to the next one; before one that found a node, to the end of the back-off."""
+        self.backoff: tuple[int, int] | None = None
+        """That back-off: the end of the last of these."""
         self.node_asked = self.node_came = 0
         """When the node that it got was asked for, and took pods; 0 if it had been there before the pod."""
         self.was_deleted = False

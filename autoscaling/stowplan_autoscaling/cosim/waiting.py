@@ -6,7 +6,7 @@
 
 A pod that nobody scaled for (a replacement, a rollout, a Job) begins where it is made: its first three parts are 0.
 After a failed attempt a pod waits for room (supply), unless the node that it got in the end is on its way (node). Only
-the last pause can be due to a back-off, since the others ended without room, and only if a back-off can be that long.
+the last pause can be due to a back-off, since the others ended without room, and only from when the pod was woken.
 """
 
 from __future__ import annotations
@@ -41,11 +41,8 @@ class Grown(NamedTuple):
     left: int
 
 
-def waiting_of(life: PodLife, timeline: PodTimeline | None, now: int, max_backoff: int) -> Waiting:
-    """The split up to the first readiness; up to `now` for a pod that has not been ready.
-
-    `max_backoff`: podMaxBackoffSeconds of the scheduler, which looks once a second whose back-off is over.
-    """
+def waiting_of(life: PodLife, timeline: PodTimeline | None, now: int) -> Waiting:
+    """The split up to the first readiness; up to `now` for a pod that has not been ready."""
     end = now if life.ready is None else life.ready
     change = life.cause or Change(life.created, life.created, life.created)
     bound = end if life.bound is None else life.bound
@@ -56,9 +53,8 @@ def waiting_of(life: PodLife, timeline: PodTimeline | None, now: int, max_backof
     if failed:
         asked, came = life.node_asked, life.node_came
         node = _overlap(failed, asked, came)
-        paused, tried = failed[-1]
-        if life.bound is not None and tried - paused <= (max_backoff + 1) * SECOND:
-            backoff = _overlap(failed[-1:], came, bound)
+        if life.bound is not None and life.backoff is not None:
+            backoff = _overlap([life.backoff], came, bound)
         supply = sum(after - before for before, after in failed) - node - backoff
     started = None if timeline is None else timeline.started
     # A pod of a dump has started before the run made it.

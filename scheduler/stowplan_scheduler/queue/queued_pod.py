@@ -36,6 +36,7 @@ class QueuedPodInfo:
         "unschedulable_count",
         "unschedulable_plugins",
         "was_flushed_from_unschedulable",
+        "woken_timestamp",
     )
 
     def __init__(self, info: PodInfo, timestamp: int) -> None:
@@ -46,6 +47,8 @@ class QueuedPodInfo:
         """When the pod was added, or came back from its last attempt."""
         self.flush_timestamp: int | None = None
         """When the pod was last woken only because it had waited too long."""
+        self.woken_timestamp: int | None = None
+        """When it was sent on to back-off or the active queue after its last attempt. Not upstream's: for reports."""
         self.attempts = 0
         self.initial_attempt_timestamp: int | None = None
         """When the pod first entered the active queue; time behind a gate does not count."""

@@ -270,7 +270,7 @@ class SchedulingQueue(QueueParts):
             pod.timestamp = now
             pod.backoff_expiration = None
             pod.was_flushed_from_unschedulable = False
-            pod.flush_timestamp = None
+            pod.flush_timestamp = pod.woken_timestamp = None
             return self._requeue(pod, self._strategy_for_missed(pod), SCHEDULE_ATTEMPT_FAILURE, now)
         finally:
             self.done(pod.uid)
@@ -398,13 +398,14 @@ class SchedulingQueue(QueueParts):
         if strategy is Strategy.SKIP:
             return self._park(pod, label, strategy)
         if strategy is Strategy.AFTER_BACKOFF and self._backoff.is_backing_off(pod, now):
-            return self._to_backoff(pod, label, strategy)
+            return self._to_backoff(pod, label, now, strategy)
         return self._to_active(pod, label, now, strategy)
 
     def _to_active(self, pod: QueuedPodInfo, label: str, now: int, strategy: Strategy | None = None) -> Place:
         if not self._passes_gates(pod):
             return self._park_gated(pod, label, strategy)
         self._unschedulable.remove(pod.key)
+        pod.woken_timestamp = now
         return self._enter_active(pod, label, now, strategy)
 
     def _enter_active(self, pod: QueuedPodInfo, label: str, now: int, strategy: Strategy | None = None) -> Place:
@@ -416,10 +417,11 @@ class SchedulingQueue(QueueParts):
             self._count(Place.ACTIVE, label, strategy)
         return Place.ACTIVE
 
-    def _to_backoff(self, pod: QueuedPodInfo, label: str, strategy: Strategy) -> Place:
+    def _to_backoff(self, pod: QueuedPodInfo, label: str, now: int, strategy: Strategy) -> Place:
         if not self._passes_gates(pod):
             return self._park_gated(pod, label, strategy)
         self._unschedulable.remove(pod.key)
+        pod.woken_timestamp = now
         self._backoff.add(pod)
         self.has_new_deadline = True
         if self._counts:
