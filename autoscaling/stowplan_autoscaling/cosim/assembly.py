@@ -38,6 +38,7 @@ from stowplan_autoscaling.resources.wiring import eviction_rates, hpa_flags, ima
 from stowplan_autoscaling.results import Recorder
 from stowplan_autoscaling.streams import Streams
 from stowplan_autoscaling.supply.provider import Provider
+from stowplan_scheduler.objects import controller_of, key_of
 from stowplan_scheduler.scheduler import Scheduler
 
 from .addresses import Addresses
@@ -267,20 +268,27 @@ class Assembly:
                 self.metrics.node_works(new.metadata.name, works=True)
         elif kind == "Node" and self.metrics.server is not None:
             self.metrics.server.node_removed(old.metadata.name)
-        elif kind == "Job" and isinstance(new, Job) and isinstance(old, Job):
+        elif kind == "Job" and old is not None and finished_condition(old) is None:
             self._job_changed(old, new)
 
-    def _job_changed(self, old: Job, new: Job) -> None:
-        end = finished_condition(new)
-        if end is None or finished_condition(old) is not None:
-            return
-        if end.type != COMPLETE and self.world.has_begun:
-            self.world.recorder.count("jobs_failed")
-        workload = self.book.job_groups.get(f"{new.metadata.namespace}/{new.metadata.name}")
+    def _job_changed(self, old: Job, new: Job | None) -> None:
+        """One that was not finished before."""
+        if new is None:
+            # A CronJob that is still there has replaced it. Others are deleted by a trace, at recorded times.
+            owner = controller_of(old.metadata)
+            if owner is not None and self.server.find("CronJob", f"{old.metadata.namespace}/{owner.name}"):
+                self._job_ended(old, is_complete=False)
+        elif (end := finished_condition(new)) is not None:
+            self._job_ended(new, is_complete=end.type == COMPLETE)
+
+    def _job_ended(self, job: Job, *, is_complete: bool) -> None:
+        workload = self.book.job_groups.get(key_of(job.metadata))
         for stream in self.streams.values():
             if stream.workload == workload:
-                stream.completed += end.type == COMPLETE
-                stream.failed += end.type != COMPLETE
+                stream.completed += is_complete
+                stream.failed += not is_complete
+        if self.world.has_begun and not (is_complete and workload is not None):
+            self.world.recorder.count("jobs_completed" if is_complete else "jobs_failed")
 
     # ---- the start ---------------------------------------------------------------------------
 

@@ -165,6 +165,8 @@ class Observations:
 
     def _rates(self, name: str, totals: tuple[float, float, float]) -> tuple[float, float, float]:
         length = self._world.seconds - self._last
+        if name not in self._totals:
+            self._world.recorder.backlog(name, totals[0] - totals[1] - totals[2])
         offered, served, failed = self._totals.get(name, totals)
         self._totals[name] = totals
         if not length:

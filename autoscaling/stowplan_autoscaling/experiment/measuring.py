@@ -25,7 +25,7 @@ from .run_tables import Held, number, read_rows
 if TYPE_CHECKING:
     from stowplan_autoscaling.resources import LoadedSimulation
 
-SCHEMA: Final = "stowplan.io/measures/v5"
+SCHEMA: Final = "stowplan.io/measures/v6"
 
 MOST_DEMANDS: Final = 8
 """So many entries of spec.demand get a curve."""
@@ -128,6 +128,7 @@ def _values(
     yield "oomKills", contention.oom_kills
     yield "throttled", contention.throttled_core_seconds
     yield "jobsFailed", contention.jobs_failed
+    yield "jobsCompleted", contention.jobs_completed
     yield "nodesLost", contention.nodes_lost
     if report.pools:
         yield "interrupted", sum(pool.interrupted for pool in report.pools)

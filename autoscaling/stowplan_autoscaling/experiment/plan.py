@@ -125,9 +125,11 @@ def _usual_goals(loaded: LoadedSimulation) -> tuple[Goal, ...]:
     """
     cost = ["cost"] if _has_prices(loaded) else []
     names = [*cost, "waiting.p95", "stuck", *(["sloMisses"] if loaded.spec.slo else [])]
-    names += ["jobsFailed"] if loaded.of("Job", "CronJob") else []
-    # What is under way at the end counts as not served: a percentage point more of that says nothing.
-    served = [Goal(metric="unserved", tolerance="0.01")] if loaded.spec.demand else []
+    names += ["jobsFailed", "jobsCompleted"] if loaded.of("Job", "CronJob") else []
+    # Each for itself, or the one that is served least hides the others. What is under way at the end counts as not
+    # served: a percentage point more of that says nothing.
+    counted = [entry.name for entry in loaded.spec.demand if entry.trace is None]
+    served = [Goal(metric=f"unserved.{name}", tolerance="0.01") for name in counted]
     # The number of misses is the same for an objective that is missed narrowly and for one that never holds.
     held = [Goal(metric=f"slo.{objective.name}", tolerance="0.01") for objective in loaded.spec.slo]
     return (*(Goal(metric=name) for name in names), *served, *held)

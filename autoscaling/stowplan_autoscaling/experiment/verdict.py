@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final, Literal
 
 from stowplan_autoscaling.resources.candidates import Goal
+from stowplan_autoscaling.resources.findings import some_of
 
 from .comparison import Band, Difference, GoalOutcome, GoalReport, MetricReport, VerdictReport
 from .wording import against, amount
@@ -19,6 +20,9 @@ Differences = Mapping[tuple[str, str, str], Difference]
 _PRICED: Final = ("cost", "costPerMonth", "spotShare")
 _PER_DEMAND: Final = "costPerThousand."
 """What only runs with prices have numbers for."""
+
+_MOST_SAME: Final = 10
+"""So many goals without a difference are named: there may be one for each of hundreds of services."""
 
 Standing = Literal["better", "worse", "no difference", "baseline", "unknown"]
 
@@ -243,7 +247,7 @@ def _line(
             for metric, each in found.items()
             if each is not None and each.outcome == "no difference" and each.is_indicative == is_open
         ]
-        texts += [f"{word} {', '.join(same)}"] if same else []
+        texts += [f"{word} {some_of(same, _MOST_SAME)}"] if same else []
     unknown = [metrics[metric].title for metric, each in found.items() if each is None]
     texts += [f"{', '.join(unknown)} unknown"] if unknown else []
     missed = [metrics[goal.metric].title for goal in goals if _outcome(goal, name).passes is False]

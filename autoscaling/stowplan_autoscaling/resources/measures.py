@@ -139,7 +139,14 @@ MEASURES: Final[tuple[Measure, ...]] = (
     ),
     Measure("slo.*", "{} held", _SERVICE, SHARE, HIGHER, "Share for which an objective held."),
     Measure("unserved", "not served", _SERVICE, SHARE, LOWER, "The largest share of a demand that was not served."),
-    Measure("unserved.*", "{} not served", _SERVICE, SHARE, LOWER, "Share of a demand that was not served in the run."),
+    Measure(
+        "unserved.*",
+        "{} not served",
+        _SERVICE,
+        SHARE,
+        LOWER,
+        "Share of a demand, with the backlog that it began with, that was not served in the run.",
+    ),
     Measure("latency.*", "{} latency", _SERVICE, SECONDS, LOWER, "Mean latency of the served requests of a demand."),
     Measure(
         "evictions", "evictions", _RISK, "pods", LOWER, "Pods that were evicted; not daemons of a node that is drained."
@@ -147,7 +154,22 @@ MEASURES: Final[tuple[Measure, ...]] = (
     Measure("preempted", "preempted", _RISK, "pods", LOWER, "Pods that were removed for others of higher priority."),
     Measure("oomKills", "OOM kills", _RISK, "count", LOWER, "Containers that were killed for memory."),
     Measure("throttled", "throttled", _RISK, "core s", LOWER, "Core seconds that containers wanted and did not get."),
-    Measure("jobsFailed", "Jobs failed", _RISK, "count", LOWER, "Jobs that were given up."),
+    Measure(
+        "jobsFailed",
+        "Jobs failed",
+        _RISK,
+        "count",
+        LOWER,
+        "Jobs that were given up, or that their CronJob replaced before they were finished.",
+    ),
+    Measure(
+        "jobsCompleted",
+        "Jobs completed",
+        _RISK,
+        "count",
+        HIGHER,
+        "Jobs that were completed in the run; those that arrive as a demand count as served instead.",
+    ),
     Measure("nodesLost", "nodes lost", _RISK, "nodes", LOWER, "Nodes that fell silent."),
     Measure("interrupted", "spot interruptions", _RISK, "nodes", LOWER, "Nodes that the provider took back."),
     Measure(

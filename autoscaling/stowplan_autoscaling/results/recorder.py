@@ -70,7 +70,9 @@ _MOST_ROWS: Final = 8192
 
 _Named = TypeVar("_Named", WorkloadSample, ServiceSample, AutoscalerSample, PodRecord)
 
-Count = Literal["oom_kills", "evictions", "preempted", "nodes_lost", "jobs_failed", "throttled_core_seconds"]
+Count = Literal[
+    "oom_kills", "evictions", "preempted", "nodes_lost", "jobs_failed", "jobs_completed", "throttled_core_seconds"
+]
 
 
 class UnfinishedError(RuntimeError):
@@ -233,6 +235,10 @@ class Recorder:
         if workload and what in {"oom_kills", "evictions", "throttled_core_seconds"}:
             self._workload(workload).count(what, amount)
 
+    def backlog(self, demand: str, amount: float) -> None:
+        """So much of a demand had come before its first row."""
+        self._service(demand).add_backlog(amount)
+
     def objective(self, name: str, *, total: float, missed: float, missed_seconds: float = 0.0) -> None:
         """So many requests (or so much time) more, of which so much missed the objective."""
         self._objectives[name].add(total, missed, missed_seconds)
@@ -381,6 +387,7 @@ class Recorder:
                 preempted=self._counts["preempted"],
                 nodes_lost=self._counts["nodes_lost"],
                 jobs_failed=self._counts["jobs_failed"],
+                jobs_completed=self._counts["jobs_completed"],
             ),
             events=dict(sorted(self._events.items())),
             pools=self._pool_reports(seconds),

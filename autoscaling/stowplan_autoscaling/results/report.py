@@ -82,7 +82,10 @@ class WorkloadReport(ReportPart, frozen=True, kw_only=True):
 
 
 class ServiceReport(ReportPart, frozen=True, kw_only=True):
-    """One entry of spec.demand. Amounts are totals over the run; latency is the mean over served requests."""
+    """One entry of spec.demand. Amounts are totals over the run; latency is the mean over served requests.
+
+    `offered` includes what was waiting at the start.
+    """
 
     demand: str
     offered: float
@@ -234,6 +237,7 @@ class ContentionReport(ReportPart, frozen=True, kw_only=True):
     preempted: int = 0
     nodes_lost: int = 0
     jobs_failed: int = 0
+    jobs_completed: int = 0
 
 
 class RunReport(ReportPart, frozen=True, kw_only=True):

@@ -144,6 +144,10 @@ class ServiceTally:
         self._curve.follow(times, offered)
         self._age = max(self._age, *ages)
 
+    def add_backlog(self, amount: float) -> None:
+        """What is in no rate, for it was there at the first sample."""
+        self._offered += amount
+
     def _add_up(self, row: ServiceSample) -> None:
         """What the rates come to since the last sample."""
         seconds, _, offered, served, failed, _, latency, *_ = row

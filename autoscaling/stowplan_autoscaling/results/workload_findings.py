@@ -19,7 +19,7 @@ def workload_findings(
 ) -> Iterator[str]:
     """Jobs that failed, replicas that were never made, and autoscalers without metrics; one sentence each."""
     if jobs_failed:
-        yield f"Jobs have failed: {jobs_failed:,} in all; pods.csv says how their pods ended"
+        yield f"Jobs have failed or were replaced: {jobs_failed:,} in all; pods.csv says how their pods ended"
     short = [each for each in workloads if each.never_made]
     if short:
         yield (

@@ -133,7 +133,7 @@ def test_work_that_is_evicted_is_not_done(tmp_path: Path) -> None:
     (service,) = played.report.services
     assert (service.offered, service.served, service.failed) == pytest.approx((1, 0, 1))
     assert played.report.contention.jobs_failed == 1
-    assert played.report.findings[-1].startswith("Jobs have failed: 1 in all")
+    assert played.report.findings[-1].startswith("Jobs have failed or were replaced: 1 in all")
 
 
 def test_pods_with_other_requests_meet_the_same_luck(tmp_path: Path) -> None:
@@ -241,3 +241,66 @@ def test_a_pod_that_sits_out_its_back_off_beside_a_ready_node_is_told_so(tmp_pat
     (pod,), (machine,) = played.rows(PodRecord), played.rows(NodeRecord)
     assert pod.waiting.backoff > 1
     assert pod.waiting.supply == pytest.approx(machine.requested, abs=0.1)
+
+
+def test_a_pod_that_is_taken_as_soon_as_there_is_room_has_not_backed_off(tmp_path: Path) -> None:
+    """It fails once, and its only node is free some nine seconds later: less than the longest back-off."""
+    twice = job("3")
+    twice["spec"].update(parallelism=2, completions=2)
+    document = scene(twice, cpu="4", duration="1m")
+    target = {"kind": "Job", "namespace": "shop", "name": "job"}
+    document["spec"]["workloads"]["tasks"] = [{"target": target, "runTime": {"median": "7s"}}]
+    second = max(play(tmp_path, document).rows(PodRecord), key=lambda pod: pod.waiting.supply)
+    assert 8 < second.waiting.supply < 10
+    assert second.waiting.backoff == 0
+
+
+def test_pods_that_are_woken_together_stand_in_line(tmp_path: Path) -> None:
+    """Four wait a minute for the room of a Job, and an attempt takes two seconds: their back-off is long over."""
+    document = scene(job("4"), deployment(replicas=4), cpu="4", controllers={"scheduler": {"attempt": "2s"}})
+    pods = play(tmp_path, document).pods("Deployment shop/web")
+    assert [pod.waiting.backoff for pod in pods] == [0] * 4
+    woken = [(pod.scheduled or 0) - 2 * (turn + 1) for turn, pod in enumerate(pods)]
+    assert woken == pytest.approx([woken[0]] * 4)
+    # The first attempt of each ended 4, 6, 8 and 10 s after the start.
+    assert [pod.waiting.supply for pod in pods] == pytest.approx([woken[0] - at for at in (4, 6, 8, 10)], abs=0.01)
+
+
+@pytest.mark.parametrize(
+    ("policy", "run", "expected"), [("Replace", "30s", (9, 0)), ("Replace", "90s", (0, 8)), ("Forbid", "1h", (0, 0))]
+)
+def test_runs_of_a_cron_job_count_by_what_became_of_them(
+    tmp_path: Path, policy: str, run: str, expected: tuple[int, int]
+) -> None:
+    """One is due in each of the nine minutes after the first: completed, and replaced before that."""
+    spec = {"schedule": "* * * * *", "concurrencyPolicy": policy, "jobTemplate": {"spec": job("1")["spec"]}}
+    document = scene({**job("1"), "kind": "CronJob", "spec": spec}, duration="590s")
+    target = {"kind": "CronJob", "namespace": "shop", "name": "job"}
+    document["spec"]["workloads"]["tasks"] = [{"target": target, "runTime": {"median": run}}]
+    counts = play(tmp_path, document).report.contention
+    assert (counts.jobs_completed, counts.jobs_failed) == expected
+
+
+def test_jobs_of_a_demand_are_served_and_do_not_swell_the_completed_ones(tmp_path: Path) -> None:
+    jobs = {
+        "namespace": "shop",
+        "arrivals": "Even",
+        "runTime": {"median": "5s"},
+        "template": {"spec": job("1")["spec"]},
+    }
+    demand = {"name": "many", "series": {**steps(("0s", 1), ("190s", 0)), "per": "1m"}, "jobs": jobs}
+    report = play(tmp_path, scene(job("1"), demand=[demand])).report
+    assert (report.services[0].served, report.contention.jobs_completed) == pytest.approx((3, 1))
+
+
+@pytest.mark.parametrize(("settle", "extra", "warnings"), [("2m", "200Mi", 1), ("2m", "156Mi", 0), ("0s", "200Mi", 0)])
+def test_kills_that_settling_hides_are_a_warning(tmp_path: Path, settle: str, extra: str, warnings: int) -> None:
+    """100Mi and what the start needs, under a limit of 256Mi."""
+    demand = [visits(steps(("0s", 1)), memory="100Mi", startup={"memory": extra})]
+    web = deployment(resources={"limits": {"memory": "256Mi"}})
+    document = scene(web, demand=demand, settle=settle, duration="1m")
+    document["spec"]["kubelet"]["startups"] = [{"target": {"namespace": "shop", "name": "web"}, "median": "30s"}]
+    report = play(tmp_path, document).report
+    assert sum("need 300Mi to start and have a limit of 256Mi" in each for each in report.warnings) == warnings
+    assert len(report.warnings) == warnings
+    assert bool(report.contention.oom_kills) == (settle == "0s")

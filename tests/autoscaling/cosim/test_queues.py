@@ -212,3 +212,11 @@ def test_a_database_caps_what_pods_can_do_however_many_there_are(tmp_path: Path)
     model = played.run.assembly.loads.entries["visits"].model
     assert isinstance(model, Service)
     assert model.sample().limited_by == "db"
+
+
+def test_the_backlog_of_the_start_is_part_of_what_is_offered(tmp_path: Path) -> None:
+    """A worker of one core takes 300 of 500 + 300 messages: as many as came, but the queue is as long as it was."""
+    worker = deployment("worker", resources={"limits": {"cpu": "1"}})
+    document = scene(worker, demand=[orders(steps(("0s", 1)), initialBacklog=500)], duration="5m", settle="1m")
+    (queue,) = play(tmp_path, document).report.services
+    assert (queue.offered, queue.served) == pytest.approx((800, 300))

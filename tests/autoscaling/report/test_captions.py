@@ -55,7 +55,7 @@ def test_a_candidate_that_saves_by_leaving_work_undone_is_not_recommended(tmp_pa
     short = {"name": "short", "spec": {"nodePools": {"general": {"disruption": {"expireAfter": "10m"}}}}}
     report, page = reported(tmp_path, document, short)
     assert (report.verdict.recommended, report.goals[0].best) == ("today", ("short",))
-    assert "Jobs have failed: 1 in all" in page
+    assert "Jobs have failed or were replaced: 1 in all" in page
 
 
 def test_replicas_that_a_quota_refuses_are_stuck(tmp_path: Path) -> None:
