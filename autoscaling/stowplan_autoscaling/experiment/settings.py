@@ -148,9 +148,10 @@ def settings_report(settings: Mapping[str, Settings], effects: Sequence[SettingE
         if len(set(values.values())) < 2:
             continue
         about = [effect for effect in effects if path in effect.settings]
+        # Where it is known what the setting does by itself, what it did beside others is theirs.
+        alone = [effect for effect in about if effect.settings == (path,)]
         moved = dict.fromkeys(
-            effect.difference.metric for effect in about if effect.difference.outcome != "no difference"
+            effect.difference.metric for effect in alone or about if effect.difference.outcome != "no difference"
         )
-        is_alone = any(effect.settings == (path,) for effect in about)
-        found.append(SettingReport(path=path, values=values, is_alone=is_alone, mattered=tuple(moved)))
+        found.append(SettingReport(path=path, values=values, is_alone=bool(alone), mattered=tuple(moved)))
     return tuple(sorted(found, key=lambda each: (-len(each.mattered), each.path)))

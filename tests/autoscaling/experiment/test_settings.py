@@ -124,3 +124,10 @@ def test_entries_of_one_name_are_told_apart(tmp_path: Path) -> None:
         ("metrics.sources[rps #2].window", "4m"),
         ("metrics.sources[rps].window", "5m"),
     ]
+
+
+def test_a_setting_that_does_nothing_alone_is_not_credited_with_what_others_did() -> None:
+    settings = {**SETTINGS, "c": {"x": "3", "y": "2", "z": "0"}}
+    effects = effects_of(settings, [step("b", "a", 0), step("c", "a", -6), step("c", "b", -6)], ["cost"])
+    found = settings_report(settings, effects)
+    assert [(each.path, each.is_alone, each.mattered) for each in found] == [("y", False, ("cost",)), ("x", True, ())]
