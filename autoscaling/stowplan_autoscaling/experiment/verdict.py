@@ -22,7 +22,8 @@ _PER_DEMAND: Final = "costPerThousand."
 """What only runs with prices have numbers for."""
 
 _MOST_SAME: Final = 10
-"""So many goals without a difference are named: there may be one for each of hundreds of services."""
+_MOST_TOLD: Final = 4
+"""So many goals are named in a line, and so many differences each way told: there may be hundreds of services."""
 
 Standing = Literal["better", "worse", "no difference", "baseline", "unknown"]
 
@@ -191,8 +192,7 @@ def _summary(
         return f"{baseline} is the only candidate: there is nothing to compare it with."
     if recommended != baseline:
         better = [goal for goal in goals if _outcome(goal, recommended).against == "better"]
-        texts = [_worded(recommended, baseline, goal, metrics, differences) for goal in better]
-        gains = "; ".join(text for text in texts if text)
+        gains = "; ".join(_told([differences[recommended, baseline, goal.metric] for goal in better], metrics))
         if baseline not in keeping:
             gains = f"it keeps all limits, {baseline} does not" + (f"; {gains}" if gains else "")
         return f"{recommended} is better than {baseline}: {gains}."
@@ -200,7 +200,8 @@ def _summary(
         found = [differences.get((name, baseline, goal.metric)) for goal in goals for name in others]
         unsure = dict.fromkeys(metrics[each.metric].title for each in found if each is not None and each.is_indicative)
         if unsure:
-            return f"No difference shown: the seeds do not rule one out in {', '.join(unsure)}; more of them may tell."
+            named = some_of(list(unsure), _MOST_SAME)
+            return f"No difference shown: the seeds do not rule one out in {named}; more of them may tell."
         return f"No difference: no candidate is better or worse than {baseline} on any goal."
     traded = [name for name in others if {"better", "worse"} <= set(_standings(name, goals))]
     if traded:
@@ -237,10 +238,8 @@ def _line(
     found = {goal.metric: differences.get((name, baseline, goal.metric)) for goal in goals}
     texts = []
     for outcome in ("better", "worse"):
-        for metric, each in found.items():
-            if each is not None and each.outcome == outcome:
-                unsure = " (indicative: too few seeds)" if each.is_indicative else ""
-                texts.append(f"{metrics[metric].title} {outcome}, {against(each, metrics[metric])}{unsure}")
+        differing = [each for each in found.values() if each is not None and each.outcome == outcome]
+        texts += _told(differing, metrics, f" {outcome},")
     for word, is_open in (("no difference in", False), ("no difference shown in", True)):
         same = [
             metrics[metric].title
@@ -249,7 +248,7 @@ def _line(
         ]
         texts += [f"{word} {some_of(same, _MOST_SAME)}"] if same else []
     unknown = [metrics[metric].title for metric, each in found.items() if each is None]
-    texts += [f"{', '.join(unknown)} unknown"] if unknown else []
+    texts += [f"{some_of(unknown, _MOST_SAME)} unknown"] if unknown else []
     missed = [metrics[goal.metric].title for goal in goals if _outcome(goal, name).passes is False]
     texts += [f"misses the limit of {', '.join(missed)}"] if missed else []
     for goal in goals:
@@ -260,15 +259,12 @@ def _line(
     return f"{name}: {'; '.join(texts)}."
 
 
-def _worded(
-    name: str,
-    baseline: str,
-    goal: GoalReport,
-    metrics: Mapping[str, MetricReport],
-    differences: Differences,
-) -> str:
-    found = differences.get((name, baseline, goal.metric))
-    if found is None:
-        return ""
-    unsure = " (indicative: too few seeds)" if found.is_indicative else ""
-    return f"{metrics[goal.metric].title} {against(found, metrics[goal.metric])}{unsure}"
+def _told(differences: Sequence[Difference], metrics: Mapping[str, MetricReport], word: str = "") -> list[str]:
+    """Differences of one outcome: the first ones with their figures, after `word`; then the names of the others."""
+    texts = [
+        f"{metrics[each.metric].title}{word} {against(each, metrics[each.metric])}"
+        + " (indicative: too few seeds)" * each.is_indicative
+        for each in differences[:_MOST_TOLD]
+    ]
+    others = [metrics[each.metric].title for each in differences[_MOST_TOLD:]]
+    return [*texts, f"also {differences[0].outcome} in {some_of(others, _MOST_SAME)}"] if others else texts

@@ -38,6 +38,8 @@ _USUAL: Final = (
     "nodes.peak",
 )
 CHANGES: Final = 6
+GOALS: Final = 12
+"""So many goals are shown at once."""
 
 
 def build(comparison: ComparisonReport) -> Markup:
@@ -89,8 +91,18 @@ def _recommendation(comparison: ComparisonReport) -> Markup:
 def headline_metrics(comparison: ComparisonReport) -> list[str]:
     """The metrics of the cards: those that there are numbers for."""
     known = {name for one in comparison.candidates for name in one.metrics} & set(metrics_by_name(comparison))
-    wanted = dict.fromkeys((*(goal.metric for goal in comparison.goals), *_USUAL))
+    wanted = dict.fromkeys((*(goal.metric for goal in _most_telling(comparison.goals, HEADLINES)), *_USUAL))
     return [name for name in wanted if name in known][:HEADLINES]
+
+
+def _most_telling(goals: Sequence[GoalReport], most: int) -> list[GoalReport]:
+    """So many of them, in their order: rather those with a limit or a difference."""
+
+    def is_dull(goal: GoalReport) -> bool:
+        return goal.limit is None and not any(each.against in {"better", "worse"} for each in goal.outcomes)
+
+    chosen = {goal.metric for goal in sorted(goals, key=is_dull)[:most]}
+    return [goal for goal in goals if goal.metric in chosen]
 
 
 # ---- cards ---------------------------------------------------------------------------------------------------------
@@ -183,10 +195,22 @@ def _against(mine: Difference, metric: MetricReport, reach: float) -> Markup:
 def _goals(comparison: ComparisonReport) -> Child:
     if not comparison.goals:
         return None
+    shown = _most_telling(comparison.goals, GOALS)
+    others = [goal for goal in comparison.goals if goal not in shown]
+    more = tag("details", tag("summary", counted(len(others), "other goal")), _table(comparison, others, "Other goals"))
+    return (
+        tag("h3", "Goals"),
+        tag("p", "The most important first."),
+        _table(comparison, shown, "Goals"),
+        more if others else None,
+    )
+
+
+def _table(comparison: ComparisonReport, goals: Sequence[GoalReport], label: str) -> Markup:
     metrics = metrics_by_name(comparison)
     names = [one.name for one in comparison.candidates]
     rows: list[list[Child]] = []
-    for goal in comparison.goals:
+    for goal in goals:
         metric = metrics.get(goal.metric)
         unit = metric.unit if metric is not None else ""
         cells = {outcome.candidate: _outcome(outcome, unit, len(comparison.seeds)) for outcome in goal.outcomes}
@@ -197,11 +221,7 @@ def _goals(comparison: ComparisonReport) -> Child:
                 listed(list(goal.best)) or "–",
             ]
         )
-    return (
-        tag("h3", "Goals"),
-        tag("p", "The most important first."),
-        table(["goal", *names, "best"], rows, label="Goals", numbers=False),
-    )
+    return table(["goal", *names, "best"], rows, label=label, numbers=False)
 
 
 def _goal_title(goal: GoalReport, metric: MetricReport | None) -> Child:

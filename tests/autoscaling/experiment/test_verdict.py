@@ -297,3 +297,15 @@ def test_a_rare_disaster_is_not_called_the_same() -> None:
 def test_one_seed_does_not_rule_out_a_difference() -> None:
     numbers = {"today": {"waiting.p95": [30.0]}, "other": {"waiting.p95": [30.0]}}
     assert judged(numbers, WAIT)[0].summary.startswith("No difference shown: the seeds do not rule one out")
+
+
+def test_of_many_differences_the_first_are_told_and_the_others_named(monkeypatch: pytest.MonkeyPatch) -> None:
+    names = [f"latency.s{number}" for number in range(20)]
+    for name in names:
+        metric = MetricReport(name=name, title=name[8:], group="service", unit="s", better="lower", definition="")
+        monkeypatch.setitem(METRICS, name, metric)
+    numbers = {who: {name: [value] * 6 for name in names} for who, value in (("today", 10.0), ("fast", 5.0))}
+    found, _ = judged(numbers, *(Goal(metric=name) for name in names))
+    for text in (found.summary, found.lines[0]):
+        assert text.count("6 of 6 seeds better") == 4
+        assert text.endswith("; also better in s4, s5, s6, s7, s8, s9, s10, s11, s12, s13 and 6 more.")
