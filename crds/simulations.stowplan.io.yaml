@@ -2732,8 +2732,8 @@ spec:
                 minimum: 1
                 format: int32
               goals:
-                description: 'What candidates are judged by, the most important first. None: cost, waiting.p95, stuck, sloMisses,
-                  jobsFailed, unserved, each slo.NAME.'
+                description: 'What candidates are judged by, the most important first. None: cost, waiting, and what guards
+                  against harm (docs/compare.md).'
                 type: array
                 items:
                   description: What counts. The first goal is the most important one.

@@ -198,6 +198,7 @@ def _waiting(pods: Pods, report: RunReport) -> Iterator[tuple[str, float | None]
         yield f"pending.{name}", wait_quantile(until_placed, share) or 0.0
     yield "neverScheduled", sum(not wait.is_over for wait in until_placed)
     yield "stuck", pods.stuck(report.reached) + sum(each.never_made for each in report.workloads)
+    yield "unavailable", sum(each.unavailable_seconds for each in report.workloads) / _HOUR
     yield "neverReady", report.waiting.never_ready
 
 

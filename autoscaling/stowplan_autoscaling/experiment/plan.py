@@ -15,6 +15,7 @@ from stowplan_autoscaling.resources.measures import CURRENCY
 from stowplan_autoscaling.resources.simulation import MAX_SEED
 
 from .cell import Cell
+from .usual_goals import usual_goals
 
 if TYPE_CHECKING:
     from stowplan_scheduler.framework.handle import PluginFactory
@@ -100,7 +101,7 @@ def plan_of(
     _check_goals(source, spec.goals, loaded)
     _check_currencies(source, loaded)
     baseline = spec.baseline or spec.candidates[0].name
-    goals = spec.goals or _usual_goals(loaded[baseline])
+    goals = spec.goals or usual_goals(loaded[baseline], loaded.values())
     if any(goal.measure.unit == CURRENCY for goal in goals):
         _check_free_nodes(source, loaded)
     # Seed by seed, so that what is finished when a run is interrupted can be compared.
@@ -118,29 +119,8 @@ def plan_of(
     )
 
 
-def _usual_goals(loaded: LoadedSimulation) -> tuple[Goal, ...]:
-    """Of whoever names none: cost, waiting, and objectives where there are any.
-
-    And work that is left undone: it makes a cluster cheap, and need not show in a percentile of waiting.
-    """
-    cost = ["cost"] if _has_prices(loaded) else []
-    names = [*cost, "waiting.p95", "stuck", *(["sloMisses"] if loaded.spec.slo else [])]
-    names += ["jobsFailed", "jobsCompleted"] if loaded.of("Job", "CronJob") else []
-    # Each for itself, or the one that is served least hides the others. What is under way at the end counts as not
-    # served: a percentage point more of that says nothing.
-    counted = [entry.name for entry in loaded.spec.demand if entry.trace is None]
-    served = [Goal(metric=f"unserved.{name}", tolerance="0.01") for name in counted]
-    # The number of misses is the same for an objective that is missed narrowly and for one that never holds.
-    held = [Goal(metric=f"slo.{objective.name}", tolerance="0.01") for objective in loaded.spec.slo]
-    return (*(Goal(metric=name) for name in names), *served, *held)
-
-
-def _has_prices(loaded: LoadedSimulation) -> bool:
-    return bool(loaded.pools or loaded.node_offers or loaded.prices.commitments)
-
-
 def _check_currencies(source: str, loaded: Mapping[str, LoadedSimulation]) -> None:
-    priced = [(name, each.prices.currency) for name, each in loaded.items() if _has_prices(each)]
+    priced = [(name, each.prices.currency) for name, each in loaded.items() if each.has_prices]
     for (other, wanted), (name, currency) in pairwise(priced):
         if currency != wanted:
             message = f"are in {currency}, those of {other} in {wanted}: all candidates must have one currency"
@@ -149,7 +129,7 @@ def _check_currencies(source: str, loaded: Mapping[str, LoadedSimulation]) -> No
 
 def _check_free_nodes(source: str, loaded: Mapping[str, LoadedSimulation]) -> None:
     """Who has more nodes without a price than another, or larger ones, would seem to save."""
-    free = [(name, _free_nodes(each)) for name, each in loaded.items() if _has_prices(each)]
+    free = [(name, _free_nodes(each)) for name, each in loaded.items() if each.has_prices]
     for (name, mine), (other, theirs) in permutations(free, 2):
         if names := [node for node, capacity in mine.items() if theirs.get(node) != capacity]:
             message = (

@@ -91,6 +91,11 @@ class LoadedSimulation:
         """Whether one of its objects is a node of a pool."""
         return manifest.kind == "Node" and any(manifest.name in pool.given for pool in self.pools)
 
+    @property
+    def has_prices(self) -> bool:
+        """Whether a run of it has a cost."""
+        return bool(self.pools or self.node_offers or self.prices.commitments)
+
     def of(self, *kinds: str) -> tuple[Manifest, ...]:
         """The objects of some kinds, in order."""
         return tuple(manifest for manifest in self.objects if manifest.kind in kinds)

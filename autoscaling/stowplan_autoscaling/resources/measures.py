@@ -130,7 +130,16 @@ MEASURES: Final[tuple[Measure, ...]] = (
         _WAIT,
         "pods",
         LOWER,
-        "Pods without a node, and replicas without a pod, for the last 10 minutes of the run or longer.",
+        "Pods without a node, and replicas without a pod, for the last 10 minutes of the run or longer; for pods of "
+        "DaemonSets see unavailable.",
+    ),
+    Measure(
+        "unavailable",
+        "replica-hours unavailable",
+        _WAIT,
+        "h",
+        LOWER,
+        "Hours of replicas, daemons among them, that were wanted and not ready for 10 minutes on end or longer.",
     ),
     Measure("neverReady", "never ready", _WAIT, "pods", LOWER, "Pods that were not ready by their end."),
     Measure("sloMisses", "objectives missed", _SERVICE, "count", LOWER, "Entries of spec.slo that were not met."),
@@ -153,7 +162,15 @@ MEASURES: Final[tuple[Measure, ...]] = (
     ),
     Measure("preempted", "preempted", _RISK, "pods", LOWER, "Pods that were removed for others of higher priority."),
     Measure("oomKills", "OOM kills", _RISK, "count", LOWER, "Containers that were killed for memory."),
-    Measure("throttled", "throttled", _RISK, "core s", LOWER, "Core seconds that containers wanted and did not get."),
+    Measure(
+        "throttled",
+        "throttled",
+        _RISK,
+        "core s",
+        LOWER,
+        "Core seconds that limits refused. While work waits, a pod wants all the cores that it could use: this is more "
+        "than the work that is missing, and grows with the node.",
+    ),
     Measure(
         "jobsFailed",
         "Jobs failed",

@@ -92,8 +92,8 @@ class SimulationSpec(Part):
     baseline: str = option("", "Candidate that the others are compared with. Empty: the first one.", max_length=63)
     seeds: int = option(5, "Runs of each candidate, with spec.seed, spec.seed + 1 and so on.", ge=1, le=1000)
     goals: Goals = parts(
-        "What candidates are judged by, the most important first. None: cost, waiting.p95, stuck, sloMisses, "
-        "jobsFailed, unserved, each slo.NAME.",
+        "What candidates are judged by, the most important first. None: cost, waiting, and what guards against harm "
+        "(docs/compare.md).",
         max_length=50,
     )
     sampling: Sampling = option({}, "Rows of the results.")

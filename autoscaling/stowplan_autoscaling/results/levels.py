@@ -114,6 +114,33 @@ class Share:
         return replace(found, minimum=min(found.minimum, mean), mean=mean, maximum=max(found.maximum, mean))
 
 
+class Lasting:
+    """The integral of a whole number, without what holds for less than `least` seconds on end.
+
+    Each unit counts for itself: a 1 that lasts counts throughout, also while the number is 3 for a moment.
+    """
+
+    __slots__ = ("_area", "_least", "_since")
+
+    def __init__(self, least: float) -> None:
+        self._least = least
+        self._area = 0.0
+        self._since: list[float] = []
+        """Since when the number has been at least 1, 2, and so on."""
+
+    def set(self, seconds: float, value: int) -> None:
+        """From now on it is this, at least 0."""
+        self._area += self._area_of(self._since[value:], seconds)
+        self._since[value:] = [seconds] * (value - len(self._since))
+
+    def area(self, until: float) -> float:
+        """Up to `until`."""
+        return self._area + self._area_of(self._since, until)
+
+    def _area_of(self, units: Sequence[float], until: float) -> float:
+        return sum(until - since for since in units if until - since >= self._least)
+
+
 class Curve:
     """The mean of a number in each sixtieth of a run."""
 

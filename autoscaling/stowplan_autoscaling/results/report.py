@@ -64,7 +64,8 @@ class Level(ReportPart, frozen=True, kw_only=True):
 class WorkloadReport(ReportPart, frozen=True, kw_only=True):
     """One workload. `curve`: ready pods, the mean of each sixtieth of the run; shorter if it was stopped.
 
-    `never_made`: replicas without a pod at the end, if there have been such for ten minutes.
+    `never_made`: replicas without a pod at the end, if there have been such for ten minutes. `unavailable_seconds`:
+    replicas that were wanted and not ready for ten minutes on end or longer, times how long; 0 for Jobs.
     """
 
     workload: str
@@ -74,6 +75,7 @@ class WorkloadReport(ReportPart, frozen=True, kw_only=True):
     cpu_used: Level
     pods_created: int
     never_made: int = 0
+    unavailable_seconds: float = 0.0
     throttled_core_seconds: float
     oom_kills: int
     evictions: int

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 from functools import reduce
-from operator import add, gt, lt
+from operator import add, gt, lt, sub
 
-from .levels import Counted, Curve, Held, Share, Values, rounded
+from .levels import Counted, Curve, Held, Lasting, Share, Values, rounded
 from .records import (
     AttemptRecord,
     AutoscalerSample,
@@ -74,7 +74,9 @@ class WorkloadTally:
         self._name = name
         self._replicas, self._ready, self._pending, self._cpu = Held(), Held(), Held(), Held()
         self._curve = Curve(duration)
-        self._created = self._lacking = 0
+        self._created = self._lacking = self._short = 0
+        self._unavailable = None if name.startswith(("Job ", "CronJob ")) else Lasting(STUCK)
+        """Not of Jobs: where they keep coming, some pod is always starting."""
         self._complete_at = duration
         """When all its replicas had a pod last; its first sample if they never had."""
         self._counts: Counter[str] = Counter()
@@ -89,6 +91,11 @@ class WorkloadTally:
         self._pending.follow(times, pending)
         self._cpu.follow(times, cpu)
         self._curve.follow(times, ready)
+        if self._unavailable is not None:
+            for seconds, short in zip(times, map(sub, replicas, ready), strict=True):
+                if short != self._short:
+                    self._short = short
+                    self._unavailable.set(seconds, max(short, 0))
         self._lacking = rows[-1].replicas - rows[-1].pods
         before = min(self._complete_at, rows[0].seconds)
         self._complete_at = next((row.seconds for row in reversed(rows) if row.pods >= row.replicas), before)
@@ -115,6 +122,7 @@ class WorkloadTally:
             cpu_used=self._cpu.level(until),
             pods_created=self._created,
             never_made=max(self._lacking, 0) if until - self._complete_at >= STUCK else 0,
+            unavailable_seconds=0.0 if self._unavailable is None else rounded(self._unavailable.area(until)),
             throttled_core_seconds=rounded(self._throttled),
             oom_kills=self._counts["oom_kills"],
             evictions=self._counts["evictions"],

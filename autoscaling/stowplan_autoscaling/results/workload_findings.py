@@ -17,7 +17,7 @@ BLIND_SYNCS: Final = 20
 def workload_findings(
     workloads: Sequence[WorkloadReport], autoscalers: Sequence[AutoscalerReport], jobs_failed: int
 ) -> Iterator[str]:
-    """Jobs that failed, replicas that were never made, and autoscalers without metrics; one sentence each."""
+    """Jobs that failed, replicas never made or long not ready, kills, autoscalers without metrics: a sentence each."""
     if jobs_failed:
         yield f"Jobs have failed or were replaced: {jobs_failed:,} in all; pods.csv says how their pods ended"
     short = [each for each in workloads if each.never_made]
@@ -26,6 +26,19 @@ def workload_findings(
             f"replicas of {some_of([each.workload for each in short])} were never made: "
             f"{sum(each.never_made for each in short):,} at the end; a quota may refuse them (FailedCreate in "
             "events.jsonl), or a StatefulSet wait for the pod before"
+        )
+    down = [each for each in workloads if each.unavailable_seconds]
+    if down:
+        yield (
+            f"replicas of {some_of([each.workload for each in down])} were wanted and not ready for ten minutes on end "
+            f"or longer: {sum(each.unavailable_seconds for each in down) / 60:,.0f} min of a replica in all; "
+            "series/workloads.csv says when"
+        )
+    killed = [each for each in workloads if each.oom_kills]
+    if killed:
+        yield (
+            f"containers of {some_of([each.workload for each in killed])} were killed for memory: "
+            f"{sum(each.oom_kills for each in killed):,} in all; OOMKilling in events.jsonl says why"
         )
     blind = [each for each in autoscalers if _failed(each) >= max(BLIND_SYNCS, BLIND_SHARE * each.syncs)]
     if blind:

@@ -134,7 +134,8 @@ def test_pods_that_wait_to_the_end_are_a_finding_whatever_the_reason(tmp_path: P
     """Here a daemon leaves three of four cores."""
     large = deployment(replicas=2, resources={"requests": {"cpu": "3500m"}})
     played = play(tmp_path, pooled(large, daemon_set(), engine=engine, duration="20m"))
-    (finding,) = played.report.findings
+    finding, unavailable = played.report.findings
+    assert "were wanted and not ready" in unavailable
     assert finding.startswith(f"pods of {WEB} are stuck without a node at the end: 2 in all, the longest for 20 min")
 
 

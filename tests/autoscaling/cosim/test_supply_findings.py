@@ -28,7 +28,8 @@ def test_a_total_stock_out_is_a_finding(engine: str, tmp_path: Path) -> None:
 def test_a_pool_whose_machines_never_register_is_a_finding(engine: str, tmp_path: Path) -> None:
     """The second machine is asked for after a quarter of an hour, and is still on its way at the end."""
     played = play(tmp_path, pooled(deployment(), engine=engine, duration="20m", provider={"failures": 1}))
-    finding, stuck = played.report.findings
+    finding, stuck, unavailable = played.report.findings
+    assert "were wanted and not ready" in unavailable
     assert "stuck without a node" in stuck
     assert finding == (
         "pool general: no new machine became a node, for 20 min; launched, and given up after 15 min without a "
@@ -71,6 +72,10 @@ def test_pods_that_no_pool_can_take_are_a_finding(engine: str, tmp_path: Path) -
         (
             "no pool can take pods of Deployment shop/big: general: requests more cpu than m4 has; pods that waited "
             "for a node: 2 in all, the longest for 10 min"
+        ),
+        (
+            "replicas of Deployment shop/big were wanted and not ready for ten minutes on end or longer: 20 min of a "
+            "replica in all; series/workloads.csv says when"
         ),
     )
 

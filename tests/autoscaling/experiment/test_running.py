@@ -11,7 +11,6 @@ from typing import Any
 import msgspec
 import pytest
 
-from autoscaling.cosim.scenes import deployment, scene, steps, visits
 from stowplan_autoscaling.experiment import (
     Cell,
     CellResult,
@@ -127,29 +126,12 @@ def test_all_candidates_are_checked_before_any_runs(tmp_path: Path) -> None:
 def test_without_goals_it_is_about_waiting_and_objectives(tmp_path: Path) -> None:
     """And about cost, where there are prices."""
     slo = [{"name": "fast", "demand": "visits", "latency": "1s"}]
+    always = ["waiting.p95", "stuck", "unavailable", "oomKills", "evictions", "underProvisioned"]
     names = [goal.metric for goal in plan_of(written(tmp_path, goals=[], slo=slo)).goals]
-    assert names == ["waiting.p95", "stuck", "sloMisses", "unserved.visits", "slo.fast"]
+    assert names == [*always, "sloMisses", "unserved.visits", "slo.fast"]
     priced = {"nodeGroups": [{"name": "plain", "count": 2, "capacity": {"cpu": "4", "memory": "8Gi"}, "price": "0.2"}]}
     plan = plan_of(written(tmp_path, goals=[], cluster=priced, candidates=[{"name": "today"}]))
-    assert [goal.metric for goal in plan.goals] == ["cost", "waiting.p95", "stuck", "unserved.visits"]
-
-
-def test_a_demand_that_nobody_serves_does_not_hide_what_a_candidate_drops_of_another(tmp_path: Path) -> None:
-    """300 requests a second need three cores, and the small node has two."""
-    load = steps(("0s", 300))
-    small = {"name": "small", "spec": {"cluster": {"nodeGroups": {"node": {"capacity": {"cpu": "2"}}}}}}
-    document = scene(
-        deployment(),
-        deployment("off", replicas=0),
-        demand=[visits(load), visits(load, "off", "lost")],
-        cpu="4",
-        settle="1m",
-        seeds=2,
-        candidates=[{"name": "today"}, small],
-    )
-    report = compare(plan_of(write(tmp_path, document)), str(tmp_path / "out"), InProcess())
-    standings = {goal.metric: goal.outcomes[1].against for goal in report.goals}
-    assert (standings["unserved.visits"], standings["unserved.lost"]) == ("worse", "no difference")
+    assert [goal.metric for goal in plan.goals] == ["cost", *always, "unserved.visits", "latency.visits"]
 
 
 def test_a_comparison_has_bands_differences_and_a_verdict(finished: tuple[Plan, Path]) -> None:

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.results.levels import Counted, Curve, Held, Values
+from stowplan_autoscaling.results.levels import Counted, Curve, Held, Lasting, Values
 from stowplan_autoscaling.results.report import CURVE_BINS, Distribution, Level, WorkCounts
 
 
@@ -131,3 +131,11 @@ def test_a_distribution_takes_in_what_came_since_it_was_asked_for() -> None:
     assert values.distribution().maximum == 4
     values.add(8)
     assert values.distribution() == Distribution(count=2, mean=6, p50=4, p90=8, p99=8, maximum=8)
+
+
+def test_what_does_not_last_is_left_out_unit_by_unit() -> None:
+    """At least 10 s: the first unit from 0 to 30 and from 35 on, the second from 15 to 25; the third is too short."""
+    lasting = Lasting(10)
+    for seconds, value in ((0, 1), (15, 3), (20, 2), (25, 1), (30, 0), (35, 1)):
+        lasting.set(seconds, value)
+    assert [lasting.area(until) for until in (44, 45)] == [40, 50]
