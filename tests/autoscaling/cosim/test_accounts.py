@@ -304,3 +304,11 @@ def test_kills_that_settling_hides_are_a_warning(tmp_path: Path, settle: str, ex
     assert sum("need 300Mi to start and have a limit of 256Mi" in each for each in report.warnings) == warnings
     assert len(report.warnings) == warnings
     assert bool(report.contention.oom_kills) == (settle == "0s")
+
+
+@pytest.mark.parametrize(("name", "seconds"), [("Deployment shop/web", 1200), ("Job shop/work", 0), ("CronJob a/b", 0)])
+def test_pods_of_jobs_that_keep_starting_are_not_unavailable(name: str, seconds: int) -> None:
+    """Two of five are not ready for ten minutes."""
+    tally = WorkloadTally(name, 600)
+    tally.take([WorkloadSample(0, name, 5, 5, 0, 2, 3, 0, 0.0, 0.0, 0, 0, 0.0)])
+    assert tally.report(600).unavailable_seconds == seconds

@@ -99,3 +99,9 @@ def test_an_autoscaler_that_may_not_scale_has_no_pods_that_wait(tmp_path: Path) 
 def test_pods_that_are_evicted_for_nothing(tmp_path: Path) -> None:
     short = {"nodePools": {"general": {"disruption": {"expireAfter": "10m"}}}}
     assert "evictions" in harm(compared(tmp_path, pooled(deployment(), duration="30m"), spec=short))
+
+
+def test_fixed_replicas_can_be_better_than_an_autoscaler(tmp_path: Path) -> None:
+    """Though they have no number for under-provisioning."""
+    document = scene(deployment(), hpa(), demand=[visits(steps(("0s", 10)))])
+    assert harm(cheaper(tmp_path, document, workloads={"objects": [deployment()]})) == []
