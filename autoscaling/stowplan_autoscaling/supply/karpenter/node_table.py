@@ -171,7 +171,7 @@ class NodeTable:
             known = np.full(len(self.node_rows), _LAST, dtype=np.int64)
             for column, amount in demand:
                 known = np.minimum(known, self.column(column) // amount)
-            known = np.where(self.sound, np.maximum(known, 0), 0)
+            known = np.where(self.sound, known.clip(min=0), 0)
             known.setflags(write=False)
             self._pod_counts[demand] = known
         return known

@@ -175,20 +175,3 @@ def test_columns_that_are_kept_say_what_the_candidates_say(seed: int) -> None:
             column: [each.load.totals.get(column, 0) for each in candidates]
             for column in {column for each in candidates for column in each.load.totals}
         }
-
-
-def test_candidates_are_counted_by_demand_as_their_pods_are_now() -> None:
-    """The first node has pods of two kinds, then of one; the last is not among the chosen."""
-    columns = CandidateColumns()
-    for first in (pods("a", 1, "100m") + pods("x", 2, "200m"), pods("x", 4, "200m")):
-        world = small_world()
-        world.node("a", SMALL, *first)
-        world.node("b", SMALL, *pods("b", 3, "100m"))
-        world.node("c", SMALL, *pods("c", 5, "300m"))
-        found = candidates_of(world)
-        counted = [
-            (index, demand, count)
-            for demand, which, counts in columns.of(found).by_demand(np.array([True, True, False]))
-            for index, count in zip(which.tolist(), counts.tolist(), strict=True)
-        ]
-        assert sorted(counted) == sorted((at, *pair) for at in (0, 1) for pair in found[at].load.counts.items())

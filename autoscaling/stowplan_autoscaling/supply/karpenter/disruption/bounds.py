@@ -9,11 +9,13 @@ makes it harder, so nothing that works is ever left out.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 
 import numpy as np
 from numpy.typing import NDArray
 
+from stowplan_autoscaling.supply.karpenter.amounts import Demand
 from stowplan_autoscaling.supply.karpenter.instance_types import Column, Mask
 from stowplan_autoscaling.supply.karpenter.room import Spare
 from stowplan_autoscaling.supply.karpenter.scheduler import Catalogue
@@ -84,7 +86,7 @@ def are_hopeless_alone(
     hopeless = _have_no_machine(catalogue, needed, candidates)
     # A full cluster has much room in all, in pieces that no pod fits into: pods are counted where sums leave hope.
     stranded = {column: np.zeros(len(rows), np.int64) for column in needed}
-    for demand, which, own in candidates.by_demand(~hopeless):
+    for demand, (which, own) in _by_demand(candidates, ~hopeless).items():
         room = [each.holds(demand) for each in rooms]
         pods = _lacking(own, others.counts.get(demand, 0), room, rows[which], candidates.have_begun[which])
         for column, amount in demand:
@@ -96,8 +98,18 @@ def are_hopeless_alone(
 def _lacking(own: Column, others: int, room: Sequence[Spare], rows: NDArray[np.intp], have_begun: Mask) -> Column:
     """What finds no place if each of `rows` goes alone. `room`: on all nodes, initialized and settled ones."""
     everywhere, initialized, settled = (each.without_each(rows) for each in room)
-    found: Column = np.maximum(own - np.minimum(np.where(have_begun, settled, initialized), everywhere - others), 0)
+    found: Column = np.maximum(own - np.where(have_begun, settled, initialized), own + others - everywhere).clip(min=0)
     return found
+
+
+def _by_demand(candidates: Selection, chosen: Mask) -> dict[Demand, tuple[Column, Column]]:
+    """Which of the chosen candidates have pods that demand this, and how many."""
+    found: defaultdict[Demand, list[int]] = defaultdict(list)
+    loads = candidates.loads
+    for index in true_at(chosen).tolist():
+        for demand, count in loads[index].counts.items():
+            found[demand] += index, count
+    return {demand: (np.array(pairs[::2]), np.array(pairs[1::2])) for demand, pairs in found.items()}
 
 
 def _have_no_machine(catalogue: Catalogue, needed: dict[int, Column], candidates: Selection) -> Mask:
