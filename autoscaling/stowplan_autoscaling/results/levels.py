@@ -128,10 +128,13 @@ class Lasting:
         self._since: list[float] = []
         """Since when the number has been at least 1, 2, and so on."""
 
-    def set(self, seconds: float, value: int) -> None:
-        """From now on it is this, at least 0."""
-        self._area += self._area_of(self._since[value:], seconds)
-        self._since[value:] = [seconds] * (value - len(self._since))
+    def follow(self, times: Sequence[float], values: Sequence[int]) -> None:
+        """Set it at each of some times, in their order; values are at least 0."""
+        since = self._since
+        for seconds, value in zip(times, values, strict=True):
+            if value != len(since):
+                self._area += self._area_of(since[value:], seconds)
+                since[value:] = [seconds] * (value - len(since))
 
     def area(self, until: float) -> float:
         """Up to `until`."""

@@ -74,7 +74,7 @@ class WorkloadTally:
         self._name = name
         self._replicas, self._ready, self._pending, self._cpu = Held(), Held(), Held(), Held()
         self._curve = Curve(duration)
-        self._created = self._lacking = self._short = 0
+        self._created = self._lacking = 0
         self._unavailable = None if name.startswith(("Job ", "CronJob ")) else Lasting(STUCK)
         """Not of Jobs: where they keep coming, some pod is always starting."""
         self._complete_at = duration
@@ -92,10 +92,7 @@ class WorkloadTally:
         self._cpu.follow(times, cpu)
         self._curve.follow(times, ready)
         if self._unavailable is not None:
-            for seconds, short in zip(times, map(sub, replicas, ready), strict=True):
-                if short != self._short:
-                    self._short = short
-                    self._unavailable.set(seconds, max(short, 0))
+            self._unavailable.follow(times, [max(short, 0) for short in map(sub, replicas, ready)])
         self._lacking = rows[-1].replicas - rows[-1].pods
         before = min(self._complete_at, rows[0].seconds)
         self._complete_at = next((row.seconds for row in reversed(rows) if row.pods >= row.replicas), before)

@@ -136,6 +136,5 @@ def test_a_distribution_takes_in_what_came_since_it_was_asked_for() -> None:
 def test_what_does_not_last_is_left_out_unit_by_unit() -> None:
     """At least 10 s: the first unit from 0 to 30 and from 35 on, the second from 15 to 25; the third is too short."""
     lasting = Lasting(10)
-    for seconds, value in ((0, 1), (15, 3), (20, 2), (25, 1), (30, 0), (35, 1)):
-        lasting.set(seconds, value)
+    lasting.follow((0, 15, 20, 25, 30, 35), (1, 3, 2, 1, 0, 1))
     assert [lasting.area(until) for until in (44, 45)] == [40, 50]
