@@ -23,7 +23,7 @@ def unusable_pools(pools: Sequence[Pool], objects: Sequence[Manifest], demands: 
     """A warning for each such pool, with what keeps the first workload off it."""
     if not pools:
         return
-    pods = list(workload_pods(objects, demands))
+    pods = list(_pods(objects, demands))
     if not pods:
         return
     for index, pool in enumerate(pools):
@@ -38,7 +38,7 @@ def unusable_pools(pools: Sequence[Pool], objects: Sequence[Manifest], demands: 
 def groups_over_zones(pools: Sequence[Pool], objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[str]:
     """A warning for each pool of the Cluster Autoscaler with several zones whose pods are not free in their choice."""
     wide = [(index, pool) for index, pool in enumerate(pools) if len(pool.spec.zones) > 1]
-    picky = [(name, pod) for name, pod in workload_pods(objects, demands) if _minds_zones(pod)] if wide else []
+    picky = [(name, pod) for name, pod in _pods(objects, demands) if _minds_zones(pod)] if wide else []
     for index, pool in wide:
         name = next((name for name, pod in picky if not problem_of(pod, pool)), None)
         if name is not None:
@@ -63,24 +63,25 @@ def _minds_zones(pod: Pod) -> bool:
     return ZONE_LABEL in keys
 
 
-def workload_pods(objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[tuple[str, Pod]]:
+def _pods(objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[tuple[str, Pod]]:
     """A pod of each workload. Those of DaemonSets are no reason for a node; what cannot be read is reported before."""
     for manifest in objects:
         if manifest.kind == "Pod":
-            yield manifest.described, _pod(manifest.value.get("metadata") or {}, manifest.value.get("spec") or {})
+            yield manifest.described, pod_of(manifest.value.get("metadata") or {}, manifest.value.get("spec") or {})
         elif manifest.kind != "DaemonSet":
             spec = manifest.value.get("spec") or {}
             spec = (spec.get("jobTemplate") or {}).get("spec") or spec
             template = spec.get("template") if isinstance(spec, dict) else None
             if isinstance(template, dict) and isinstance(template.get("spec"), dict):
-                yield manifest.described, _pod(template.get("metadata") or {}, template["spec"])
+                yield manifest.described, pod_of(template.get("metadata") or {}, template["spec"])
     for demand in demands:
         if demand.jobs is not None:
             template = (demand.jobs.template.get("spec") or {}).get("template") or {}
-            yield f"a Job of {demand.name}", _pod(template.get("metadata") or {}, template.get("spec") or {})
+            yield f"a Job of {demand.name}", pod_of(template.get("metadata") or {}, template.get("spec") or {})
 
 
-def _pod(metadata: Mapping[str, Any], spec: Mapping[str, Any]) -> Pod:
+def pod_of(metadata: Mapping[str, Any], spec: Mapping[str, Any]) -> Pod:
+    """A pod without a name, of a manifest or a template that has been checked."""
     names = {name: metadata[name] for name in ("labels", "annotations") if metadata.get(name)}
     return msgspec.convert({"metadata": names, "spec": spec}, Pod)
 

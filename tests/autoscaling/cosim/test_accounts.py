@@ -312,3 +312,12 @@ def test_pods_of_jobs_that_keep_starting_are_not_unavailable(name: str, seconds:
     tally = WorkloadTally(name, 600)
     tally.take([WorkloadSample(0, name, 5, 5, 0, 2, 3, 0, 0.0, 0.0, 0, 0, 0.0)])
     assert tally.report(600).unavailable_seconds == seconds
+
+
+def test_settling_hides_the_kills_of_daemons_too(tmp_path: Path) -> None:
+    target = {"kind": "DaemonSet", "namespace": "shop", "name": "agent"}
+    demand = visits(steps(("0s", 1)), memory="100Mi", startup={"memory": "200Mi"}) | {"target": target}
+    document = scene(daemon_set(resources={"limits": {"memory": "256Mi"}}), demand=[demand], settle="2m", duration="1m")
+    document["spec"]["kubelet"]["startups"] = [{"target": target, "median": "30s"}]
+    (warning,) = play(tmp_path, document).report.warnings
+    assert "DaemonSet shop/agent: its pods need 300Mi to start" in warning
