@@ -9,7 +9,7 @@ import pytest
 
 from benchmarks.run_features import FEATURES
 from benchmarks.run_rate import SIZES, Measured, Size, measure, simulation
-from stowplan_autoscaling.resources.load import parse_simulation
+from stowplan_autoscaling.loading.load import parse_simulation
 
 SMALL = Size(services=2, pods=6, cores=(0.5, 1.0), initial=1, period=120, seconds=30)
 

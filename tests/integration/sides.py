@@ -30,7 +30,7 @@ from stowplan_autoscaling.cluster.errors import (
 from stowplan_autoscaling.cluster.eviction import EvictionRefusedError, evict
 from stowplan_autoscaling.inputs.decode import KINDS
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.resources.typed import TYPES
+from stowplan_autoscaling.loading.typed import TYPES
 from stowplan_scheduler.objects import Node, ObjectMeta
 from stowplan_scheduler.timestamps import format_time
 

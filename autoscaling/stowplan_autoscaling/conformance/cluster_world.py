@@ -15,21 +15,21 @@ from stowplan_autoscaling.cluster.api_server import ApiServer
 from stowplan_autoscaling.cluster.client import Client
 from stowplan_autoscaling.cluster.controllers.deployment import DeploymentController
 from stowplan_autoscaling.cluster.controllers.disruption import DisruptionController
-from stowplan_autoscaling.cluster.controllers.horizontal import HorizontalPodAutoscalers
 from stowplan_autoscaling.cluster.controllers.pod_gc import QUARANTINE, PodGarbageCollector
 from stowplan_autoscaling.cluster.controllers.replica_set import ReplicaSetController
 from stowplan_autoscaling.cluster.feed import ChangeFeed
 from stowplan_autoscaling.cluster.informers import Informers
 from stowplan_autoscaling.cluster.objects.apps import Deployment
-from stowplan_autoscaling.cluster.objects.autoscaling import HorizontalPodAutoscaler
 from stowplan_autoscaling.cluster.objects.nodes import Node
 from stowplan_autoscaling.cluster.pods import FALSE, RUNNING, TRUE, ClusterPod
 from stowplan_autoscaling.cluster.scheduling import SchedulerProcess
 from stowplan_autoscaling.cluster.selector_index import SelectorIndex
-from stowplan_autoscaling.cluster.workload_columns import WorkloadColumns
 from stowplan_autoscaling.demand.points import Usage, UsageSpec
+from stowplan_autoscaling.hpa.loop import HorizontalPodAutoscalers
 from stowplan_autoscaling.hpa.objects import Scale
+from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
 from stowplan_autoscaling.hpa.sync import Outcome
+from stowplan_autoscaling.hpa.workload_columns import WorkloadColumns
 from stowplan_autoscaling.kernel import MILLISECOND, Kernel, nanoseconds, whole_seconds
 from stowplan_scheduler.config import KubeSchedulerConfiguration
 from stowplan_scheduler.conformance.scenario import First

@@ -18,7 +18,7 @@ from stowplan_scheduler.selectors import LabelQuery
 from .scenario_clock import EPOCH, EPS, seconds
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.cluster.workload_columns import WorkloadColumns
+    from stowplan_autoscaling.hpa.workload_columns import WorkloadColumns
 
     from .cluster_world import PodLife
     from .meter import Measurement, Meter

@@ -18,7 +18,6 @@ from stowplan_autoscaling.cluster.controllers.daemon_set import DaemonSetControl
 from stowplan_autoscaling.cluster.controllers.job import JobController, TtlAfterFinishedController
 from stowplan_autoscaling.cluster.controllers.stateful_set import StatefulSetController
 from stowplan_autoscaling.cluster.errors import NotFoundError
-from stowplan_autoscaling.cluster.objects.autoscaling import HorizontalPodAutoscaler
 from stowplan_autoscaling.cluster.objects.batch import (
     COMPLETION_INDEX,
     CronJob,
@@ -30,6 +29,7 @@ from stowplan_autoscaling.cluster.objects.daemon_set import DaemonSet
 from stowplan_autoscaling.cluster.objects.stateful_set import StatefulSet
 from stowplan_autoscaling.cluster.pods import FALSE, ClusterPod
 from stowplan_autoscaling.cluster.work_queue import WorkQueue
+from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
 from stowplan_autoscaling.hpa.validation import InvalidHPAError, admit
 from stowplan_autoscaling.kernel import whole_seconds
 from stowplan_scheduler.config import (

@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Any, Final
 
 from stowplan_autoscaling.cluster.kubelet import NO_DELAY, ApplicationModel, ContainerModel, Delay, fixed, probe_of
 from stowplan_autoscaling.cluster.kubelet.delays import LOG_NORMAL
+from stowplan_autoscaling.cosim.wiring import start_delay
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.resources.wiring import start_delay
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.resources import LoadedSimulation
-    from stowplan_autoscaling.resources.demand import RunTime
-    from stowplan_autoscaling.resources.settings import StartUp
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.spec.demand import RunTime
+    from stowplan_autoscaling.spec.settings import StartUp
 
 _TASK_KINDS: Final = ("Job", "CronJob")
 _TERMINATED: Final = 143

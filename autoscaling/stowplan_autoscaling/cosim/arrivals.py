@@ -11,16 +11,16 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.resources.loads import job_of
-from stowplan_autoscaling.resources.manifests import Manifest
-from stowplan_autoscaling.resources.typed import TYPES, typed_object
+from stowplan_autoscaling.loading.loads import job_of
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.typed import TYPES, typed_object
 from stowplan_scheduler.objects import key_of
 
 from .applications import Applications, RecordedDelay, Task, run_delay
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.demand import ObjectKey, Trace, TraceEvent
-    from stowplan_autoscaling.resources.demand import Demand, JobArrivals, TraceReplay
+    from stowplan_autoscaling.spec.demand import Demand, JobArrivals, TraceReplay
 
     from .pods import PodBook
     from .world import World

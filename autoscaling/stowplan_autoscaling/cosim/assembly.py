@@ -17,7 +17,6 @@ from stowplan_autoscaling.cluster.controllers.daemon_set import DaemonSetControl
 from stowplan_autoscaling.cluster.controllers.deployment import DeploymentController
 from stowplan_autoscaling.cluster.controllers.disruption import DisruptionController
 from stowplan_autoscaling.cluster.controllers.garbage_collector import DEPENDENTS, GarbageCollector
-from stowplan_autoscaling.cluster.controllers.horizontal import HorizontalPodAutoscalers
 from stowplan_autoscaling.cluster.controllers.job import JobController, TtlAfterFinishedController
 from stowplan_autoscaling.cluster.controllers.node_lifecycle import NodeLifecycleController
 from stowplan_autoscaling.cluster.controllers.pod_gc import PodGarbageCollector
@@ -33,8 +32,9 @@ from stowplan_autoscaling.cluster.objects.batch import COMPLETE, Job, finished_c
 from stowplan_autoscaling.cluster.scheduling import SchedulerProcess
 from stowplan_autoscaling.cluster.selector_index import SelectorIndex
 from stowplan_autoscaling.cluster.work_queue import TokenBucket
+from stowplan_autoscaling.cosim.wiring import eviction_rates, hpa_flags, image_catalog, kubelet_config
+from stowplan_autoscaling.hpa.loop import HorizontalPodAutoscalers
 from stowplan_autoscaling.kernel import Kernel
-from stowplan_autoscaling.resources.wiring import eviction_rates, hpa_flags, image_catalog, kubelet_config
 from stowplan_autoscaling.results import Recorder
 from stowplan_autoscaling.streams import Streams
 from stowplan_autoscaling.supply.provider import Provider
@@ -64,7 +64,7 @@ from .world import World
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.pods import ClusterPod
-    from stowplan_autoscaling.resources import LoadedSimulation
+    from stowplan_autoscaling.loading.load import LoadedSimulation
 
 KINDS: Final = (
     "Node",

@@ -8,11 +8,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.cluster.controllers.horizontal import SCALABLE
 from stowplan_autoscaling.cluster.errors import ApiError
-from stowplan_autoscaling.cluster.objects.autoscaling import HorizontalPodAutoscaler
 from stowplan_autoscaling.hpa.batch import asks_only_resources
 from stowplan_autoscaling.hpa.defaults import default_hpa
+from stowplan_autoscaling.hpa.loop import SCALABLE
 from stowplan_autoscaling.hpa.metrics import MetricsError, PodMetric
 from stowplan_autoscaling.hpa.objects import (
     ABLE_TO_SCALE,
@@ -29,10 +28,11 @@ from stowplan_autoscaling.hpa.objects import (
 from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscaler as ControllerHPA
 from stowplan_autoscaling.hpa.plan import metric_plan
 from stowplan_autoscaling.hpa.selector_text import parse_selector
+from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
 from stowplan_autoscaling.keda import ExternalTrigger, Keda, ScaledObject, TriggerReading, check_scaled_object
 from stowplan_autoscaling.keda.objects import NAME_LABEL
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.resources.autoscaler_checks import RESOURCES
+from stowplan_autoscaling.loading.checks.autoscalers import RESOURCES
 from stowplan_autoscaling.results import AutoscalerSample
 from stowplan_scheduler.objects import key_of
 from stowplan_scheduler.quantity import parse_quantity
@@ -43,7 +43,7 @@ from .waiting import Change
 if TYPE_CHECKING:
     from stowplan_autoscaling.hpa.sync import Outcome
     from stowplan_autoscaling.keda.objects import Event
-    from stowplan_autoscaling.resources.metrics import MetricSource
+    from stowplan_autoscaling.spec.metrics import MetricSource
     from stowplan_scheduler.objects import LabelSelector
     from stowplan_scheduler.selectors import LabelQuery
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.cluster.errors import NotFoundError
-from stowplan_autoscaling.resources.fault_checks import fault_nodes
+from stowplan_autoscaling.loading.checks.faults import fault_nodes
 from stowplan_autoscaling.supply.pools import POOL_LABEL
 from stowplan_scheduler.names import ZONE_LABEL
 
@@ -14,7 +14,7 @@ from .pods import DONE
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.kubelet import Kubelets
     from stowplan_autoscaling.cluster.node_faults import NodeFaults
-    from stowplan_autoscaling.resources.faults import Fault
+    from stowplan_autoscaling.spec.faults import Fault
 
     from .load_engine import LoadEngine
     from .pods import PodBook

@@ -19,7 +19,7 @@ from .members import Members
 from .roster import Floats, Ints, Roster
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.resources.demand import Demand
+    from stowplan_autoscaling.spec.demand import Demand
 
 Model = Service | WorkQueue
 Sample = ServiceSample | QueueSample

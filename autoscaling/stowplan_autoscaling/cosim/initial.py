@@ -11,9 +11,9 @@ from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.cluster.objects.conditions import condition_of
 from stowplan_autoscaling.cluster.pods import RUNNING, ClusterPod
 from stowplan_autoscaling.kernel import whole_seconds
-from stowplan_autoscaling.resources.autoscaler_checks import autoscaler_of, scaled_object_of
-from stowplan_autoscaling.resources.dumps import ages_of
-from stowplan_autoscaling.resources.typed import OWN_READERS, typed_object
+from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of, scaled_object_of
+from stowplan_autoscaling.loading.dumps import ages_of
+from stowplan_autoscaling.loading.typed import OWN_READERS, typed_object
 from stowplan_scheduler.objects import Namespace, ObjectMeta, controller_of
 from stowplan_scheduler.resources import CPU
 from stowplan_scheduler.timestamps import format_time, parse_time
@@ -23,8 +23,8 @@ from .autoscalers import stored_hpa
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.keda import ScaledObject
-    from stowplan_autoscaling.resources import LoadedSimulation
-    from stowplan_autoscaling.resources.manifests import Manifest
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.loading.manifests import Manifest
     from stowplan_autoscaling.supply.provider import Provider
 
     from .world import World

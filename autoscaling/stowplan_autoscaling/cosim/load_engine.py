@@ -21,9 +21,9 @@ import numpy as np
 
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.contention import NANO
+from stowplan_autoscaling.cosim.wiring import ceilings, service_model, start_delay, worker_model
 from stowplan_autoscaling.demand import Fleet, Service, WorkQueue
 from stowplan_autoscaling.kernel import MICROSECOND, SECOND, Timer
-from stowplan_autoscaling.resources.wiring import ceilings, service_model, start_delay, worker_model
 
 from .groups import Entry, Group, Model
 from .members import Member
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.kubelet import Kubelets
     from stowplan_autoscaling.demand.fleet_rows import Part
     from stowplan_autoscaling.metrics import UsageHistory
-    from stowplan_autoscaling.resources.demand import Demand
+    from stowplan_autoscaling.spec.demand import Demand
 
     from .applications import Applications
     from .division import Plan

@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.cosim.wiring import adapter_config, metrics_server_config, prometheus_config
 from stowplan_autoscaling.demand import WorkQueue
 from stowplan_autoscaling.kernel import SECOND, Timer
 from stowplan_autoscaling.metrics import (
@@ -26,7 +27,6 @@ from stowplan_autoscaling.metrics import (
     UsageHistory,
 )
 from stowplan_autoscaling.metrics.adapter import WhenStale
-from stowplan_autoscaling.resources.wiring import adapter_config, metrics_server_config, prometheus_config
 
 from .groups import Entry
 
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from stowplan_autoscaling.cluster.pods import ClusterPod
-    from stowplan_autoscaling.resources.metrics import MetricSource
+    from stowplan_autoscaling.spec.metrics import MetricSource
 
     from .load_engine import LoadEngine
     from .pods import PodBook, PodLife

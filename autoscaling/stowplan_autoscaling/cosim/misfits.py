@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from stowplan_autoscaling.resources.pool_use import problem_of
+from stowplan_autoscaling.loading.checks.pool_use import problem_of
 
 if TYPE_CHECKING:
     from stowplan_scheduler.objects import Pod, PodSpec

@@ -18,8 +18,8 @@ from stowplan_autoscaling.kernel import SECOND
 if TYPE_CHECKING:
     from stowplan_autoscaling.demand.fleet_rows import Part
     from stowplan_autoscaling.demand.latency import Response
-    from stowplan_autoscaling.resources.faults import Objective
     from stowplan_autoscaling.results import Recorder
+    from stowplan_autoscaling.spec.faults import Objective
 
     from .load_engine import LoadEngine
     from .world import World

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.demand import Fleet
     from stowplan_autoscaling.demand.fleet_rows import Part
     from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscaler, MetricSpec, MetricTarget
-    from stowplan_autoscaling.resources.metrics import MetricSource
+    from stowplan_autoscaling.spec.metrics import MetricSource
 
     from .groups import Group
     from .pods import PodBook

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
+from stowplan_autoscaling.cosim.loop_reports import loop_reports
 from stowplan_autoscaling.kernel import LivelockError
-from stowplan_autoscaling.resources.loop_reports import loop_reports
 from stowplan_autoscaling.results import INTERRUPTED, Recorder, ResultSink, RunHeader, RunReport, UnfinishedError
 
 from .assembly import Assembly
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.resources import LoadedSimulation
+    from stowplan_autoscaling.loading.load import LoadedSimulation
 
 
 def run(

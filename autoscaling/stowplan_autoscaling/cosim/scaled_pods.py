@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from stowplan_autoscaling.cluster.workload_columns import WorkloadColumns
+from stowplan_autoscaling.hpa.workload_columns import WorkloadColumns
 from stowplan_scheduler.cache.flags import true_at
 
 if TYPE_CHECKING:

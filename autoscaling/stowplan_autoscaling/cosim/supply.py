@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from stowplan_autoscaling.resources.supply_wiring import autoscaling_options
+from stowplan_autoscaling.cosim.supply_wiring import autoscaling_options
 from stowplan_autoscaling.results import SupplyRecord
 
 if TYPE_CHECKING:

@@ -11,9 +11,9 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.api_server import ApiServer
     from stowplan_autoscaling.cluster.client import Recorder as EventRecorder
     from stowplan_autoscaling.kernel import Kernel
-    from stowplan_autoscaling.resources import LoadedSimulation
-    from stowplan_autoscaling.resources.simulation import SimulationSpec
+    from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.results import Recorder
+    from stowplan_autoscaling.spec.simulation import SimulationSpec
     from stowplan_autoscaling.streams import Streams
 
 SOURCE = "stowplan"

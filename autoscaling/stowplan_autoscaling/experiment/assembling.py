@@ -11,12 +11,12 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.resources.candidates import Goal
-from stowplan_autoscaling.resources.measures import CURRENCY, MEASURES, SECONDS, Measure, measure_of
 from stowplan_autoscaling.results.folder import replace_file
 from stowplan_autoscaling.results.recorder import KUBERNETES
 from stowplan_autoscaling.results.records import shown
 from stowplan_autoscaling.results.report import report_bytes
+from stowplan_autoscaling.spec.candidates import Goal
+from stowplan_autoscaling.spec.measures import CURRENCY, MEASURES, SECONDS, Measure, measure_of
 from stowplan_scheduler import __version__
 from stowplan_scheduler.timestamps import format_time
 

@@ -18,7 +18,7 @@ from .measuring import Measures, measure, read_measures, write_measures
 from .run_tables import check_headers
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.resources import LoadedSimulation
+    from stowplan_autoscaling.loading.load import LoadedSimulation
 
 COMPLETE: Final = "complete"
 INTERRUPTED: Final = "interrupted"

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from stowplan_autoscaling.resources import autoscaler_of, scaled_object_of
+from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of, scaled_object_of
 from stowplan_autoscaling.results.folder import replace_file
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.records import MEASURES_FILE
@@ -23,7 +23,7 @@ from .pods import Pods, read_pods
 from .run_tables import Held, number, read_rows
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.resources import LoadedSimulation
+    from stowplan_autoscaling.loading.load import LoadedSimulation
 
 SCHEMA: Final = "stowplan.io/measures/v6"
 
@@ -48,7 +48,7 @@ class RunCurve(ReportPart, frozen=True, kw_only=True):
 
 
 class Measures(ReportPart, frozen=True, kw_only=True):
-    """A run in numbers. `values`: by the names of measures (resources/measures.py); what it has no number for is left
+    """A run in numbers. `values`: by the names of measures (spec/measures.py); what it has no number for is left
     out.
     """
 

@@ -8,11 +8,11 @@ from itertools import pairwise, permutations
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.resources import LoadedSimulation, load_simulation
-from stowplan_autoscaling.resources.candidates import Candidate, Goal
-from stowplan_autoscaling.resources.findings import near, some_of
-from stowplan_autoscaling.resources.measures import CURRENCY
-from stowplan_autoscaling.resources.simulation import MAX_SEED
+from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
+from stowplan_autoscaling.spec.candidates import Candidate, Goal
+from stowplan_autoscaling.spec.errors import near, some_of
+from stowplan_autoscaling.spec.measures import CURRENCY
+from stowplan_autoscaling.spec.simulation import MAX_SEED
 
 from .cell import Cell
 from .usual_goals import usual_goals

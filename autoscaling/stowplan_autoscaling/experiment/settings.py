@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 from pydantic.alias_generators import to_camel
 
-from stowplan_autoscaling.resources.candidates import BY_CANDIDATES
+from stowplan_autoscaling.spec.candidates import BY_CANDIDATES
 
 from .comparison import Change, Difference, SettingEffect, SettingReport
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.resources import LoadedSimulation
+    from stowplan_autoscaling.loading.load import LoadedSimulation
 
 Settings = dict[str, str]
 

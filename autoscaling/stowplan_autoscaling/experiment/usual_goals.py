@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.resources.candidates import Goal
+from stowplan_autoscaling.spec.candidates import Goal
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.resources import LoadedSimulation
+    from stowplan_autoscaling.loading.load import LoadedSimulation
 
 _POD_START: Final = "5s"
 """What the start of a pod takes anyway; beside a baseline that starts none, a share of its waiting would be 0."""

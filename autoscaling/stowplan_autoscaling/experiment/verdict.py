@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final, Literal
 
-from stowplan_autoscaling.resources.candidates import Goal
-from stowplan_autoscaling.resources.findings import some_of
+from stowplan_autoscaling.spec.candidates import Goal
+from stowplan_autoscaling.spec.errors import some_of
 
 from .comparison import Band, Difference, GoalOutcome, GoalReport, MetricReport, VerdictReport
 from .wording import against, amount

@@ -14,7 +14,7 @@ from stowplan_autoscaling.experiment.comparison import (
     MetricReport,
 )
 from stowplan_autoscaling.experiment.wording import majority
-from stowplan_autoscaling.resources.measures import SHARE
+from stowplan_autoscaling.spec.measures import SHARE
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 from . import palette

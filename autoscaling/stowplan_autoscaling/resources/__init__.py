@@ -7,15 +7,15 @@ loaded.objects, loaded.scheduler, loaded.loads   # what it names, read and check
 
 from __future__ import annotations
 
-from .autoscaler_checks import autoscaler_of, scaled_object_of
-from .fault_checks import fault_nodes
-from .load import LoadedSimulation, load_simulation, parse_simulation
-from .loads import Load
-from .manifests import Manifest
-from .schema import reference_text, schema_text, simulation_schema
-from .simulation import API_VERSION, KIND, Simulation, SimulationSpec
-from .typed import typed_object
-from .values import format_duration, parse_duration
+from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of, scaled_object_of
+from stowplan_autoscaling.loading.checks.faults import fault_nodes
+from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation, parse_simulation
+from stowplan_autoscaling.loading.loads import Load
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.typed import typed_object
+from stowplan_autoscaling.spec.schema import reference_text, schema_text, simulation_schema
+from stowplan_autoscaling.spec.simulation import API_VERSION, KIND, Simulation, SimulationSpec
+from stowplan_autoscaling.spec.values import format_duration, parse_duration
 
 __all__ = [
     "API_VERSION",

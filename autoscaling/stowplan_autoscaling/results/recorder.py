@@ -16,8 +16,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Literal, Self, TypeVar
 
 from stowplan_autoscaling.prices import NO_PRICES, PriceBook
-from stowplan_autoscaling.resources.values import format_duration
-from stowplan_autoscaling.supply.machines import REGISTRATION_LIMIT
+from stowplan_autoscaling.spec.supply import REGISTRATION_LIMIT
+from stowplan_autoscaling.spec.values import format_duration
 from stowplan_autoscaling.supply.stock_outs import times_without_machines
 from stowplan_scheduler import __version__
 from stowplan_scheduler.timestamps import format_time
@@ -54,7 +54,7 @@ from .tallies import (
 from .workload_findings import workload_findings
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.resources import LoadedSimulation
+    from stowplan_autoscaling.loading.load import LoadedSimulation
 
 KUBERNETES: Final = "v1.37.2"
 """Whose behaviour is simulated."""

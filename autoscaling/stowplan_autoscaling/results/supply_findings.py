@@ -12,8 +12,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from math import inf
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.resources.findings import some_of
-from stowplan_autoscaling.resources.values import format_duration
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.values import format_duration
 
 from .records import ClusterSample, NodeRecord, PodRecord, SupplyRecord
 

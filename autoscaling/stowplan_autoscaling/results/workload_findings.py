@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from stowplan_autoscaling.resources.findings import some_of
+from stowplan_autoscaling.spec.errors import some_of
 
 from .report import AutoscalerReport, WorkloadReport
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.kernel import MINUTE
-
 if TYPE_CHECKING:
     from .pools import MachineType, Offer, Pool
 
@@ -21,9 +19,6 @@ FAILED: Final = "Failed"
 OUT_OF_STOCK: Final = "OutOfStock"
 INTERRUPTED: Final = "Interrupted"
 LOST: Final = "Lost"
-
-REGISTRATION_LIMIT: Final = 15 * MINUTE
-"""Karpenter deletes a claim that has not registered by then (pkg/controllers/nodeclaim/lifecycle/liveness.go)."""
 
 
 class Machine:

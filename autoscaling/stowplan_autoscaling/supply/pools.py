@@ -14,8 +14,8 @@ from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.objects import NodeCondition, NodeSpec, NodeStatus, ObjectMeta, Taint
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.resources.cluster import Taint as TaintSpec
-    from stowplan_autoscaling.resources.node_pools import NodePool
+    from stowplan_autoscaling.spec.cluster import Taint as TaintSpec
+    from stowplan_autoscaling.spec.node_pools import NodePool
 
 ON_DEMAND: Final = "on-demand"
 SPOT: Final = "spot"

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.node_faults import NodeFaults
     from stowplan_autoscaling.cluster.objects.nodes import Node
     from stowplan_autoscaling.kernel import Kernel
-    from stowplan_autoscaling.resources.node_pools import ProviderSpec, StockOut
+    from stowplan_autoscaling.spec.node_pools import ProviderSpec, StockOut
     from stowplan_autoscaling.streams import Streams
 
 NODE_MONITOR_PERIOD: Final = 5 * SECOND

@@ -24,7 +24,7 @@ def size(ctx: click.Context, param: click.Parameter, value: str | None) -> int |
 
 def duration(ctx: click.Context, param: click.Parameter, value: str | None) -> int | None:
     """Callback of an option: nanoseconds, more than none, of a duration such as 90m or 24h."""
-    from stowplan_autoscaling.resources.values import parse_duration
+    from stowplan_autoscaling.spec.values import parse_duration
 
     if value is None:
         return None

@@ -16,7 +16,7 @@ from .options import check_parquet
 from .run_progress import clock
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.resources import LoadedSimulation
+    from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.results import FolderSink, ResultSink, RunReport
 
 
@@ -110,7 +110,7 @@ def _kept(arguments: RunArguments) -> str:
 
 def _load(arguments: RunArguments) -> LoadedSimulation:
     from stowplan_autoscaling.inputs import InputError
-    from stowplan_autoscaling.resources import load_simulation
+    from stowplan_autoscaling.loading.load import load_simulation
 
     from .configurations import third_party_plugins
 

@@ -20,10 +20,10 @@ from pydantic import ValidationError
 
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.inputs.sources import Format
-from stowplan_autoscaling.resources.findings import field_error
-from stowplan_autoscaling.resources.load import check_simulation, parse_simulation
-from stowplan_autoscaling.resources.manifests import Files
-from stowplan_autoscaling.resources.pool_loading import pools_of
+from stowplan_autoscaling.loading.load import check_simulation, parse_simulation
+from stowplan_autoscaling.loading.manifests import Files
+from stowplan_autoscaling.loading.pool_loading import pools_of
+from stowplan_autoscaling.spec.errors import field_error
 from stowplan_operator.resources.node_pool import NodePool, as_simulated
 
 from .choosing import ProblemError

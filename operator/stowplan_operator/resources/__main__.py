@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from stowplan_autoscaling.resources import schema_text
+from stowplan_autoscaling.spec.schema import schema_text
 
 from .definitions import KINDS, definition_text
 from .reference import profile_reference

@@ -9,10 +9,10 @@ from __future__ import annotations
 from copy import copy
 from typing import Annotated, Any, Final, Literal
 
-from stowplan_autoscaling.resources.base import FromList, Labels, Names, Part, needed, option
-from stowplan_autoscaling.resources.cluster import Amounts, Taint
-from stowplan_autoscaling.resources.node_pools import CapacityType, Disruption, InstanceType, ProviderSpec
-from stowplan_autoscaling.resources.node_pools import NodePool as SimulatedPool
+from stowplan_autoscaling.spec.base import FromList, Labels, Names, Part, needed, option
+from stowplan_autoscaling.spec.cluster import Amounts, Taint
+from stowplan_autoscaling.spec.node_pools import CapacityType, Disruption, InstanceType, ProviderSpec
+from stowplan_autoscaling.spec.node_pools import NodePool as SimulatedPool
 
 from .envelope import ModelStatus, ObjectMeta
 

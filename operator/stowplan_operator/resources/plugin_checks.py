@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from stowplan_autoscaling.inputs.errors import shown
-from stowplan_autoscaling.resources.findings import near
+from stowplan_autoscaling.spec.errors import near
 from stowplan_scheduler.config import REGISTRY, PluginTraits
 from stowplan_scheduler.config.validation import REMOVED_PLUGINS
 from stowplan_scheduler.plugins.registry import IN_TREE

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Annotated, Final
 
-from stowplan_autoscaling.resources.base import FromList, Part, needed, option, parts
+from stowplan_autoscaling.spec.base import FromList, Part, needed, option, parts
 
 from .envelope import MAX_NAME, Conditions, observed_generation
 

@@ -14,7 +14,7 @@ from typing import Annotated, Final, Literal
 
 from pydantic import AfterValidator, Field, WithJsonSchema
 
-from stowplan_autoscaling.resources.base import FreeForm, FromList, Part, needed, option, parts
+from stowplan_autoscaling.spec.base import FreeForm, FromList, Part, needed, option, parts
 
 from .envelope import ObjectMeta
 from .names import DNS_LABEL, DNS_SUBDOMAIN, check_label, check_subdomain

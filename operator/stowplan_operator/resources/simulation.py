@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import Final, Literal
 
-from stowplan_autoscaling.resources.base import Part, needed, option
-from stowplan_autoscaling.resources.simulation import KIND, SimulationSpec
+from stowplan_autoscaling.spec.base import Part, needed, option
+from stowplan_autoscaling.spec.simulation import KIND, SimulationSpec
 
 from .envelope import ModelStatus, ObjectMeta
 

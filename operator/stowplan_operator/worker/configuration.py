@@ -25,8 +25,8 @@ from pydantic import Field, ValidationError
 
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.inputs.yaml_reader import read_yaml
-from stowplan_autoscaling.resources.base import FreeForm, FromList, Part, duplicate, needed, option, parts
-from stowplan_autoscaling.resources.findings import field_error
+from stowplan_autoscaling.spec.base import FreeForm, FromList, Part, duplicate, needed, option, parts
+from stowplan_autoscaling.spec.errors import field_error
 from stowplan_scheduler.config import (
     ConfigurationError,
     KubeSchedulerConfiguration,

@@ -28,10 +28,10 @@ from stowplan_autoscaling.experiment.pending import Step, Wait, survival, wait_q
 from stowplan_autoscaling.experiment.pods import PARTS, Pods, read_pods
 from stowplan_autoscaling.experiment.run_tables import DamagedTableError, Held, check_tables, read_rows
 from stowplan_autoscaling.resources import load_simulation
-from stowplan_autoscaling.resources.measures import measure_of
 from stowplan_autoscaling.results import NullSink, Recorder, RunHeader, RunReport, read_summary
 from stowplan_autoscaling.results.records import MEASURES_FILE
 from stowplan_autoscaling.results.report import CostReport, InputsReport, Level
+from stowplan_autoscaling.spec.measures import measure_of
 from support.optional import some
 from support.simulations import small, write
 

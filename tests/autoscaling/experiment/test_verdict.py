@@ -10,7 +10,7 @@ from stowplan_autoscaling.experiment.comparison import Band, GoalReport, MetricR
 from stowplan_autoscaling.experiment.statistics import band, paired
 from stowplan_autoscaling.experiment.verdict import Differences, goal_report, verdict
 from stowplan_autoscaling.experiment.wording import amount, majority, seconds, step
-from stowplan_autoscaling.resources.candidates import Goal
+from stowplan_autoscaling.spec.candidates import Goal
 from support.optional import some
 
 Numbers = dict[str, dict[str, list[float]]]

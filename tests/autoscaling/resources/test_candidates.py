@@ -9,10 +9,10 @@ import pytest
 
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.resources import LoadedSimulation, autoscaler_of, load_simulation
-from stowplan_autoscaling.resources.candidates import Goal
-from stowplan_autoscaling.resources.measures import MEASURES, measure_of
-from stowplan_autoscaling.resources.merging import merged
-from stowplan_autoscaling.resources.simulation import SimulationSpec
+from stowplan_autoscaling.spec.candidates import Goal
+from stowplan_autoscaling.spec.measures import MEASURES, measure_of
+from stowplan_autoscaling.spec.merging import merged
+from stowplan_autoscaling.spec.simulation import SimulationSpec
 from support.simulations import small, write
 
 

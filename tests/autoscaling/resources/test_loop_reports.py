@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
+from stowplan_autoscaling.cosim.loop_reports import loop_reports
 from stowplan_autoscaling.resources import load_simulation
-from stowplan_autoscaling.resources.loop_reports import loop_reports
 from support.simulations import small, write
 
 MACHINE = {"name": "m", "capacity": {"cpu": 4, "memory": "16Gi"}, "price": "0.2"}

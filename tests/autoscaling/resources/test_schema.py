@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from stowplan_autoscaling.resources import reference_text, schema_text, simulation_schema
-from stowplan_autoscaling.resources.measures import measures_text
+from stowplan_autoscaling.spec.measures import measures_text
 
 ROOT = Path(__file__).parents[3]
 

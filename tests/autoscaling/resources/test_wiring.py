@@ -12,10 +12,11 @@ from stowplan_autoscaling.cluster.controllers import pod_gc
 from stowplan_autoscaling.cluster.controllers.node_lifecycle import controller
 from stowplan_autoscaling.cluster.controllers.node_lifecycle.zones import EvictionRates
 from stowplan_autoscaling.cluster.kubelet.config import KubeletConfig
+from stowplan_autoscaling.cosim import wiring
 from stowplan_autoscaling.demand.ceilings import ApiQuota, Connections, Partitions
 from stowplan_autoscaling.hpa.controller import HPAFlags
 from stowplan_autoscaling.metrics import AdapterConfig, MetricsServerConfig, Outage, PrometheusConfig
-from stowplan_autoscaling.resources import LoadedSimulation, load_simulation, wiring
+from stowplan_autoscaling.resources import LoadedSimulation, load_simulation
 from support.simulations import small, write
 
 SECOND = 10**9

@@ -12,7 +12,7 @@ from stowplan_autoscaling.cluster.feed import ChangeFeed
 from stowplan_autoscaling.cluster.kubelet import Kubelets
 from stowplan_autoscaling.cluster.node_faults import NodeFaults
 from stowplan_autoscaling.kernel import MINUTE, SECOND, Kernel
-from stowplan_autoscaling.resources.node_pools import NodePool, ProviderSpec
+from stowplan_autoscaling.spec.node_pools import NodePool, ProviderSpec
 from stowplan_autoscaling.streams import Streams
 from stowplan_autoscaling.supply.machines import Machine
 from stowplan_autoscaling.supply.pools import MachineType, Offer, Pool

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from stowplan_autoscaling.kernel import MINUTE
-from stowplan_autoscaling.resources.node_pools import NodePool, StockOut
+from stowplan_autoscaling.spec.node_pools import NodePool, StockOut
 from stowplan_autoscaling.supply.pools import MachineType, Offer, Pool
 from stowplan_autoscaling.supply.stock_outs import times_without_machines
 

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
+from stowplan_autoscaling.spec.supply import REGISTRATION_LIMIT
 from stowplan_autoscaling.supply.karpenter.claims import Claim
 from stowplan_autoscaling.supply.karpenter.cluster_state import ClusterState
 from stowplan_autoscaling.supply.karpenter.consolidatable import expires_at
@@ -32,7 +33,7 @@ from stowplan_autoscaling.supply.karpenter.pods import may_not_be_disrupted
 from stowplan_autoscaling.supply.karpenter.provisioner import may_launch, nominate, schedule
 from stowplan_autoscaling.supply.karpenter.scheduler import Engine
 from stowplan_autoscaling.supply.karpenter.taints import DISRUPTED
-from stowplan_autoscaling.supply.machines import FAILED, PROVISIONING, REGISTRATION_LIMIT, REPLACEMENT, Machine
+from stowplan_autoscaling.supply.machines import FAILED, PROVISIONING, REPLACEMENT, Machine
 from stowplan_autoscaling.supply.pools import MachineType, Offer, Pool
 
 from .base import INTERRUPTION, SupplyLog
@@ -54,7 +55,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.objects.policy import PodDisruptionBudget
     from stowplan_autoscaling.cluster.pods import ClusterPod
     from stowplan_autoscaling.kernel import Kernel
-    from stowplan_autoscaling.resources.supply import KarpenterSpec
+    from stowplan_autoscaling.spec.supply import KarpenterSpec
     from stowplan_autoscaling.supply.provider import Provider
 
 UP: Final = "Provisioning"

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.kernel import MINUTE
-from stowplan_autoscaling.resources.pool_loading import duration_of
+from stowplan_autoscaling.spec.node_pools import duration_of
 from stowplan_autoscaling.supply.karpenter.amounts import nano_amounts
 from stowplan_autoscaling.supply.karpenter.instance_types import InstanceType, Offering, TypeTable
 from stowplan_autoscaling.supply.karpenter.labels import (
@@ -26,7 +26,7 @@ from stowplan_autoscaling.supply.pools import POOL_LABEL, MachineType, Offer, Po
 from stowplan_scheduler.selectors import DOES_NOT_EXIST
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.resources.supply import KarpenterSpec
+    from stowplan_autoscaling.spec.supply import KarpenterSpec
     from stowplan_scheduler.objects import Pod
 
 BLACKLISTED: Final = 3 * MINUTE

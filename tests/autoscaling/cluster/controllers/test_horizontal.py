@@ -16,17 +16,15 @@ from autoscaling.cluster.small_world import START, make_pod
 from autoscaling.hpa.builders import cpu, hpa, queue
 from stowplan_autoscaling.cluster.api_server import ApiServer
 from stowplan_autoscaling.cluster.client import Client
-from stowplan_autoscaling.cluster.controllers.horizontal import HorizontalPodAutoscalers
 from stowplan_autoscaling.cluster.errors import ConflictError, ForbiddenError
 from stowplan_autoscaling.cluster.feed import ChangeFeed
 from stowplan_autoscaling.cluster.informers import Informers
 from stowplan_autoscaling.cluster.objects.apps import Deployment, DeploymentSpec
-from stowplan_autoscaling.cluster.objects.autoscaling import HorizontalPodAutoscaler
 from stowplan_autoscaling.cluster.pods import FALSE, PENDING, RUNNING, TRUE, ClusterPod
 from stowplan_autoscaling.cluster.selector_index import SelectorIndex
 from stowplan_autoscaling.cluster.work_queue import TokenBucket
-from stowplan_autoscaling.cluster.workload_columns import WorkloadColumns
 from stowplan_autoscaling.hpa import MetricsError, PodMetric
+from stowplan_autoscaling.hpa.loop import HorizontalPodAutoscalers
 from stowplan_autoscaling.hpa.objects import (
     CrossVersionObjectReference,
     MetricSpec,
@@ -34,7 +32,9 @@ from stowplan_autoscaling.hpa.objects import (
     ResourceMetricSource,
     Scale,
 )
+from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
 from stowplan_autoscaling.hpa.sync import Outcome
+from stowplan_autoscaling.hpa.workload_columns import WorkloadColumns
 from stowplan_autoscaling.kernel import SECOND, Kernel
 from stowplan_scheduler.objects import LabelSelector, PodStatus
 from stowplan_scheduler.selectors import LabelQuery

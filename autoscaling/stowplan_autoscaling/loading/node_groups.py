@@ -9,11 +9,10 @@ from typing import Any, Final
 from stowplan_autoscaling.cluster.kubelet.allocatable import allocatable
 from stowplan_autoscaling.inputs.decode import field_path
 from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.spec.cluster import NodeGroup, Reservations
 from stowplan_autoscaling.supply.pools import ARCH_LABEL, INSTANCE_TYPE_LABEL, OS_LABEL, platform_labels
 from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
-
-from .cluster import NodeGroup, Reservations
 
 GROUP_LABEL: Final = "stowplan.io/node-group"
 MAX_PODS: Final = "110"

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from stowplan_autoscaling.contention import UNLIMITED, pod_resources
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_scheduler.quantity import format_bytes
 
-from .manifests import Manifest
 from .pool_use import pod_of
-from .simulation import SimulationSpec
 
 
 def hidden_kills(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:

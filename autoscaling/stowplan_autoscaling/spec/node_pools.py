@@ -13,13 +13,18 @@ from stowplan_autoscaling.inputs.errors import shown
 
 from .base import NAME_PATTERN, FromList, GrownPart, Labels, Names, Part, needed, option, parts
 from .cluster import Amounts, Reservations, Taint
-from .values import Duration, Number, PositiveDuration, problem
+from .values import Duration, Number, PositiveDuration, parse_duration, problem
 
 CapacityType = Literal["on-demand", "spot"]
 NEVER = "Never"
 _BUDGET_NODES: Final = r"^((100|[0-9]{1,2})%|[0-9]+)$"
 _BUDGET_DURATION: Final = r"([0-9]+[hm]|[0-9]+h[0-9]+m)(0s)?"
 """As in Karpenter's CRD."""
+
+
+def duration_of(text: str) -> int | None:
+    """Nanoseconds of a duration; None for Never."""
+    return None if text == NEVER else parse_duration(text)
 
 
 class InstanceType(Part):

@@ -12,20 +12,18 @@ from stowplan_autoscaling.hpa.defaults import default_hpa
 from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscaler, MetricSpec, MetricTarget
 from stowplan_autoscaling.keda import ScaledObject
 from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of, scaled_object_of
 from stowplan_autoscaling.results import LoopReport
+from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec, KarpenterSpec
+from stowplan_autoscaling.spec.values import format_duration
 from stowplan_autoscaling.supply.loops.autoscaler_setup import node_group_of
 from stowplan_autoscaling.supply.loops.base import INTERRUPTION
 from stowplan_autoscaling.supply.pools import SPOT
 
-from .autoscaler_checks import autoscaler_of, scaled_object_of
-from .simulation import SimulationSpec
-from .supply import ClusterAutoscalerSpec, KarpenterSpec
-from .values import format_duration
-
 if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.supply.pools import Pool
-
-    from .load import LoadedSimulation
 
 
 def loop_reports(loaded: LoadedSimulation) -> tuple[LoopReport, ...]:

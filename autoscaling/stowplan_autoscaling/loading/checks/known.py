@@ -6,14 +6,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.spec.base import ObjectRef, duplicate
+from stowplan_autoscaling.spec.errors import near
+from stowplan_autoscaling.spec.node_pools import NodePool
+from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.spec.values import format_duration
 from stowplan_scheduler.names import ZONE_LABEL
-
-from .base import ObjectRef, duplicate
-from .findings import near
-from .manifests import Manifest
-from .node_pools import NodePool
-from .simulation import SimulationSpec
-from .values import format_duration
 
 SCALABLE: Final = ("Deployment", "StatefulSet", "ReplicaSet", "ReplicationController")
 

@@ -21,10 +21,10 @@ from stowplan_autoscaling.cluster.objects.stateful_set import StatefulSet
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.inputs.decode import KINDS, explain, without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
+from stowplan_autoscaling.loading.checks.objects import check_object
+from stowplan_autoscaling.loading.checks.pods import check_pod
 
 from .manifests import Manifest
-from .object_checks import check_object
-from .pod_checks import check_pod
 
 TYPES: Final[Mapping[str, type[Any]]] = {
     "Node": Node,
@@ -42,7 +42,7 @@ TYPES: Final[Mapping[str, type[Any]]] = {
 """The types of the virtual cluster. Kinds that it does not change have the scheduler's (`inputs.decode.KINDS`)."""
 
 OWN_READERS: Final = ("HorizontalPodAutoscaler", "ScaledObject")
-"""Kinds that `autoscaler_checks.autoscaler_of` and `scaled_object_of` read."""
+"""Kinds that `checks.autoscalers.autoscaler_of` and `scaled_object_of` read."""
 
 _WITH_STATUS: Final = ("Node", "Pod")
 _REMEMBERED: Final = {"Job": ("succeeded", "failed", "completedIndexes", "failedIndexes"), "CronJob": ("active",)}

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
 from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, POOL_LABEL
-
-from .supply import ClusterAutoscalerSpec
 
 
 def autoscaling_options(spec: ClusterAutoscalerSpec) -> AutoscalingOptions:

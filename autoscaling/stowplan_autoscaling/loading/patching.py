@@ -9,13 +9,13 @@ from typing import Any
 from stowplan_autoscaling.inputs.collect import Collector, Place
 from stowplan_autoscaling.inputs.decode import KINDS
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
+from stowplan_autoscaling.loading.checks.api_fields import check_fields
+from stowplan_autoscaling.spec.candidates import Candidate, PatchTarget, Requests
+from stowplan_autoscaling.spec.cluster import WorkloadsSpec
+from stowplan_autoscaling.spec.errors import near
+from stowplan_autoscaling.spec.merging import merged
 
-from .api_fields import check_fields
-from .candidates import Candidate, PatchTarget, Requests
-from .cluster import WorkloadsSpec
-from .findings import near
 from .manifests import Manifest
-from .merging import merged
 
 _IDENTITY = ("apiVersion", "kind")
 

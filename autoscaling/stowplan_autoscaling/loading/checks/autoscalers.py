@@ -13,12 +13,12 @@ from stowplan_autoscaling.hpa.validation import validate_hpa
 from stowplan_autoscaling.inputs.decode import explain, without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.keda import ExternalTrigger, ScaledObject, check_scaled_object, decode_scaled_object
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.spec.errors import near
+from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_scheduler.quantity import parse_quantity
 
-from .findings import near
 from .known import SCALABLE, Known
-from .manifests import Manifest
-from .simulation import SimulationSpec
 
 _MOST: Final = parse_quantity("1Pi")
 RESOURCES: Final = ("cpu", "memory")

@@ -5,7 +5,11 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
+from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.checks.node_labels import SET_ELSEWHERE
 from stowplan_autoscaling.prices import Offering
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.node_pools import NodePool
 from stowplan_autoscaling.supply.pools import (
     CAPACITY_TYPE_LABEL,
     INSTANCE_TYPE_LABEL,
@@ -18,12 +22,8 @@ from stowplan_autoscaling.supply.pools import (
 )
 from stowplan_scheduler.names import REGION_LABEL, ZONE_LABEL
 
-from .findings import some_of
-from .known import labels_of_node
 from .manifests import Manifest
 from .node_groups import GROUP_LABEL
-from .node_labels import SET_ELSEWHERE
-from .node_pools import NodePool
 
 _POOL_LABELS: Final = (
     POOL_LABEL,

@@ -18,7 +18,7 @@ from stowplan_autoscaling.inputs.errors import FieldError
 
 from .base import Choice
 from .cluster import SchedulerSpec
-from .findings import fields_of, model_of_field, near
+from .errors import fields_of, model_of_field, near
 
 _NAMES: Final = ("name", "schedulerName")
 """What the entries of a list are called by; profiles of a scheduler have the latter."""

@@ -22,12 +22,11 @@ from stowplan_autoscaling.metrics import (
     PrometheusConfig,
     ScrapeFaults,
 )
-
-from .base import ObjectRef
-from .demand import Downstream, JobArrivals, PodCosts, WebService, WorkerService
-from .metrics import ChanceFaults, MetricsSpec
-from .settings import ControllersSpec, KubeletSpec, StartUp
-from .simulation import SimulationSpec
+from stowplan_autoscaling.spec.base import ObjectRef
+from stowplan_autoscaling.spec.demand import Downstream, JobArrivals, PodCosts, WebService, WorkerService
+from stowplan_autoscaling.spec.metrics import ChanceFaults, MetricsSpec
+from stowplan_autoscaling.spec.settings import ControllersSpec, KubeletSpec, StartUp
+from stowplan_autoscaling.spec.simulation import SimulationSpec
 
 _NANO = 10**9
 _HOUR = 3600

@@ -18,14 +18,14 @@ from stowplan_autoscaling.cluster.pods import ENDED
 from stowplan_autoscaling.inputs.decode import explain, without_nulls
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.workloads import REVISION_HASH_LABEL, template_hash
+from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of, scaled_object_of
+from stowplan_autoscaling.loading.checks.known import SCALABLE
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.merging import merged
 from stowplan_scheduler.objects import ObjectMeta, PodStatus, controller_of
 from stowplan_scheduler.timestamps import TimestampError, parse_time
 
-from .autoscaler_checks import autoscaler_of, scaled_object_of
-from .findings import some_of
-from .known import SCALABLE
 from .manifests import Manifest
-from .merging import merged
 from .typed import OWN_READERS, typed_object
 
 _WITH_REVISIONS: Final = ("DaemonSet", "StatefulSet")

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
-from typing import Annotated, ClassVar, Literal
+from typing import Annotated, ClassVar, Final, Literal
 
 from pydantic import model_validator
 
-from stowplan_autoscaling.supply.machines import REGISTRATION_LIMIT
+from stowplan_autoscaling.kernel import MINUTE
 
 from .base import Choice, FromList, GrownPart, Part, option
 from .values import Duration, PositiveDuration, Share, problem
 
 _AUTOSCALER = "cluster-autoscaler, main, August 2026"
 _KARPENTER = "Karpenter v1.15.0"
+
+REGISTRATION_LIMIT: Final = 15 * MINUTE
+"""Karpenter deletes a claim that has not registered by then (pkg/controllers/nodeclaim/lifecycle/liveness.go)."""
 
 Expander = Literal["least-waste", "random", "most-pods", "least-nodes", "price", "priority"]
 

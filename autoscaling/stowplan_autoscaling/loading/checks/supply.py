@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from stowplan_autoscaling.spec.node_pools import Disruption, NodePool
+from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.spec.supply import SupplySpec
+
 from .known import at_least, within
-from .node_pools import Disruption, NodePool
-from .simulation import SimulationSpec
-from .supply import SupplySpec
 
 
 def check_supply(spec: SimulationSpec) -> Iterator[str]:

@@ -10,19 +10,19 @@ from typing import Final
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
+from stowplan_autoscaling.loading.dumps import owner_of
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.spec.demand import Demand, RunTime
+from stowplan_autoscaling.spec.errors import near, some_of
+from stowplan_autoscaling.spec.metrics import MetricsSpec
+from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.spec.values import format_duration
 from stowplan_scheduler.timestamps import format_time, parse_time
 
-from .autoscaler_checks import check_autoscaler, check_scaled_object_of, namesakes, rivals
-from .demand import Demand, RunTime
-from .dumps import owner_of
-from .fault_checks import check_faults
-from .findings import near, some_of
+from .autoscalers import check_autoscaler, check_scaled_object_of, namesakes, rivals
+from .faults import check_faults
 from .known import SCALABLE, Known, at_least, unique, within
-from .manifests import Manifest
-from .metrics import MetricsSpec
-from .simulation import SimulationSpec
-from .supply_checks import check_supply
-from .values import format_duration
+from .supply import check_supply
 
 _LATEST: Final = parse_time("2261-01-01T00:00:00Z")
 """The end of a run: more than a year before the last moment that 64 bits hold, since controllers look ahead."""

@@ -15,8 +15,25 @@ from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.inputs.sources import Format
 from stowplan_autoscaling.inputs.yaml_reader import read_yaml
+from stowplan_autoscaling.loading.checks.api_fields import check_fields
+from stowplan_autoscaling.loading.checks.node_labels import check_group
+from stowplan_autoscaling.loading.checks.pool_use import groups_over_zones, unusable_pools
+from stowplan_autoscaling.loading.checks.price_use import doubtful_prices, unused_prices
+from stowplan_autoscaling.loading.checks.settling import hidden_kills
 from stowplan_autoscaling.prices import NO_PRICES, PriceBook, read_catalog, read_price_book
 from stowplan_autoscaling.prices.book import DEFAULT_CURRENCY
+from stowplan_autoscaling.spec.base import duplicate
+from stowplan_autoscaling.spec.candidates import (
+    BY_CANDIDATES,
+    Candidate,
+    own_changes,
+    with_candidates_as_given,
+    without_effect,
+)
+from stowplan_autoscaling.spec.errors import field_error, near
+from stowplan_autoscaling.spec.merging import check_removals, merged
+from stowplan_autoscaling.spec.simulation import API_VERSION, KIND, Simulation, SimulationSpec
+from stowplan_autoscaling.spec.values import format_duration
 from stowplan_autoscaling.streams import Streams
 from stowplan_autoscaling.supply.pools import MachineType, Offer, Pool
 from stowplan_scheduler.config import (
@@ -26,26 +43,15 @@ from stowplan_scheduler.config import (
     load_configuration_text,
 )
 
-from . import checks
-from .api_fields import check_fields
-from .base import duplicate
-from .candidates import BY_CANDIDATES, Candidate, own_changes, with_candidates_as_given, without_effect
+from .checks import references
 from .dumps import resumed
-from .findings import field_error, near
 from .loads import Clock, Load, job_of, load_of
 from .manifests import Files, Manifest, Manifests
-from .merging import check_removals, merged
 from .node_groups import nodes_of
-from .node_labels import check_group
 from .patching import other_work, patched
 from .pool_loading import catalog_types, node_offers, pools_of
 from .pool_members import strangers
-from .pool_use import groups_over_zones, unusable_pools
-from .price_use import doubtful_prices, unused_prices
-from .settling import hidden_kills
-from .simulation import API_VERSION, KIND, Simulation, SimulationSpec
 from .typed import OWN_READERS, typed_object
-from .values import format_duration
 
 if TYPE_CHECKING:
     from stowplan_scheduler.framework.handle import PluginFactory
@@ -253,7 +259,10 @@ def _loaded(
             typed_object(manifest)
     scheduler = _scheduler(spec, files, third_party)
     clock = Clock(duration=spec.duration, start=spec.start, streams=Streams(spec.seed), files=files)
-    warnings += [*manifests.warnings(), *checks.check(spec.model_copy(update={"duration": length}), manifests.objects)]
+    warnings += [
+        *manifests.warnings(),
+        *references.check(spec.model_copy(update={"duration": length}), manifests.objects),
+    ]
     for index, entry in enumerate(spec.demand):
         if entry.jobs is not None:
             typed_object(manifests.check(job_of(entry), f"spec.demand[{index}].jobs.template"))

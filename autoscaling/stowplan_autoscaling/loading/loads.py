@@ -24,10 +24,10 @@ from stowplan_autoscaling.demand.series import (
 from stowplan_autoscaling.demand.series import Series as Curve
 from stowplan_autoscaling.demand.simkube import Trace, object_key, read_trace
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
+from stowplan_autoscaling.spec.demand import CsvSeries, Demand, Diurnal, Ramp, Series, Steps
+from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.streams import Streams
 
-from .demand import CsvSeries, Demand, Diurnal, Ramp, Series, Steps
-from .findings import some_of
 from .manifests import Files
 from .typed import TYPES
 

@@ -13,7 +13,13 @@ from typing import Final
 
 from stowplan_autoscaling.cluster.kubelet.allocatable import allocatable
 from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.checks.node_labels import check_labels, check_taints, check_value
 from stowplan_autoscaling.prices import CatalogType
+from stowplan_autoscaling.spec.base import duplicate
+from stowplan_autoscaling.spec.errors import near
+from stowplan_autoscaling.spec.node_pools import InstanceType, NodePool, duration_of
+from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.pools import (
     ON_DEMAND,
     SPOT,
@@ -23,16 +29,9 @@ from stowplan_autoscaling.supply.pools import (
 )
 from stowplan_scheduler.quantity import parse_quantity
 
-from .base import duplicate
-from .findings import near
-from .known import labels_of_node
 from .manifests import Manifest
 from .node_groups import GROUP_LABEL, MAX_PODS, allocatable_of
-from .node_labels import check_labels, check_taints, check_value
-from .node_pools import NEVER, InstanceType, NodePool
 from .pool_members import Labels, completed, members_of, offering_of
-from .simulation import SimulationSpec
-from .values import parse_duration
 
 PriceOf = Callable[[str, str, str], float | None]
 """Price per hour of (type, zone, capacity type); None where the book has none."""
@@ -146,11 +145,6 @@ def catalog_types(entries: Iterable[CatalogType]) -> dict[str, MachineType]:
         )
         for entry in entries
     }
-
-
-def duration_of(text: str) -> int | None:
-    """Nanoseconds of a duration; None for Never."""
-    return None if text == NEVER else parse_duration(text)
 
 
 # ---- types ---------------------------------------------------------------------------------------------------------

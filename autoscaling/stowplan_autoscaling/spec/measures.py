@@ -9,7 +9,7 @@ from typing import Final, Literal, NamedTuple
 
 from stowplan_autoscaling.inputs.errors import shown
 
-from .findings import near
+from .errors import near
 
 SECONDS: Final = "s"
 SHARE: Final = "share"

@@ -12,18 +12,16 @@ from typing import TYPE_CHECKING
 import numpy as np
 from numpy.typing import NDArray
 
+from stowplan_autoscaling.cluster.pods import ClusterPod
+from stowplan_autoscaling.cluster.selector_index import Group, SelectorIndex
 from stowplan_autoscaling.hpa.plain_totals import PlainTotals
 from stowplan_autoscaling.hpa.pod_columns import PodColumns, SampleColumns
 from stowplan_autoscaling.hpa.requests import ask_alike
 from stowplan_autoscaling.hpa.totals import Totals
 
-from .pods import ClusterPod
-from .selector_index import Group, SelectorIndex
-
 if TYPE_CHECKING:
+    from stowplan_autoscaling.cluster.informers import Informers
     from stowplan_scheduler.selectors import LabelQuery
-
-    from .informers import Informers
 
 Int64 = NDArray[np.int64]
 

@@ -11,7 +11,6 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from stowplan_autoscaling.cluster.errors import ApiError, ConflictError
-from stowplan_autoscaling.cluster.objects.autoscaling import HorizontalPodAutoscaler
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
 from stowplan_autoscaling.hpa.batch import BatchReconciler, Due, asks_only_resources
@@ -21,6 +20,7 @@ from stowplan_autoscaling.hpa.metrics import MetricsClient
 from stowplan_autoscaling.hpa.objects import MetricStatus, Scale, ScaleError
 from stowplan_autoscaling.hpa.plan import HPAPlan, MetricPlan
 from stowplan_autoscaling.hpa.selector_text import parse_selector, selector_text
+from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
 from stowplan_autoscaling.hpa.sync import Outcome, Sync
 from stowplan_autoscaling.hpa.totals import propose, totals_of
 from stowplan_autoscaling.kernel import MILLISECOND
@@ -29,7 +29,7 @@ from stowplan_scheduler.objects import key_of
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers
-    from stowplan_autoscaling.cluster.workload_columns import WorkloadColumns
+    from stowplan_autoscaling.hpa.workload_columns import WorkloadColumns
     from stowplan_autoscaling.kernel import Kernel
     from stowplan_scheduler.selectors import LabelQuery
 

@@ -14,8 +14,7 @@ from typing import Any, Final
 
 from stowplan_autoscaling.inputs.decode import field_path
 from stowplan_autoscaling.inputs.errors import FieldError
-
-from .findings import near
+from stowplan_autoscaling.spec.errors import near
 
 _TABLE: Final = Path(__file__).with_name("api_fields.json")
 _OLDER: Final = {("HorizontalPodAutoscaler", "autoscaling/v1"): "V1HorizontalPodAutoscaler"}

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.node_groups import node_names
+from stowplan_autoscaling.spec.errors import near
+from stowplan_autoscaling.spec.faults import Fault, Nodes
+from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_scheduler.names import ZONE_LABEL
 
-from .faults import Fault, Nodes
-from .findings import near
 from .known import Known, labels_of_node, within
-from .manifests import Manifest
-from .node_groups import node_names
-from .simulation import SimulationSpec
 
 
 def check_faults(spec: SimulationSpec, known: Known) -> None:

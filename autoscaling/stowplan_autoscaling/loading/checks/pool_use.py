@@ -7,6 +7,8 @@ from typing import Any
 
 import msgspec
 
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.spec.demand import Demand
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, MachineType, Offer, Pool
 from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.objects import Affinity, NodeAffinity, Pod
@@ -14,9 +16,6 @@ from stowplan_scheduler.quantity import parse_quantity
 from stowplan_scheduler.resources import pod_requests
 from stowplan_scheduler.selectors import required_node_affinity_matches
 from stowplan_scheduler.tolerations import find_untolerated_taint
-
-from .demand import Demand
-from .manifests import Manifest
 
 
 def unusable_pools(pools: Sequence[Pool], objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[str]:
