@@ -23,6 +23,8 @@ CLUSTER_ARGS ?=
 RUN_ARGS ?=
 
 SHIPPED := scheduler autoscaling operator
+# The tests of one file stay in one process, because they share fixtures that are expensive to build.
+PYTEST := $(BIN)/python -m pytest --numprocesses auto --dist loadfile
 
 .PHONY: help
 help: ## this list
@@ -79,8 +81,12 @@ demo-cluster: venv ## the bookshop's profile on a real control plane, beside kub
 # ---- checks -------------------------------------------------------------------------------------------------------------------
 
 .PHONY: test
-test: venv ## all tests, with coverage
-	@$(BIN)/python -m pytest --cov --cov-report=term $(PYTEST_ARGS)
+test: venv ## all tests, on all cores
+	@$(PYTEST) $(PYTEST_ARGS)
+
+.PHONY: coverage
+coverage: venv ## all tests, with a coverage report
+	@$(PYTEST) --cov --cov-report=term $(PYTEST_ARGS)
 
 # How many seeds `make soak` runs.
 SEEDS ?= 1000
