@@ -116,6 +116,10 @@ crds: venv ## write crds/ anew from the models in operator/ and autoscaling/, an
 	@$(BIN)/python -m stowplan_operator.resources crds crds
 	@$(BIN)/python tests/conformance/api_fields.py
 
+.PHONY: reference
+reference: venv ## regenerate docs/reference from the code
+	@$(BIN)/python docs/generate.py
+
 # ---- the real kube-scheduler, controllers and control plane ----------------------------------------------------------------------
 
 .PHONY: oracle

@@ -7,8 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from stowplan_autoscaling.resources import reference_text, schema_text, simulation_schema
-from stowplan_autoscaling.spec.measures import measures_text
+from stowplan_autoscaling.resources import schema_text, simulation_schema
 
 ROOT = Path(__file__).parents[3]
 
@@ -25,12 +24,6 @@ def fields(schema: dict[str, Any], path: str = "") -> Iterator[tuple[str, dict[s
 def test_the_published_schema_is_that_of_the_models() -> None:
     """Written by `python -m stowplan_autoscaling.resources schema`; never by hand."""
     assert (ROOT / "crds" / "simulation.schema.json").read_text() == schema_text()
-
-
-def test_the_reference_in_the_documentation_is_that_of_the_models() -> None:
-    """Written by `python -m stowplan_autoscaling.resources reference`, between the two marks."""
-    text = (ROOT / "docs" / "simulation.md").read_text()
-    assert text.split("<!-- fields -->\n")[1] == reference_text()
 
 
 def test_every_field_has_a_description() -> None:
@@ -95,9 +88,3 @@ def test_every_list_of_the_schema_is_bounded() -> None:
 def test_the_schema_is_small_enough_for_kubectl_apply() -> None:
     """Client-side apply keeps a copy in an annotation of at most 262,144 bytes."""
     assert len(json.dumps(simulation_schema(), separators=(",", ":"))) < 200_000
-
-
-def test_the_metrics_in_the_documentation_are_those_there_are() -> None:
-    """Written by `python -m stowplan_autoscaling.resources metrics`, below the mark."""
-    text = (ROOT / "docs" / "compare.md").read_text()
-    assert text.split("<!-- metrics -->\n")[1] == measures_text()
