@@ -1152,6 +1152,8 @@ spec:
                     - jobs
                   - required:
                     - trace
+                  - required:
+                    - usage
                   required:
                   - name
                   properties:
@@ -1161,7 +1163,7 @@ spec:
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     target:
-                      description: The workload whose pods do the work; for web and worker.
+                      description: The workload whose pods do the work; for web, worker and usage.
                       type: object
                       required:
                       - name
@@ -1188,7 +1190,7 @@ spec:
                           maxLength: 253
                           minLength: 1
                     series:
-                      description: 'How much comes: requests, items or Jobs; for all but trace.'
+                      description: 'How much comes: requests, items, Jobs or cores; for all but trace.'
                       type: object
                       oneOf:
                       - required:
@@ -1787,11 +1789,84 @@ spec:
                           pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
+                    usage:
+                      description: CPU and memory as they were recorded.
+                      type: object
+                      properties:
+                        idleCPU:
+                          description: 'Cores that a pod uses without work. Default: 0.'
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          x-kubernetes-int-or-string: true
+                          maxLength: 64
+                        memory:
+                          description: 'Working set of a pod without work. Default: 0.'
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          x-kubernetes-int-or-string: true
+                          maxLength: 64
+                        memoryGrowthPerHour:
+                          description: 'By how much it grows: a leak, a cache. Default: 0.'
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          x-kubernetes-int-or-string: true
+                          maxLength: 64
+                        startup:
+                          description: What it uses while it starts.
+                          type: object
+                          properties:
+                            cpu:
+                              description: 'Cores. Default: 0.'
+                              anyOf:
+                              - type: integer
+                              - type: string
+                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              x-kubernetes-int-or-string: true
+                              maxLength: 64
+                            memory:
+                              description: 'Bytes beyond `memory`. Default: 0.'
+                              anyOf:
+                              - type: integer
+                              - type: string
+                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              x-kubernetes-int-or-string: true
+                              maxLength: 64
+                        warmup:
+                          description: What its work costs more at first.
+                          type: object
+                          properties:
+                            duration:
+                              description: 'For how long after readiness; the factor falls to 1 in a straight line. Default:
+                                0s.'
+                              type: string
+                              maxLength: 64
+                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                            factor:
+                              description: 'So many times as much at first, at least 1. Default: 1.'
+                              anyOf:
+                              - type: integer
+                              - type: string
+                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              x-kubernetes-int-or-string: true
+                              maxLength: 64
+                        downstreams:
+                          description: Names of spec.downstreams that the work needs.
+                          type: array
+                          items:
+                            type: string
+                          maxItems: 16
+                          x-kubernetes-list-type: atomic
                   x-kubernetes-validations:
                   - rule: '!has(self.trace)'
                     message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'
                     fieldPath: .trace
-                maxItems: 1000
+                maxItems: 10000
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - name
@@ -2763,6 +2838,26 @@ spec:
                       maxLength: 64
                 maxItems: 50
                 x-kubernetes-list-type: atomic
+              recording:
+                description: What the real cluster did in this time, for the backtest.
+                type: object
+                required:
+                - file
+                properties:
+                  file:
+                    description: 'A CSV file, relative to this file: seconds since the start, then any of nodes, cost (per
+                      hour) and one column of replicas per workload, named as in Deployment shop/web. A row holds until the
+                      next; the last ends it.'
+                    type: string
+                    maxLength: 4096
+                    minLength: 1
+                  warnings:
+                    description: Where the history cannot be trusted. Every result repeats them.
+                    type: array
+                    items:
+                      type: string
+                    maxItems: 256
+                    x-kubernetes-list-type: atomic
               sampling:
                 description: Rows of the results.
                 type: object

@@ -127,11 +127,11 @@ class LoadEngine:
         if curve is None:
             raise ValueError(f"{demand.name}: has no series")
         model: Model
-        if demand.web is not None:
+        if (web := demand.service) is not None:
             model = Service(
-                service_model(demand.web, startup),
+                service_model(web, startup),
                 curve,
-                ceilings=ceilings(spec.downstreams, demand.web.downstreams),
+                ceilings=ceilings(spec.downstreams, web.downstreams),
                 fleet=fleet,
             )
         elif demand.worker is not None:

@@ -151,7 +151,8 @@ class Observations:
         if isinstance(model, Service):
             offered, served, failed = self._rates(name, (model.arrived, model.served, model.dropped))
             traffic, waiting = model.traffic, model.waiting
-            latency = self._latencies[name].since_before(model, traffic)
+            # Recorded usage has no requests, and so no response times.
+            latency = None if entry.demand.usage else self._latencies[name].since_before(model, traffic)
             flight = in_flight(traffic.rate, traffic.mean, waiting)
             within = self._objectives.within(name, model)
             row = ServiceSample(seconds, name, offered, served, failed, flight, latency, within, waiting, 0.0)

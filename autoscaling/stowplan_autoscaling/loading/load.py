@@ -51,6 +51,7 @@ from .node_groups import nodes_of
 from .patching import other_work, patched
 from .pool_loading import catalog_types, node_offers, pools_of
 from .pool_members import strangers
+from .recording import Recorded, recorded_of
 from .typed import OWN_READERS, typed_object
 
 if TYPE_CHECKING:
@@ -80,6 +81,7 @@ class LoadedSimulation:
     pools: tuple[Pool, ...] = ()
     node_offers: Mapping[str, Offer] = field(default_factory=dict)
     prices: PriceBook = NO_PRICES
+    recording: Recorded | None = None
     candidate: str = ""
     third_party: Mapping[str, PluginFactory] = field(default_factory=dict)
 
@@ -279,12 +281,15 @@ def _loaded(
     loads = {entry.name: load_of(entry, clock, f"spec.demand[{index}]") for index, entry in enumerate(spec.demand)}
     warnings.extend(note for load in loads.values() for note in load.notes)
     warnings.extend(_other_schedulers(manifests.objects, scheduler))
+    recording = recorded_of(spec.recording, files)
+    warnings.extend(spec.recording.warnings if spec.recording else ())
     return LoadedSimulation(
         source=source,
         simulation=simulation,
         objects=tuple(manifests.objects),
         scheduler=scheduler,
         loads=loads,
+        recording=recording,
         pools=pools,
         node_offers=offers,
         warnings=tuple(warnings),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-from .base import NAME_PATTERN, Choice, FreeForm, FromList, Names, ObjectRef, Part, needed, option, parts
+from .base import NAME_PATTERN, Choice, FreeForm, FromList, GrownPart, Names, ObjectRef, Part, needed, option, parts
 from .values import Bytes, Duration, Number, PositiveDuration, PositiveNumber, Share, Spread
 
 _LOCAL = "Times count from the start of the run."
@@ -154,6 +154,15 @@ class WorkerService(PodCosts):
     initial_backlog: int = option(0, "Messages that wait at the start.", ge=0)
 
 
+class Usage(PodCosts):
+    """Recorded usage, without per-request figures. The series is the CPU load in cores, spread over the ready pods."""
+
+    def as_service(self) -> WebService:
+        """The same as a service whose unit of work is one core-second."""
+        costs = {name: getattr(self, name) for name in PodCosts.model_fields}
+        return WebService.model_validate({"cpuPerRequest": 1}).model_copy(update=costs)
+
+
 class RunTime(Part):
     """How long the pods of a Job run: log-normal around a median."""
 
@@ -185,18 +194,30 @@ class TraceReplay(Part):
     stretch: PositiveNumber = option(1, "Make the distances of the events so many times as long.")
 
 
-class Demand(Choice):
+class Demand(Choice, GrownPart):
     """One source of work. Several may have the same target; they add up."""
 
-    CHOICES = ("web", "worker", "jobs", "trace")
+    CHOICES = ("web", "worker", "jobs", "trace", "usage")
+    LATER = ("usage",)
 
     name: str = needed("Name for results and metrics.", pattern=NAME_PATTERN, max_length=63)
-    target: ObjectRef | None = option(None, "The workload whose pods do the work; for web and worker.")
-    series: Series | None = option(None, "How much comes: requests, items or Jobs; for all but trace.")
+    target: ObjectRef | None = option(None, "The workload whose pods do the work; for web, worker and usage.")
+    series: Series | None = option(None, "How much comes: requests, items, Jobs or cores; for all but trace.")
     web: WebService | None = option(None, "Requests that somebody waits for.")
     worker: WorkerService | None = option(None, "Items from a queue.")
     jobs: JobArrivals | None = option(None, "Jobs that are made.")
     trace: TraceReplay | None = option(None, "Objects of a recording.")
+    usage: Usage | None = option(None, "CPU and memory as they were recorded.")
+
+    @property
+    def costs(self) -> PodCosts | None:
+        """What the target's pods use; None for an entry without a target."""
+        return self.web or self.worker or self.usage
+
+    @property
+    def service(self) -> WebService | None:
+        """The service that it runs as: web, or usage."""
+        return self.web if self.usage is None else self.usage.as_service()
 
 
 # ---- downstream ----------------------------------------------------------------------------------------------------

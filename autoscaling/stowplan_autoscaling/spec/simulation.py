@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-from .base import NAME_PATTERN, FromList, Labels, Part, needed, option, parts
+from .base import NAME_PATTERN, FromList, GrownPart, Labels, Part, needed, option, parts
 from .candidates import Candidates, Goals, PricesSpec
 from .cluster import ClusterSpec, SchedulerSpec, WorkloadsSpec
 from .demand import Demand, Downstream
 from .faults import Faults, Objectives
 from .metrics import MetricsSpec
 from .node_pools import InstanceType, NodePool, ProviderSpec, StockOut
+from .recording import RecordingSpec
 from .settings import ControllersSpec, KubeletSpec
 from .supply import SupplySpec
 from .values import Duration, PositiveDuration, Time
@@ -43,8 +44,10 @@ class Bounds(Part):
     pods: int = option(1_000_000, "Pods that may exist at once.", ge=1, le=10_000_000)
 
 
-class SimulationSpec(Part):
+class SimulationSpec(GrownPart):
     """What is simulated."""
+
+    LATER = ("recording",)
 
     duration: PositiveDuration = needed("How much virtual time passes.")
     seed: int = option(
@@ -78,7 +81,7 @@ class SimulationSpec(Part):
     provider: ProviderSpec = option({}, "Whoever rents out the machines of the pools.")
     scheduler_profiles: SchedulerSpec = option({}, "Scheduler profiles. Without any: kube-scheduler's default profile.")
     workloads: WorkloadsSpec = option({}, "What runs, autoscalers included.")
-    demand: Annotated[tuple[Demand, ...], FromList] = parts("What is asked of the workloads.", max_length=1000)
+    demand: Annotated[tuple[Demand, ...], FromList] = parts("What is asked of the workloads.", max_length=10_000)
     downstreams: Annotated[tuple[Downstream, ...], FromList] = parts(
         "What caps the workloads from behind.", max_length=256
     )
@@ -96,6 +99,7 @@ class SimulationSpec(Part):
         "(docs/compare.md).",
         max_length=50,
     )
+    recording: RecordingSpec | None = option(None, "What the real cluster did in this time, for the backtest.")
     sampling: Sampling = option({}, "Rows of the results.")
     bounds: Bounds = option({}, "Where a run that never settles is stopped.")
 

@@ -60,7 +60,7 @@ def check(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:
 def _shared_downstreams(spec: SimulationSpec) -> Iterator[str]:
     """Each consumer group has all partitions of a topic; connections and calls would have to be divided."""
     for index, downstream in enumerate(spec.downstreams):
-        services = ((entry.name, entry.web or entry.worker) for entry in spec.demand)
+        services = ((entry.name, entry.costs) for entry in spec.demand)
         users = [shown(name) for name, service in services if service and downstream.name in service.downstreams]
         if len(users) > 1 and downstream.partitions is None:
             yield (
@@ -129,14 +129,14 @@ def _check_demand(spec: SimulationSpec, known: Known) -> None:
         if (entry.series is None) != (entry.trace is not None):
             raise FieldError(f"{field}.series", "must not be set with trace" if entry.trace else "must be set")
         downstreams = [downstream.name for downstream in spec.downstreams]
-        for service, name in ((entry.web, "web"), (entry.worker, "worker")):
+        for service, name in ((entry.web, "web"), (entry.worker, "worker"), (entry.usage, "usage")):
             for number, wanted in enumerate(service.downstreams if service is not None else ()):
                 if wanted not in downstreams:
                     path = f"{field}.{name}.downstreams[{number}]"
                     raise FieldError(path, f"no {shown(wanted)} in spec.downstreams{near(wanted, downstreams)}")
         if entry.worker is not None and not (entry.worker.cpu_per_message or entry.worker.wait_per_message):
             raise FieldError(f"{field}.worker", "a message must take some time: set cpuPerMessage or waitPerMessage")
-        for service, name in ((entry.web, "web"), (entry.worker, "worker")):
+        for service, name in ((entry.web, "web"), (entry.worker, "worker"), (entry.usage, "usage")):
             if service is not None and service.warmup.factor < 1:
                 raise FieldError(f"{field}.{name}.warmup.factor", f"{service.warmup.factor:g}: must be at least 1")
         if entry.jobs is not None:
@@ -146,9 +146,9 @@ def _check_demand(spec: SimulationSpec, known: Known) -> None:
 
 
 def _check_target(entry: Demand, known: Known, field: str) -> None:
-    if entry.web is None and entry.worker is None:
+    if entry.costs is None:
         if entry.target is not None:
-            raise FieldError(f"{field}.target", "must only be set with web and worker")
+            raise FieldError(f"{field}.target", "must only be set with web, worker and usage")
         return
     if entry.target is None:
         raise FieldError(f"{field}.target", "must be set")

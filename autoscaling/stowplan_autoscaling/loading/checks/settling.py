@@ -17,7 +17,7 @@ def hidden_kills(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[
     starting = {str(startup.target) for startup in spec.kubelet.startups} if spec.settle else set()
     needs: dict[str, int] = {}
     for entry in spec.demand:
-        costs, target = entry.web or entry.worker, str(entry.target)
+        costs, target = entry.costs, str(entry.target)
         if costs is not None and target in starting:
             needs[target] = needs.get(target, 0) + costs.memory + costs.startup.memory
     for manifest in (each for each in objects if each.described in needs):

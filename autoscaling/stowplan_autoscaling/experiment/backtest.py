@@ -1,0 +1,88 @@
+"""The backtest: how well the runs of the unchanged cluster reproduce what the real cluster did (spec.recording)."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from stowplan_autoscaling.loading.recording import COST, NODES
+from stowplan_autoscaling.results.backtest import Backtest, BacktestCurve, BacktestFigure
+from stowplan_autoscaling.results.levels import rounded
+from stowplan_scheduler.timestamps import format_time
+
+from .run_tables import Floats, Held, number, read_rows
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+
+WORST_CURVES: Final = 5
+"""So many workloads get a curve."""
+
+_HOUR: Final = 3600
+_REPLICAS: Final = "replicas"
+
+
+def backtest_of(baseline: LoadedSimulation, folders: Sequence[str]) -> Backtest | None:
+    """From the directories of the baseline's complete runs. None without a recording or without a run.
+
+    It covers the time that was both recorded and simulated. Raises DamagedTableError.
+    """
+    recording = baseline.recording
+    if recording is None or not folders:
+        return None
+    duration = min(baseline.spec.duration / 1e9, float(recording.seconds[-1]))
+    workloads = [name for name in recording.columns if name not in {NODES, COST}]
+    real = {name: _means(Held(recording.seconds, values), duration) for name, values in recording.columns.items()}
+    runs = [_run(folder, set(workloads), duration) for folder in folders]
+    for curves in (real, *runs):
+        curves[_REPLICAS] = sum((curves[name] for name in workloads), _means(Held.of(()), duration))
+
+    def compared(column: str, name: str, title: str, unit: str, rate: str) -> tuple[BacktestFigure, BacktestCurve]:
+        recorded = rounded(float(real[column].mean()) * duration / _HOUR)
+        predicted = rounded(float(np.median([run[column].mean() for run in runs])) * duration / _HOUR)
+        error = rounded(predicted / recorded - 1) if recorded else None
+        curve = np.median([run[column] for run in runs], axis=0)
+        return (
+            BacktestFigure(name=name, title=title, unit=unit, recorded=recorded, predicted=predicted, error=error),
+            BacktestCurve(name=name, title=title, unit=rate, recorded=_shown(real[column]), predicted=_shown(curve)),
+        )
+
+    totals = [compared(_REPLICAS, "replicaHours", "replica-hours", "h", "pods")] if workloads else []
+    if NODES in real:
+        totals.append(compared(NODES, "nodeHours", "node-hours", "h", "nodes"))
+    if COST in real and baseline.has_prices:
+        totals.append(compared(COST, "cost", "cost", baseline.prices.currency, f"{baseline.prices.currency}/h"))
+    each = [compared(name, name, name, "h", "pods") for name in workloads]
+    each.sort(key=lambda pair: (-abs(pair[0].predicted - pair[0].recorded), pair[0].name))
+    return Backtest(
+        start=format_time(baseline.spec.start),
+        duration=duration,
+        totals=tuple(figure for figure, _ in totals),
+        workloads=tuple(figure for figure, _ in each),
+        curves=tuple(curve for _, curve in totals + each[:WORST_CURVES]),
+    )
+
+
+def _run(folder: str, workloads: Collection[str], duration: float) -> dict[str, Floats]:
+    """The curves of one run, by the recording's column."""
+    points: dict[str, list[tuple[float, float]]] = defaultdict(list)
+    last: dict[str, str] = {}
+    for seconds, workload, replicas in read_rows(folder, "series/workloads.csv", "seconds", "workload", "replicas"):
+        if last.get(workload) != replicas:
+            last[workload] = replicas
+            points[workload].append((float(seconds), number(replicas)))
+    for seconds, nodes, cost in read_rows(folder, "series/cluster.csv", "seconds", NODES, COST):
+        points[NODES].append((float(seconds), number(nodes)))
+        points[COST].append((float(seconds), number(cost)))
+    return {name: _means(Held.of(points[name]), duration) for name in (*workloads, NODES, COST)}
+
+
+def _means(held: Held, duration: float) -> Floats:
+    return np.array(held.curve(duration))
+
+
+def _shown(values: Floats) -> tuple[float, ...]:
+    return tuple(rounded(value) for value in values.tolist())

@@ -1,0 +1,61 @@
+"""A backtest as data: what the unchanged cluster was predicted to do, beside what it did."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from .report import ReportPart
+
+_TOTAL_OF: Final = {
+    "cost": "cost",
+    "costPerMonth": "cost",
+    "costPerThousand": "cost",
+    "nodeHours": "nodeHours",
+    "nodes": "nodeHours",
+    "replicaHours": "replicaHours",
+}
+
+
+class BacktestFigure(ReportPart, frozen=True, kw_only=True):
+    """One total. predicted: the median over seeds. error: predicted / recorded - 1; None where recorded is 0."""
+
+    name: str
+    title: str
+    unit: str
+    recorded: float
+    predicted: float
+    error: float | None
+
+
+class BacktestCurve(ReportPart, frozen=True, kw_only=True):
+    """The figure of the same name over time: the means of equal parts of the backtest's duration."""
+
+    name: str
+    title: str
+    unit: str
+    recorded: tuple[float, ...]
+    predicted: tuple[float, ...]
+
+
+class Backtest(ReportPart, frozen=True, kw_only=True):
+    """The baseline against the recording, over `duration` seconds from `start`.
+
+    totals: replicaHours, nodeHours and cost, as far as they were recorded. workloads: replica-hours of each, the
+    largest miss first. curves: of the totals, then of the worst workloads.
+    """
+
+    start: str
+    duration: float
+    totals: tuple[BacktestFigure, ...]
+    workloads: tuple[BacktestFigure, ...]
+    curves: tuple[BacktestCurve, ...]
+
+    def error_of(self, metric: str) -> float | None:
+        """The size of the error that a metric of the comparison inherits, as a share; None if it was not tested."""
+        family, _, member = metric.partition(".")
+        if family == "replicaHours" and member:
+            names = {member, member.replace("/", " ", 1)}
+            found = [each for each in self.workloads if names & {each.name, each.name.partition(" ")[2]}]
+        else:
+            found = [each for each in self.totals if each.name == _TOTAL_OF.get(family)]
+        return max((abs(each.error) for each in found if each.error is not None), default=None)

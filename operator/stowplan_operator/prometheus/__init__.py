@@ -1,0 +1,1 @@
+"""Reads a cluster's history from Prometheus, or from a store with its query API."""
