@@ -10,7 +10,7 @@ from enum import StrEnum
 
 import msgspec
 
-from stowplan_scheduler.objects import Pod
+from stowplan_scheduler.objects import PersistentVolume, PersistentVolumeClaim, Pod
 
 
 class Effect(msgspec.Struct, frozen=True, kw_only=True):
@@ -27,11 +27,19 @@ class Bind(Effect, frozen=True, kw_only=True):
 
 
 class PreBind(Effect, frozen=True, kw_only=True):
-    """Prepare what a PreBind plugin asked for before binding."""
+    """Prepare what a PreBind plugin asked for before binding.
+
+    VolumeBinding asks for writes, in this order: `volumes` with their new claimRef and annotations, then `claims` with
+    the selected-node annotation. Each is the version that the scheduler saw, changed; a write must fail if that version
+    is no longer the current one. Outcome: done once all are written, or failed with the text of the first error. The
+    scheduler itself then waits until it sees the claims bound.
+    """
 
     pod: Pod
     node_name: str
     plugin: str
+    volumes: tuple[PersistentVolume, ...] = ()
+    claims: tuple[PersistentVolumeClaim, ...] = ()
 
 
 class PatchPodStatus(Effect, frozen=True, kw_only=True):

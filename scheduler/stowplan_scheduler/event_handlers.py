@@ -20,16 +20,14 @@ from stowplan_scheduler.framework.cluster_event import (
     Resource,
 )
 from stowplan_scheduler.framework.pod_info import PodInfo
-from stowplan_scheduler.objects import DeviceClass, Namespace, Node, Pod, ResourceSlice, key_of
+from stowplan_scheduler.kinds import KINDS, kind_of
+from stowplan_scheduler.objects import Node, Pod
 from stowplan_scheduler.queue import QueuedPodInfo, node_update_events, pod_update_events
 
 if TYPE_CHECKING:
     from .scheduler import Scheduler
 
-WATCHED_RESOURCES: Mapping[type, Resource] = {
-    DeviceClass: Resource.DEVICE_CLASS,
-    ResourceSlice: Resource.RESOURCE_SLICE,
-}
+WATCHED_RESOURCES: Mapping[type, Resource] = {kind.type: kind.resource for kind in KINDS if kind.resource}
 """Kinds other than pods and nodes whose changes may let a waiting pod fit."""
 
 
@@ -156,49 +154,19 @@ class EventHandlers:
 
     def other_set(self, other: Any, now: int) -> None:
         """Anything else was added or changed."""
-        store = self._store_of(other)
-        if store is None:
-            return
-        key = key_of(other.metadata)
-        old = store.get(key)
-        store[key] = other
-        self._stores_changed(other)
-        if isinstance(other, DeviceClass):
-            self.stores.served.put(other, old if isinstance(old, DeviceClass) else None)
-        resource = WATCHED_RESOURCES.get(type(other))
-        if resource is not None:
-            event = ClusterEvent(resource, Action.ADD if old is None else Action.UPDATE)
-            self._queue.move_all_to_active_or_backoff(event, old, other, now)
+        old = self.stores.put(other)
+        self._wake(Action.ADD if old is None else Action.UPDATE, old, other, now)
 
-    def other_deleted(self, other: Any) -> None:
+    def other_deleted(self, other: Any, now: int = 0) -> None:
         """Anything else was deleted."""
-        store = self._store_of(other)
-        gone = None if store is None else store.pop(key_of(other.metadata), None)
-        if gone is None:
-            return
-        self._stores_changed(other)
-        if isinstance(gone, DeviceClass):
-            self.stores.served.remove(gone)
+        gone = self.stores.remove(other)
+        if gone is not None:
+            self._wake(Action.DELETE, gone, None, now)
 
-    def _stores_changed(self, other: object) -> None:
-        self.stores.version += 1
-        if isinstance(other, Namespace):
-            self.stores.namespace_version += 1
-
-    def _store_of(self, other: object) -> dict[str, object] | None:
-        return getattr(self.stores, _STORE_NAMES.get(type(other).__name__, ""), None)
-
-
-_STORE_NAMES = {
-    "Namespace": "namespaces",
-    "Service": "services",
-    "ReplicationController": "replication_controllers",
-    "ReplicaSet": "replica_sets",
-    "StatefulSet": "stateful_sets",
-    "PodDisruptionBudget": "pod_disruption_budgets",
-    "DeviceClass": "device_classes",
-    "ResourceSlice": "resource_slices",
-}
+    def _wake(self, action: Action, old: object, new: object, now: int) -> None:
+        kind = kind_of(type(old or new))
+        if kind is not None and kind.resource is not None:
+            self._queue.move_all_to_active_or_backoff(ClusterEvent(kind.resource, action), old, new, now)
 
 
 def _left_its_node(old: Pod, new: Pod) -> bool:

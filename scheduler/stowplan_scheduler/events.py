@@ -7,47 +7,10 @@ from typing import Final
 import msgspec
 
 from stowplan_scheduler.effects import DONE, Outcome
-from stowplan_scheduler.objects import (
-    DeviceClass,
-    Namespace,
-    Node,
-    Pod,
-    PodDisruptionBudget,
-    PriorityClass,
-    ReplicaSet,
-    ReplicationController,
-    ResourceSlice,
-    Service,
-    StatefulSet,
-)
+from stowplan_scheduler.kinds import KINDS
+from stowplan_scheduler.kinds import ApiObject as ApiObject  # noqa: PLC0414 - also imported from here
 
-ApiObject = (
-    Pod
-    | Node
-    | Namespace
-    | Service
-    | ReplicationController
-    | ReplicaSet
-    | StatefulSet
-    | PodDisruptionBudget
-    | DeviceClass
-    | ResourceSlice
-    | PriorityClass
-)
-"""The kinds that the scheduler watches. Priority classes are resolved by admission; they are accepted and ignored."""
-
-WATCHED: Final = (
-    "Namespace",
-    "Service",
-    "ReplicationController",
-    "ReplicaSet",
-    "StatefulSet",
-    "PodDisruptionBudget",
-    "DeviceClass",
-    "ResourceSlice",
-    "Node",
-    "Pod",
-)
+WATCHED: Final = tuple(kind.name for kind in KINDS)
 """The kinds whose changes matter, in the order in which a scheduler is told of what is there at the start."""
 
 

@@ -219,7 +219,7 @@ class Scheduler:
             elif isinstance(gone, Node):
                 handlers.node_deleted(gone, now)
             else:
-                handlers.other_deleted(gone)
+                handlers.other_deleted(gone, now)
         elif isinstance(event, TimerFired):
             self._timer = None
             self.queue.run_timers(now)

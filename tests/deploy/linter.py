@@ -21,7 +21,8 @@ READ: Final = {"get", "list", "watch"}
 ESCALATIONS: Final[dict[str, tuple[set[str], set[str]]]] = {
     "reads secrets": ({"secrets"}, READ),
     "makes pods or workloads outside of its own namespace": (WORKLOADS, MAKE),
-    "makes persistent volumes": ({"persistentvolumes"}, MAKE),
+    # A new volume can name a host path. The source of an existing one is immutable, and binding claims needs `patch`.
+    "makes persistent volumes": ({"persistentvolumes"}, {"create"}),
     "reaches kubelets": ({"nodes/proxy"}, READ | MAKE),
     "escalates roles": ({"roles", "clusterroles"}, {"escalate", *MAKE}),
     "binds roles": ({"roles", "clusterroles", "rolebindings", "clusterrolebindings"}, {"bind", *MAKE}),

@@ -18,6 +18,13 @@ rules:
 - apiGroups: [resource.k8s.io]
   resources: [deviceclasses, resourceslices]
   verbs: [list, watch]
+- apiGroups: [storage.k8s.io]
+  resources: [csidrivers, csinodes, csistoragecapacities, storageclasses, volumeattachments]
+  verbs: [list, watch]
+# Binding a claim: a volume's claimRef, or the node for which a volume is to be provisioned.
+- apiGroups: [""]
+  resources: [persistentvolumeclaims, persistentvolumes]
+  verbs: [list, watch, patch]
 # Whether a binding whose answer was lost took place; victims of preemption.
 - apiGroups: [""]
   resources: [pods]

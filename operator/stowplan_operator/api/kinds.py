@@ -7,18 +7,7 @@ from urllib.parse import quote
 
 import msgspec
 
-from stowplan_scheduler.objects import (
-    DeviceClass,
-    Namespace,
-    Node,
-    Pod,
-    PodDisruptionBudget,
-    ReplicaSet,
-    ReplicationController,
-    ResourceSlice,
-    Service,
-    StatefulSet,
-)
+from stowplan_scheduler.kinds import BY_NAME, KINDS, WatchedKind
 
 
 class Resource(msgspec.Struct, frozen=True, kw_only=True):
@@ -54,27 +43,26 @@ class Resource(msgspec.Struct, frozen=True, kw_only=True):
         return "/".join(parts)
 
 
-NODES: Final = Resource(kind="Node", plural="nodes", type=Node, namespaced=False)
-PODS: Final = Resource(
-    kind="Pod", plural="pods", type=Pod, field_selector="status.phase!=Succeeded,status.phase!=Failed"
-)
+def _watched(kind: WatchedKind, field_selector: str = "") -> Resource:
+    return Resource(
+        kind=kind.name,
+        plural=kind.plural.lower(),
+        type=kind.type,
+        group=kind.group,
+        version=kind.versions[0],
+        namespaced=kind.namespaced,
+        field_selector=field_selector,
+    )
+
+
+NODES: Final = _watched(BY_NAME["Node"])
+VOLUMES: Final = _watched(BY_NAME["PersistentVolume"])
+CLAIMS: Final = _watched(BY_NAME["PersistentVolumeClaim"])
+PODS: Final = _watched(BY_NAME["Pod"], "status.phase!=Succeeded,status.phase!=Failed")
 """Pods that have not ended: what kube-scheduler's informer selects (NewInformerFactory, pkg/scheduler/scheduler.go)."""
 
 EVENTS: Final = Resource(kind="Event", plural="events", group="events.k8s.io")
 LEASES: Final = Resource(kind="Lease", plural="leases", group="coordination.k8s.io")
 
-WATCHED: Final = (
-    Resource(kind="Namespace", plural="namespaces", type=Namespace, namespaced=False),
-    Resource(kind="Service", plural="services", type=Service),
-    Resource(kind="ReplicationController", plural="replicationcontrollers", type=ReplicationController),
-    Resource(kind="ReplicaSet", plural="replicasets", group="apps", type=ReplicaSet),
-    Resource(kind="StatefulSet", plural="statefulsets", group="apps", type=StatefulSet),
-    Resource(kind="PodDisruptionBudget", plural="poddisruptionbudgets", group="policy", type=PodDisruptionBudget),
-    Resource(kind="DeviceClass", plural="deviceclasses", group="resource.k8s.io", type=DeviceClass, namespaced=False),
-    Resource(
-        kind="ResourceSlice", plural="resourceslices", group="resource.k8s.io", type=ResourceSlice, namespaced=False
-    ),
-    NODES,
-    PODS,
-)
+WATCHED: Final = tuple(PODS if kind.name == PODS.kind else _watched(kind) for kind in KINDS)
 """What a scheduler watches, in the order in which its core is told of what is there at the start: pods come last."""

@@ -76,6 +76,8 @@ WORKER: Final[tuple[Right, ...]] = (
     *_rights(Scope.CLUSTER, "", "pods", "create", subresource="binding"),
     # Why a pod waits, the node that was promised to it, and why a victim goes.
     *_rights(Scope.CLUSTER, "", "pods", "patch", subresource="status"),
+    # Binding a claim: a volume's claimRef, or the node for which a volume is to be provisioned.
+    *_rights(Scope.CLUSTER, "", "persistentvolumes persistentvolumeclaims", "patch"),
     # Victims of preemption.
     *_rights(Scope.CLUSTER, "", "pods", "delete"),
     *_rights(Scope.CLUSTER, "events.k8s.io", "events", "create patch"),

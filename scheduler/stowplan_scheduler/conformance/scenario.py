@@ -11,19 +11,14 @@ from stowplan_scheduler.config import ConfigurationError, KubeSchedulerConfigura
 from stowplan_scheduler.defaulting import default_object, resolve_priority
 from stowplan_scheduler.events import ApiObject
 from stowplan_scheduler.extended_resources import names_served_by
+from stowplan_scheduler.kinds import KINDS as WATCHED_KINDS
 from stowplan_scheduler.objects import (
     DEFAULT_NAMESPACE,
     DeviceClass,
-    Namespace,
     Node,
     Pod,
-    PodDisruptionBudget,
     PriorityClass,
-    ReplicaSet,
-    ReplicationController,
     ResourceSlice,
-    Service,
-    StatefulSet,
 )
 from stowplan_scheduler.plugins.volumes_and_devices import (
     DEVICE_CLASS_RESOURCE,
@@ -34,24 +29,15 @@ from stowplan_scheduler.plugins.volumes_and_devices import (
 from stowplan_scheduler.resources import Resource, fit_request
 
 LISTS: tuple[tuple[str, type[ApiObject]], ...] = (
-    ("namespaces", Namespace),
     ("priorityClasses", PriorityClass),
-    ("services", Service),
-    ("replicationControllers", ReplicationController),
-    ("replicaSets", ReplicaSet),
-    ("statefulSets", StatefulSet),
-    ("podDisruptionBudgets", PodDisruptionBudget),
-    ("deviceClasses", DeviceClass),
-    ("resourceSlices", ResourceSlice),
-    ("nodes", Node),
-    ("pods", Pod),
+    *((kind.plural, kind.type) for kind in WATCHED_KINDS),
 )
-"""Lists of a scenario and their kinds, in the order of creation. The lists of volumes and claims are not read."""
+"""Lists of a scenario and their kinds, in the order of creation. Resource claims are not read."""
 
 KINDS: Mapping[str, type[ApiObject]] = {kind.__name__: kind for _, kind in LISTS}
 T = TypeVar("T", Pod, Node, DeviceClass, ResourceSlice)
 
-_CLUSTER_SCOPED = (Namespace, PriorityClass, DeviceClass, ResourceSlice, Node)
+_CLUSTER_SCOPED = (PriorityClass, *(kind.type for kind in WATCHED_KINDS if not kind.namespaced))
 
 
 class First:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from .meta import ApiStruct, LabelSelector, ObjectMeta
 from .pod import PodTemplateSpec
+from .storage import PersistentVolumeClaim
 
 IntOrString = int | str
 
@@ -79,7 +80,7 @@ class Deployment(ApiStruct, frozen=True, kw_only=True):
 class StatefulSetSpec(WorkloadSpec, frozen=True, kw_only=True):
     """spec of a stateful set; the claim templates make volumes."""
 
-    volume_claim_templates: tuple[Namespace, ...] = ()
+    volume_claim_templates: tuple[PersistentVolumeClaim, ...] = ()
 
 
 class StatefulSet(ApiStruct, frozen=True, kw_only=True):

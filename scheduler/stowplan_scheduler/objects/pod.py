@@ -7,6 +7,8 @@ pods of one template then have equal specs and share what is computed for them.
 
 from __future__ import annotations
 
+import msgspec
+
 from .meta import ABSENT_LIST, ApiStruct, LabelSelector, ObjectMeta
 
 Quantity = str | int | float
@@ -170,29 +172,71 @@ class ImageVolumeSource(ApiStruct, frozen=True, kw_only=True):
     reference: str = ""
 
 
-class OpaqueSource(ApiStruct, frozen=True, kw_only=True):
-    """A volume source of which only the presence is read."""
+class PersistentVolumeClaimSpec(ApiStruct, frozen=True, kw_only=True):
+    """spec of a claim. `storage_class_name` None asks for the default class, "" for no class."""
+
+    access_modes: tuple[str, ...] = ()
+    selector: LabelSelector | None = None
+    resources: ResourceRequirements = ResourceRequirements()
+    volume_name: str = ""
+    storage_class_name: str | None = None
+    volume_mode: str = "Filesystem"
+    volume_attributes_class_name: str | None = None
+
+
+class PersistentVolumeClaimTemplate(ApiStruct, frozen=True, kw_only=True):
+    """The claim that is made for a generic ephemeral volume."""
+
+    metadata: ObjectMeta = ObjectMeta()
+    spec: PersistentVolumeClaimSpec = PersistentVolumeClaimSpec()
+
+
+class VolumeSource(ApiStruct, frozen=True, kw_only=True):
+    """The source of a pod's volume or of a persistent volume: the fields that identify a disk, of all source types."""
+
+    read_only: bool = False
+    # csi
+    driver: str = ""
+    volume_handle: str = ""
+    # awsElasticBlockStore, cinder, portworxVolume
+    volume_id: str = msgspec.field(default="", name="volumeID")
+    # gcePersistentDisk
+    pd_name: str = ""
+    # azureDisk
+    disk_uri: str = msgspec.field(default="", name="diskURI")
+    kind: str | None = None
+    # iscsi
+    iqn: str = ""
+    # rbd
+    monitors: tuple[str, ...] = ()
+    pool: str = "rbd"
+    image: str = ""
+    # ephemeral
+    volume_claim_template: PersistentVolumeClaimTemplate | None = None
+
+
+OpaqueSource = VolumeSource
 
 
 class Volume(ApiStruct, frozen=True, kw_only=True):
     """A volume that scheduling may look at. Sources that no scheduling rule reads (config maps, secrets, projected
-    tokens, empty directories, host paths) decode to a volume with nothing set; see `schedulable_volumes`.
+    tokens, empty directories, host paths) decode to a volume with nothing set.
     """
 
     name: str = ""
     persistent_volume_claim: PersistentVolumeClaimVolumeSource | None = None
     image: ImageVolumeSource | None = None
-    ephemeral: OpaqueSource | None = None
-    gce_persistent_disk: OpaqueSource | None = None
-    aws_elastic_block_store: OpaqueSource | None = None
-    iscsi: OpaqueSource | None = None
-    rbd: OpaqueSource | None = None
-    csi: OpaqueSource | None = None
-    azure_disk: OpaqueSource | None = None
-    azure_file: OpaqueSource | None = None
-    cinder: OpaqueSource | None = None
-    vsphere_volume: OpaqueSource | None = None
-    portworx_volume: OpaqueSource | None = None
+    ephemeral: VolumeSource | None = None
+    gce_persistent_disk: VolumeSource | None = None
+    aws_elastic_block_store: VolumeSource | None = None
+    iscsi: VolumeSource | None = None
+    rbd: VolumeSource | None = None
+    csi: VolumeSource | None = None
+    azure_disk: VolumeSource | None = None
+    azure_file: VolumeSource | None = None
+    cinder: VolumeSource | None = None
+    vsphere_volume: VolumeSource | None = None
+    portworx_volume: VolumeSource | None = None
 
 
 class PodResourceClaim(ApiStruct, frozen=True, kw_only=True):
