@@ -58,6 +58,34 @@ def test_names_of_columns_may_be_written_as_one_likes() -> None:
     assert HOURS_PER_MONTH == 730
 
 
+@pytest.mark.parametrize(
+    ("text", "currency"),
+    [
+        ("type;price\nm;0,1 €\n", "EUR"),
+        ("type,price\nm,$0.1000 hourly\n", "USD"),
+        ("type,price\nm,£73/month\n", "GBP"),
+        ("type,Price (EUR/month)\nm,73\n", "EUR"),
+        ("type,price\n,CHF/day\nm,2.4\n", "CHF"),
+        ("type\tpricePerMonth\nm\tUSD 0.1 per hour\n", "USD"),
+        ("name,vcpus,on_demand_usd_per_hour\nm,2,0.1\n", "USD"),
+    ],
+)
+def test_a_price_may_carry_its_currency_and_period(text: str, currency: str) -> None:
+    """In the cell, in the header, or in a row of units."""
+    found = book(text)
+    assert (found.price("m", "", "on-demand"), found.currency) == (pytest.approx(0.1), currency)
+
+
+def test_a_provider_list_has_both_prices_in_a_row_and_may_lack_either() -> None:
+    """The export of ec2instances.info. An on-demand price is not the price of a spot instance."""
+    found = book(
+        "Name,API Name,On Demand,Linux Spot Average cost\n"
+        "M,m,$0.0960 hourly,$0.0350 hourly\nC,c,$0.0850 hourly,unavailable\nX,x,unavailable,unavailable\n"
+    )
+    prices = [found.price(name, "a", kind) for name in "mcx" for kind in ("on-demand", "spot")]
+    assert prices == [0.096, 0.035, 0.085, None, None, None]
+
+
 def test_a_book_has_one_currency() -> None:
     """Said by the file, by the simulation, or by both alike."""
     assert book("type,price,currency\nm,1,EUR\n").currency == "EUR"
@@ -82,7 +110,11 @@ def test_a_book_has_one_currency() -> None:
         ("type,price\nm,\n", 'line 2: price: "": must be a number from 0 to 1e+09'),
         ("type,price\nm,-1\n", 'line 2: price: "-1": must be a number from 0'),
         ("type,price\nm,0x1\n", 'line 2: price: "0x1"'),
-        ('type,price\nm,"1,5"\n', 'line 2: price: "1,5": must be a number from 0 to 1e+09, with a point and no sign'),
+        ('type,price\nm,"1,500"\n', "could be 1.5 or 1500, and no other number shows the decimal mark: set spec.pri"),
+        ("type,price\nm,1 GiB\n", 'line 2: price: "1 GiB": the unit "GiB" is not a period'),
+        ("type,price\nm,€1\nc,$1\n", 'line 3: price: "$1": an earlier row has EUR'),
+        ("type,price\nm,¥1\n", "could be JPY or CNY: set spec.prices.currency"),
+        ("API Name,On Demand\nm,unavailable\n", "prices.csv: no row has a price"),
         ("type,price\nm,nan\n", 'line 2: price: "nan"'),
         (
             "type,price,capacityType\nm,1,Spot\nm,1,reserved\n",

@@ -1,0 +1,44 @@
+"""Text encodings of input files: UTF-8, and UTF-16 or UTF-32 as PowerShell's `>` and Excel write them."""
+
+from __future__ import annotations
+
+import codecs
+from typing import Final
+
+from .errors import InputError
+
+_BYTE_ORDER_MARKS: Final = (
+    (codecs.BOM_UTF32_LE, "utf-32"),  # before UTF-16, whose mark it starts with
+    (codecs.BOM_UTF32_BE, "utf-32"),
+    (codecs.BOM_UTF16_LE, "utf-16"),
+    (codecs.BOM_UTF16_BE, "utf-16"),
+)
+
+
+def wide_encoding(start: bytes) -> str:
+    """The codec of a file that starts with these bytes if it is UTF-16 or UTF-32, else the empty string."""
+    for mark, codec in _BYTE_ORDER_MARKS:
+        if start.startswith(mark):
+            return codec
+    # Without a mark: ASCII characters in which every second byte is zero.
+    even, odd = start[0:16:2], start[1:16:2]
+    for text, zeros, codec in ((even, odd, "utf-16-le"), (odd, even, "utf-16-be")):
+        if len(zeros) >= 2 and not any(zeros) and all(byte in b"\t\n\r" or 32 <= byte < 127 for byte in text):
+            return codec
+    return ""
+
+
+def to_utf8(data: bytes, source: str) -> bytes:
+    """The bytes as UTF-8 without a byte order mark. Raises InputError for broken UTF-16 or UTF-32."""
+    if codec := wide_encoding(data):
+        try:
+            data = data.decode(codec).encode()
+        except UnicodeDecodeError as error:
+            raise broken_encoding(source, error) from None
+    return data.removeprefix(codecs.BOM_UTF8)
+
+
+def broken_encoding(source: str, error: UnicodeDecodeError) -> InputError:
+    """The error for a file that starts as UTF-16 or UTF-32 and does not continue so."""
+    name = error.encoding[:6].upper()
+    return InputError(source, "", "", f"starts as {name} but is not valid {name} ({error.reason}): save it as UTF-8")
