@@ -791,6 +791,10 @@ spec:
                         type: string
                         maxLength: 64
                         pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                      scaleDownDelayTypeLocal:
+                        description: Apply these two delays to each pool separately, not to the whole cluster (--scale-down-delay-type-local).
+                          Default from cluster-autoscaler, main, August 2026.
+                        type: boolean
                       scaleDownUnneededTime:
                         description: How long a node must be unneeded (--scale-down-unneeded-time). Default from cluster-autoscaler,
                           main, August 2026.
@@ -844,6 +848,12 @@ spec:
                         description: Keep nodes with pods of kube-system (--skip-nodes-with-system-pods). Default from cluster-autoscaler,
                           main, August 2026.
                         type: boolean
+                      flags:
+                        description: 'Other flags by name, without the dashes, such as ignore-daemonsets-utilization: ''true''.'
+                        type: object
+                        additionalProperties:
+                          type: string
+                        maxProperties: 100
                       terminationHandler:
                         description: Whether something beside it, such as AWS Node Termination Handler, cordons and drains
                           spot machines at the notice. The Cluster Autoscaler itself does not hear of notices. Default from

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
@@ -10,11 +12,13 @@ from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, POOL_LABEL
 
 def autoscaling_options(spec: ClusterAutoscalerSpec) -> AutoscalingOptions:
     """The flags of the Cluster Autoscaler. Labels that name the pool make no difference, as those of any provider."""
-    return AutoscalingOptions(
+    flags = AutoscalingOptions.from_flags(spec.flags)
+    return replace(
+        flags,
         scan_interval=spec.scan_interval,
         expander=tuple(spec.expander),
         balance_similar_node_groups=spec.balance_similar_node_groups,
-        balancing_ignore_label=(POOL_LABEL, KARPENTER_POOL_LABEL),
+        balancing_ignore_label=(*flags.balancing_ignore_label, POOL_LABEL, KARPENTER_POOL_LABEL),
         max_nodes_total=spec.max_nodes_total,
         new_pod_scale_up_delay=spec.new_pod_scale_up_delay,
         max_node_provision_time=spec.max_node_provision_time,
@@ -23,6 +27,7 @@ def autoscaling_options(spec: ClusterAutoscalerSpec) -> AutoscalingOptions:
         scale_down_enabled=spec.scale_down_enabled,
         scale_down_delay_after_add=spec.scale_down_delay_after_add,
         scale_down_delay_after_delete=spec.scale_down_delay_after_delete,
+        scale_down_delay_type_local=spec.scale_down_delay_type_local,
         scale_down_unneeded_time=spec.scale_down_unneeded_time,
         scale_down_unready_time=spec.scale_down_unready_time,
         scale_down_utilization_threshold=spec.scale_down_utilization_threshold,

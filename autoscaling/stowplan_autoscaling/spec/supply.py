@@ -23,7 +23,7 @@ Expander = Literal["least-waste", "random", "most-pods", "least-nodes", "price",
 class ClusterAutoscalerSpec(GrownPart):
     """The Cluster Autoscaler: a loop that simulates filters on template nodes. Flags of the same names."""
 
-    LATER: ClassVar[tuple[str, ...]] = ("termination_handler",)
+    LATER: ClassVar[tuple[str, ...]] = ("termination_handler", "scale_down_delay_type_local", "flags")
 
     scan_interval: PositiveDuration = option("10s", "Time between two loops (--scan-interval).", source=_AUTOSCALER)
     expander: Annotated[tuple[Expander, ...], FromList] = option(
@@ -56,6 +56,11 @@ class ClusterAutoscalerSpec(GrownPart):
     scale_down_delay_after_delete: Duration = option(
         "0s", "The same after one was removed (--scale-down-delay-after-delete).", source=_AUTOSCALER
     )
+    scale_down_delay_type_local: bool = option(
+        False,
+        "Apply these two delays to each pool separately, not to the whole cluster (--scale-down-delay-type-local).",
+        source=_AUTOSCALER,
+    )
     scale_down_unneeded_time: Duration = option(
         "10m", "How long a node must be unneeded (--scale-down-unneeded-time).", source=_AUTOSCALER
     )
@@ -84,6 +89,11 @@ class ClusterAutoscalerSpec(GrownPart):
     )
     skip_nodes_with_system_pods: bool = option(
         True, "Keep nodes with pods of kube-system (--skip-nodes-with-system-pods).", source=_AUTOSCALER
+    )
+    flags: dict[str, str] = option(
+        {},
+        "Other flags by name, without the dashes, such as ignore-daemonsets-utilization: 'true'.",
+        max_length=100,
     )
 
     termination_handler: bool = option(

@@ -68,6 +68,8 @@ class Connection:
     ssl_context: ssl.SSLContext = field(repr=False)
     tls_server_name: str | None = None
     proxy: str | None = field(default=None, repr=False)
+    client_configuration: Any = field(default=None, repr=False)
+    """The same for the `kubernetes` package: its Configuration."""
 
 
 def load_connection(kubeconfig: Path | None = None, context: str | None = None) -> Connection:
@@ -178,6 +180,7 @@ class _Source(ABC):
             ssl_context=context,
             tls_server_name=configuration.tls_server_name,
             proxy=configuration.proxy,
+            client_configuration=configuration,
         )
 
 

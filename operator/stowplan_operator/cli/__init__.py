@@ -19,6 +19,7 @@ COMMANDS = (
     CommandSource(
         "compare", "stowplan_operator.cli.compare", "which of several settings is better: cost, waiting, risk"
     ),
+    CommandSource("snapshot", "stowplan_operator.cli.snapshot", "save the cluster's objects to a file, read-only"),
     CommandSource("operator", "stowplan_operator.cli.operator", "have SchedulerProfiles run on a cluster"),
     CommandSource("worker", "stowplan_operator.cli.worker", "run scheduler profiles on a cluster"),
     CommandSource("story", "stowplan_operator.cli.story", "what a worker did with one pod"),

@@ -155,10 +155,12 @@ class ClusterStateRegistry:
         instances = {group_id: state.instances for group_id, state in self._table.states.items()}
         self._update_unregistered(nodes, instances, now)
         self._update_readiness(nodes, now)
-        self.recalculate()
+        # Upstream reads the targets once: a target that is lowered after a time-out counts from the next loop on.
+        targets = {group_id: self._table.target(group_id) for group_id in self._table.groups}
+        self.recalculate(targets)
         self._update_requests(now)
         self._handle_creation_errors(instances, now)
-        self.recalculate()
+        self.recalculate(targets)
         self._update_incorrect(now)
         self._previous = instances
 
@@ -198,11 +200,11 @@ class ClusterStateRegistry:
                 (readiness.long_unregistered if late else readiness.unregistered).append(name)
         self.per_group, self.total = per_group, total
 
-    def recalculate(self) -> None:
+    def recalculate(self, targets: Mapping[str, int] | None = None) -> None:
         """Work out anew how many nodes each group may have; after target sizes or requests changed."""
         ranges: dict[str, AcceptableRange] = {}
         for group_id in self._table.groups:
-            target = self._table.target(group_id)
+            target = self._table.target(group_id) if targets is None else targets[group_id]
             missing = len(self.per_group.get(group_id, _NO_READINESS).long_unregistered)
             request = self.requests.get(group_id)
             least = target - missing - (request.increase if request is not None else 0)

@@ -183,3 +183,10 @@ _READERS: Final[Mapping[str, Callable[[str], Any]]] = {
     field.name: parse_duration if field.name in _DURATIONS else _BY_TYPE[str(field.type)]
     for field in fields(AutoscalingOptions)
 }
+
+FLAGS: Final[Mapping[str, bool]] = {
+    "cores-total": False,
+    "memory-total": False,
+    **{name.replace("_", "-"): read is _bool for name, read in _READERS.items()},
+}
+"""All flags that are simulated, and whether each is a boolean."""

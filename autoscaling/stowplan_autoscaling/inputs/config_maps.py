@@ -1,0 +1,22 @@
+"""The ConfigMaps that a run reads from a dump. All others are ignored."""
+
+from __future__ import annotations
+
+from typing import Final
+
+AUTOSCALER_STATUS: Final = "cluster-autoscaler-status"
+"""Written by the Cluster Autoscaler; `data.status` has the minimum and maximum of each node group."""
+
+AUTOSCALER_PRIORITIES: Final = "cluster-autoscaler-priority-expander"
+"""Read by the Cluster Autoscaler; `data.priorities` maps priorities to patterns of node group names."""
+
+SNAPSHOT: Final = "stowplan-snapshot"
+"""Exists only in files that `stowplan snapshot` wrote. Its keys follow."""
+
+TAKEN_AT: Final = "takenAt"
+FORBIDDEN: Final = "forbidden"
+"""The resources that RBAC did not allow to list, separated by commas."""
+SCHEDULER_CONFIGURATION: Final = "schedulerConfiguration"
+"""A KubeSchedulerConfiguration in JSON, with the cluster's active SchedulerProfiles."""
+
+NAMES: Final = (AUTOSCALER_STATUS, AUTOSCALER_PRIORITIES, SNAPSHOT)

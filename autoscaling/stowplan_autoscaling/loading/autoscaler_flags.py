@@ -1,0 +1,128 @@
+"""The Cluster Autoscaler's settings, from the arguments of its Deployment. The Simulation's own come first."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from pydantic import ValidationError
+from pydantic.alias_generators import to_camel
+
+from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.spec.errors import near
+from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec
+from stowplan_autoscaling.spec.values import format_duration
+from stowplan_autoscaling.supply.cluster_autoscaler.options import FLAGS, AutoscalingOptions, FlagError
+
+from .manifests import Manifest
+
+_IMAGE: Final = re.compile(r"(^|/)cluster-autoscaler(?!-operator)(-\w+)?([:@]|$)")
+_QUOTES: Final = "'\""
+_RENAMED: Final = {"ignore-taint": "startup-taint", "max-empty-bulk-delete": "max-scale-down-parallelism"}
+_REPEATABLE: Final = re.compile(r"nodes|.*-(label|taint|prefix)")
+_NOT_MODELLED: Final = frozenset(
+    "gpu-total drain-priority-config enable-proactive-scaleup enable-provisioning-requests "
+    "capacity-buffer-pod-injection-enabled capacity-quotas-enabled bypassed-scheduler-names".split()
+)
+"""Flags that change decisions and have no counterpart here."""
+
+_FIELDS: Final = {
+    "max-graceful-termination-sec" if name == "max_graceful_termination" else name.replace("_", "-"): name
+    for name in ClusterAutoscalerSpec.model_fields
+    if name not in {"termination_handler", "flags"}
+}
+"""The flags that are fields of spec.supply.clusterAutoscaler."""
+
+
+def is_autoscaler_image(image: str) -> bool:
+    """Whether a container image is the Cluster Autoscaler's, from any registry."""
+    return bool(_IMAGE.search(image))
+
+
+def autoscaler_arguments(container: Mapping[str, Any]) -> list[str]:
+    """The flags of a container that change decisions, each as --name=value."""
+    # Splitting also finds the flags of `sh -c "./cluster-autoscaler ..."`.
+    words = [
+        word.strip(_QUOTES)
+        for each in (*(container.get("command") or ()), *(container.get("args") or ()))
+        for word in str(each).split()
+    ]
+    found = []
+    for word, following in zip(words, [*words[1:], "-"], strict=False):
+        name, equals, text = word.lstrip("-").partition("=")
+        name = _RENAMED.get(name, name)
+        if word.startswith("-") and (name in FLAGS or name in _NOT_MODELLED or name == "nodes"):
+            if not equals:
+                text = "true" if FLAGS.get(name, name != "nodes") else following
+            found.append(f"--{name}={text.strip(_QUOTES)}")
+    return found
+
+
+def running_flags(objects: Sequence[Manifest]) -> dict[str, str] | None:
+    """The flags of the Cluster Autoscaler among the objects, repeated ones joined by commas; None if none runs."""
+    for each in objects:
+        spec = each.value.get("spec") or {}
+        if each.kind != "Deployment" or spec.get("replicas") == 0:
+            continue
+        for container in ((spec.get("template") or {}).get("spec") or {}).get("containers") or ():
+            if is_autoscaler_image(container.get("image") or ""):
+                flags: dict[str, str] = {}
+                for argument in autoscaler_arguments(container):
+                    name, _, text = argument[2:].partition("=")
+                    flags[name] = f"{flags[name]},{text}" if name in flags and _REPEATABLE.fullmatch(name) else text
+                return flags
+    return None
+
+
+def with_flags(own: ClusterAutoscalerSpec, flags: Mapping[str, str]) -> tuple[ClusterAutoscalerSpec, list[str]]:
+    """`own` with the flags that it does not set itself, and warnings. Raises FieldError for its own `flags`."""
+    _check(own.flags)
+    changes: dict[str, Any] = {}
+    further: dict[str, str] = {}
+    ignored: list[str] = []
+    for name, text in flags.items():
+        if name == "nodes" or (name in _NOT_MODELLED and text == "false"):
+            continue
+        try:
+            options = AutoscalingOptions.from_flags({**further, name: text})
+            if name in _FIELDS:
+                changes |= _field(name, text, options)
+            else:
+                further[name] = text
+        except (FlagError, ValidationError):
+            ignored.append(f"--{name}={text}")
+    changes = {name: value for name, value in changes.items() if name not in own.model_fields_set}
+    found = own.model_copy(update={**changes, "flags": {**further, **own.flags}})
+    return found, list(_ignored(ignored))
+
+
+def _field(flag: str, text: str, options: AutoscalingOptions) -> dict[str, Any]:
+    """The field's value, checked as if the user had written it. Raises ValidationError."""
+    name = _FIELDS[flag]
+    given: Any = getattr(options, flag.replace("-", "_"))
+    if name == "max_graceful_termination":
+        given = f"{given}s"
+    elif isinstance(given, float):
+        given = text
+    elif isinstance(ClusterAutoscalerSpec.model_fields[name].default, str):
+        given = format_duration(given)
+    return {name: getattr(ClusterAutoscalerSpec.model_validate({to_camel(name): given}), name)}
+
+
+def _check(flags: Mapping[str, str]) -> None:
+    for name, text in flags.items():
+        field = f"spec.supply.clusterAutoscaler.flags.{name}"
+        if name in _FIELDS:
+            raise FieldError(field, f"has a field of its own: set {to_camel(_FIELDS[name])}")
+        if name not in FLAGS:
+            raise FieldError(field, f"no such flag is simulated{near(name.lstrip('-'), sorted(FLAGS))}")
+        try:
+            AutoscalingOptions.from_flags({name: text})
+        except FlagError as error:
+            raise FieldError(field, f"{shown(text)}: {str(error).rpartition(': ')[2]}") from None
+
+
+def _ignored(flags: Sequence[str]) -> Iterator[str]:
+    if flags:
+        yield f"Cluster Autoscaler: {', '.join(flags)} cannot be simulated, so the default is used"

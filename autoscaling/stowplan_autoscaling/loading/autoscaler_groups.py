@@ -1,0 +1,286 @@
+"""The node groups of a Cluster Autoscaler cluster, from its dump.
+
+Node labels say which group a node is in. The autoscaler's status ConfigMap, its --nodes flags or Cluster API
+annotations say how far it may scale. The status names a group as the cloud does, so `_is_named` matches the two.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any, Final
+
+from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_PRIORITIES, AUTOSCALER_STATUS
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.yaml_reader import read_yaml
+from stowplan_autoscaling.spec.cluster import Taint
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.merging import merged
+from stowplan_autoscaling.spec.node_pools import NodePool
+from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec, SupplySpec
+from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, POOL_LABEL
+from stowplan_scheduler.names import ZONE_LABEL
+
+from .autoscaler_flags import running_flags, with_flags
+from .checks.known import labels_of_node
+from .cluster_settings import ClusterSettings
+from .manifests import Manifest
+from .pool_members import offering_of
+
+Limits = tuple[int, int]
+
+_GKE_POOL: Final = "cloud.google.com/gke-nodepool"
+_GROUP_LABELS: Final = (
+    "eks.amazonaws.com/nodegroup",
+    "alpha.eksctl.io/nodegroup-name",
+    _GKE_POOL,
+    "kubernetes.azure.com/agentpool",
+    "kops.k8s.io/instancegroup",
+    "agentpool",
+)
+_OWNER: Final = "cluster.x-k8s.io/owner-name"
+_SIZE: Final = "cluster.x-k8s.io/cluster-api-autoscaler-node-group-{}-size"
+_PASSING_TAINT: Final = re.compile(
+    r"node\.(cloudprovider\.)?kubernetes\.io/|\w+ClusterAutoscaler$|(startup|status|ignore)-taint\.|aws-node-termination"
+)
+"""Taints about the state of one node; a new node of the group does not have them."""
+
+_MOST_NODES: Final = 100_000
+_NAME_LENGTH: Final = 50
+
+
+@dataclass(slots=True)
+class _Group:
+    """The dumped nodes of one node group. `label`: its name in their labels. `ids`: its names in the status."""
+
+    label: str
+    nodes: list[Manifest] = field(default_factory=list)
+    ids: list[str] = field(default_factory=list)
+
+
+def group_limits(status: str) -> dict[str, Limits]:
+    """Minimum and maximum by group, from the status ConfigMap: YAML since Cluster Autoscaler 1.30, text before."""
+    found: dict[str, Limits] = {}
+    for entry in value.get("nodeGroups") or () if isinstance(value := _yaml(status), dict) else ():
+        if isinstance(entry, dict) and isinstance(health := entry.get("health"), dict):
+            least, most = health.get("minSize", 0), health.get("maxSize", 0)
+            if isinstance(least, int) and isinstance(most, int):
+                found[str(entry.get("name"))] = least, most
+    text = r"Name: +(\S+)\s+Health: .*minSize=([0-9]{1,9}), maxSize=([0-9]{1,9})"
+    return found or {name: (int(least), int(most)) for name, least, most in re.findall(text, status)}
+
+
+def with_node_groups(
+    spec: SimulationSpec, base: SimulationSpec, objects: list[Manifest], settings: ClusterSettings, *, may_select: bool
+) -> tuple[SimulationSpec, list[Manifest], list[str]]:
+    """The spec with the dump's Cluster Autoscaler and node groups, nodes that name their pool, and warnings.
+
+    `base`: the spec without a candidate's changes. `may_select`: no other node autoscaler is among the objects.
+    Raises FieldError.
+    """
+    flags = running_flags(objects)
+    limits = _limits(flags or {}, settings)
+    own = spec.supply.cluster_autoscaler
+    if own is None:
+        runs = bool(limits) or flags is not None
+        if not runs or "supply" in spec.model_fields_set or base.node_pools:
+            return spec, objects, []
+        if not may_select:
+            return (
+                spec,
+                objects,
+                ["the cluster runs Karpenter and the Cluster Autoscaler: its node groups keep their size"],
+            )
+        own = ClusterAutoscalerSpec()
+    autoscaler, warnings = with_flags(own, flags or {})
+    pools = {pool.name: pool for pool in spec.node_pools}
+    groups = _groups(objects, settings, limits, whole=set(pools))
+    priorities = _priorities(settings)
+    members: dict[str, str] = {}
+    for name, group in groups.items():
+        # Where limits are known, a group without any is not autoscaled. Nor is it beside hand-written pools.
+        if group.ids or name in pools or not (limits or base.node_pools):
+            pool = _pool(name, group, limits, priorities)
+            if pool is None and name not in pools:
+                warnings.append(f"node group {name} keeps its size: its nodes have no instance type label")
+                continue
+            pools[name] = _overlaid(pool, pools.get(name))
+            members |= dict.fromkeys((node.name for node in group.nodes), name)
+    warnings += _doubts(groups, limits, given={pool.name for pool in spec.node_pools}, pools=pools)
+    if flags is None and "supply" not in spec.model_fields_set:
+        warnings.append(
+            "the Cluster Autoscaler's Deployment is not in the dump, as on GKE and AKS: default flags are assumed; "
+            "set others in spec.supply.clusterAutoscaler"
+        )
+    update = {"supply": SupplySpec(cluster_autoscaler=autoscaler), "node_pools": tuple(pools.values())}
+    return spec.model_copy(update=update), [_in_pool(each, members) for each in objects], warnings
+
+
+def _in_pool(node: Manifest, members: Mapping[str, str]) -> Manifest:
+    if node.kind != "Node" or node.name not in members:
+        return node
+    return replace(node, value=merged(node.value, {"metadata": {"labels": {POOL_LABEL: members[node.name]}}}))
+
+
+def _yaml(text: str) -> Any:
+    try:
+        return next((document.value for document in read_yaml(text.encode(), "")), None)
+    except InputError:
+        return None
+
+
+def _limits(flags: Mapping[str, str], settings: ClusterSettings) -> dict[str, Limits]:
+    """Of the status, which shows what is in force; without one, of flags and annotations."""
+    found = group_limits(settings.data(AUTOSCALER_STATUS).get("status", ""))
+    if found:
+        return found
+    for least, most, name in re.findall(r"([0-9]{1,9}):([0-9]{1,9}):([^,]+)", flags.get("nodes", "")):
+        found[name] = int(least), int(most)
+    for kind, meta in settings.machine_groups:
+        least, most = (str((meta.get("annotations") or {}).get(_SIZE.format(end), "")) for end in ("min", "max"))
+        if least.isdecimal() and most.isdecimal() and not _deployment_of(meta):
+            found[f"{kind}/{meta.get('namespace', 'default')}/{meta['name']}"] = int(least), int(most)
+    return found
+
+
+def _deployment_of(meta: Mapping[str, Any]) -> str:
+    """The MachineDeployment that owns a MachineSet; "" for none."""
+    owners = meta.get("ownerReferences") or ()
+    return next((str(each.get("name")) for each in owners if each.get("kind") == "MachineDeployment"), "")
+
+
+def _groups(
+    objects: Sequence[Manifest], settings: ClusterSettings, limits: Mapping[str, Limits], whole: set[str]
+) -> dict[str, _Group]:
+    """By the name of the pool. A GKE pool is one group per zone, unless it is among `whole`."""
+    deployments = {meta["name"]: _deployment_of(meta) for _, meta in settings.machine_groups}
+    found: dict[tuple[str, str], _Group] = {}
+    for node in objects:
+        labels = labels_of_node(node) if node.kind == "Node" else None
+        if labels is None or POOL_LABEL in labels or KARPENTER_POOL_LABEL in labels:
+            continue
+        owner = (node.value["metadata"].get("annotations") or {}).get(_OWNER, "")
+        label = next((labels[key] for key in _GROUP_LABELS if labels.get(key)), "") or deployments.get(owner) or owner
+        if label:
+            zone = labels.get(ZONE_LABEL, "") if _GKE_POOL in labels and _pool_name(label) not in whole else ""
+            found.setdefault((label, zone), _Group(label)).nodes.append(node)
+    for group_id in limits:
+        # With pools "web" and "web-spot", eks-web-spot-1234 is the second.
+        named = [group for group in found.values() if _is_named(group, group_id)]
+        if named:
+            max(named, key=lambda group: len(group.label)).ids.append(group_id)
+    zones = Counter(label for label, _ in found)
+    groups: dict[str, _Group] = {}
+    for (label, zone), group in sorted(found.items()):
+        name = _pool_name(f"{label[: _NAME_LENGTH - len(zone) - 1]}-{zone}" if zones[label] > 1 else label)
+        groups[name if name not in groups else f"{name[: _NAME_LENGTH - 5]}-{len(groups)}"] = group
+    return groups
+
+
+def _pool_name(label: str) -> str:
+    return re.sub(r"[^a-z0-9.]+", "-", label.lower())[:_NAME_LENGTH].strip("-.") or "group"
+
+
+def _is_named(group: _Group, group_id: str) -> bool:
+    name = group_id.rpartition("/")[2]
+    if name.endswith(("-grp", "-vmss")):
+        # GKE and AKS name nodes after their instance group or scale set.
+        return any(node.name.startswith(name.removesuffix("grp")) for node in group.nodes)
+    label = re.escape(group.label)
+    # EKS adds a UUID, Terraform a time stamp, eksctl its stack's name, kOps the cluster's, Cluster API a hash.
+    return bool(
+        re.fullmatch(rf"{label}(\..*)?|eks-{label}(-\w+){{1,5}}|eksctl-.*-nodegroup-{label}-\w+-\w+", name)
+        or (group_id.startswith("Machine") and re.fullmatch(rf"{re.escape(name)}(-\w{{5,10}}){{1,2}}", group.label))
+    )
+
+
+def _priorities(settings: ClusterSettings) -> list[tuple[int, re.Pattern[str]]]:
+    value = _yaml(settings.data(AUTOSCALER_PRIORITIES).get("priorities", ""))
+    found = []
+    for priority, patterns in value.items() if isinstance(value, dict) else ():
+        for pattern in patterns if isinstance(patterns, list) and str(priority).isdecimal() else ():
+            try:
+                found.append((min(int(priority), 10**6), re.compile(str(pattern))))
+            except re.error:
+                continue
+    return found
+
+
+def _pool(
+    name: str, group: _Group, limits: Mapping[str, Limits], priorities: Sequence[tuple[int, re.Pattern[str]]]
+) -> NodePool | None:
+    """New nodes are like most of those that it has. None if they do not say what they are."""
+    offerings = Counter(offering_of(labels_of_node(node)) for node in group.nodes)
+    kinds: dict[tuple[str, str], int] = defaultdict(int)
+    for (instance_type, _, terms), count in sorted(offerings.items()):
+        if instance_type:
+            kinds[instance_type, terms] += count
+    if not kinds:
+        return None
+    instance_type, terms = max(kinds, key=kinds.__getitem__)
+    least = min(sum(limits[each][0] for each in group.ids), _MOST_NODES) if group.ids else 1
+    most = min(max(sum(limits[each][1] for each in group.ids), least, 1), _MOST_NODES) if group.ids else None
+    ids = group.ids or [group.label]
+    pool = NodePool.model_validate(
+        {
+            "name": name,
+            "instanceTypes": [instance_type],
+            "capacityTypes": [terms],
+            "min": least,
+            "max": most,
+            "priority": max((rank for rank, pattern in priorities if any(map(pattern.search, ids))), default=0),
+        }
+    )
+    # The dumped nodes are its first nodes: even a group below its minimum starts as it is.
+    return pool.model_copy(update={"taints": _shared_taints(group.nodes), "initial": 0})
+
+
+def _shared_taints(nodes: Sequence[Manifest]) -> tuple[Taint, ...]:
+    first, *others = (
+        [
+            (each["key"], each.get("value") or "", each["effect"])
+            for each in (node.value.get("spec") or {}).get("taints") or ()
+        ]
+        for node in nodes
+    )
+    return tuple(
+        Taint(key=key, value=value, effect=effect)
+        for key, value, effect in first
+        if not _PASSING_TAINT.match(key) and all((key, value, effect) in each for each in others)
+    )
+
+
+def _overlaid(observed: NodePool | None, own: NodePool | None) -> NodePool:
+    """Field by field: what the Simulation sets, else what the dump shows."""
+    if observed is None or own is None:
+        found = observed or own
+        assert found is not None
+        return found
+    pool = observed.model_copy(update={name: getattr(own, name) for name in own.model_fields_set})
+    if "initial" not in own.model_fields_set and "min" in own.model_fields_set:
+        pool = pool.model_copy(update={"initial": None})
+    if pool.max is not None and pool.max < pool.min:
+        update = {"max": pool.min} if "min" in own.model_fields_set else {"min": pool.max}
+        pool = pool.model_copy(update=update)
+    return pool
+
+
+def _doubts(
+    groups: Mapping[str, _Group], limits: Mapping[str, Limits], given: set[str], pools: Mapping[str, NodePool]
+) -> Iterator[str]:
+    assumed = [name for name, group in groups.items() if name in pools and name not in given and not group.ids]
+    if assumed:
+        yield (
+            f"the dump has no limits for node groups {some_of(assumed)}: minimum 1 and no maximum are assumed; "
+            "`stowplan snapshot` reads them, or set min and max in spec.nodePools"
+        )
+    matched = {each for group in groups.values() for each in group.ids}
+    empty = sorted(each.rpartition("/")[2] for each, (_, most) in limits.items() if each not in matched and most)
+    if empty:
+        yield (
+            f"node groups {some_of(empty)} have no node in the dump that names them, so they do not scale; "
+            "describe them in spec.nodePools"
+        )

@@ -1,0 +1,46 @@
+"""Objects that configure a cluster and are not simulated: a few ConfigMaps, and Cluster API's node groups."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from stowplan_autoscaling.inputs import config_maps
+
+_MACHINE_GROUPS: Final = ("MachineSet", "MachineDeployment", "MachinePool")
+
+
+class ClusterSettings:
+    """Collects them while objects are read. `machine_groups`: kind and metadata of each."""
+
+    def __init__(self) -> None:
+        self._data: dict[str, dict[str, str]] = {}
+        self.machine_groups: list[tuple[str, dict[str, Any]]] = []
+
+    def take(self, value: dict[str, Any], kind: str, version: str) -> bool:
+        """Keeps the object if it is one of them."""
+        meta = value.get("metadata")
+        if not isinstance(meta, dict) or not isinstance(meta.get("name"), str):
+            return False
+        if kind == "ConfigMap" and meta["name"] in config_maps.NAMES and isinstance(data := value.get("data"), dict):
+            self._data[meta["name"]] = {key: text for key, text in data.items() if isinstance(text, str)}
+            return True
+        if kind in _MACHINE_GROUPS and version.startswith("cluster.x-k8s.io/"):
+            self.machine_groups.append((kind, meta))
+            return True
+        return False
+
+    def data(self, name: str) -> dict[str, str]:
+        """The data of a ConfigMap; empty if it is absent."""
+        return self._data.get(name, {})
+
+    @property
+    def scheduler_configuration(self) -> str:
+        """The SchedulerProfiles that were active when the snapshot was taken, as JSON; "" for none."""
+        return self.data(config_maps.SNAPSHOT).get(config_maps.SCHEDULER_CONFIGURATION, "")
+
+    def warnings(self) -> Iterator[str]:
+        """What a snapshot is known to lack."""
+        if forbidden := self.data(config_maps.SNAPSHOT).get(config_maps.FORBIDDEN):
+            listed = forbidden.replace(",", ", ")
+            yield f"the snapshot lacks {listed}, because RBAC forbade listing them: the run does not see these objects"

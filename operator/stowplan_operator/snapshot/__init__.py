@@ -1,0 +1,12 @@
+"""Reads everything that a simulation needs from a cluster, without writing to it.
+
+result = write_snapshot(load_connection(), Path("cluster.json.gz"))     # raises SnapshotError, OSError
+result.counts, result.warnings
+"""
+
+from __future__ import annotations
+
+from .listing import SnapshotError
+from .writing import SnapshotResult, stream_snapshot, write_snapshot
+
+__all__ = ["SnapshotError", "SnapshotResult", "stream_snapshot", "write_snapshot"]

@@ -1,0 +1,141 @@
+"""Paged list requests through the `kubernetes` package. GET is the only method in use."""
+
+from __future__ import annotations
+
+import importlib
+from collections.abc import Iterator
+from http import HTTPStatus
+from typing import Any, Final
+from urllib.parse import urlencode
+
+import msgspec
+import urllib3
+from tenacity import Retrying, retry_if_exception_type, stop_after_attempt, wait_exponential
+
+from stowplan_operator.api.connection import Connection, ConnectionSettingsError
+
+from .kinds import ListedKind
+
+PAGE_SIZE: Final = 500
+"""Objects per request, as kubectl's --chunk-size."""
+
+_ATTEMPTS: Final = 4
+_TIMEOUT: Final = urllib3.Timeout(connect=10, read=120)
+_TRANSIENT: Final = frozenset({429, 500, 502, 503, 504})
+
+
+class SnapshotError(Exception):
+    """The cluster cannot be read. The message says why and holds no credential."""
+
+
+class ForbiddenError(Exception):
+    """RBAC does not allow listing this kind."""
+
+
+class AbsentError(Exception):
+    """The API server does not serve this kind."""
+
+
+class _TransientError(SnapshotError):
+    """Worth another attempt."""
+
+
+class _ListMeta(msgspec.Struct, rename={"token": "continue", "remaining": "remainingItemCount"}):
+    token: str = ""
+    remaining: int = 0
+
+
+class Page(msgspec.Struct):
+    """One answer: a page of a list, or a Status with a message."""
+
+    kind: str
+    metadata: _ListMeta = msgspec.field(default_factory=_ListMeta)
+    items: list[dict[str, Any]] | None = None
+    message: str = ""
+
+
+class Lister:
+    """Lists objects of one cluster."""
+
+    def __init__(self, connection: Connection) -> None:
+        rest: Any = importlib.import_module("kubernetes.client.rest")
+        self._connection = connection
+        # The typed API would build a model object for every field, which takes many times as long as the request.
+        self._pool = rest.RESTClientObject(connection.client_configuration).pool_manager
+        self._pool.connection_pool_kw["ssl_context"] = connection.ssl_context
+
+    def close(self) -> None:
+        """Closes the connections."""
+        self._pool.clear()
+
+    def pages(self, kind: ListedKind) -> Iterator[tuple[str, Page]]:
+        """Each page with the apiVersion of its items. Raises AbsentError, ForbiddenError, SnapshotError."""
+        query = {"limit": str(PAGE_SIZE), **({"fieldSelector": f"metadata.name={kind.name}"} if kind.name else {})}
+        version, path, status, page = self._first(kind, query)
+        while True:
+            # With an expired token comes another, which continues the list at the newest state.
+            if status != HTTPStatus.OK and not (status == HTTPStatus.GONE and page.metadata.token):
+                raise SnapshotError(f"listing {kind.resource}: HTTP {status}: {page.message}")
+            yield kind.api_version(version), page
+            if not page.metadata.token:
+                return
+            if status == HTTPStatus.GONE and page.metadata.token == query.get("continue"):
+                raise SnapshotError(f"listing {kind.resource}: HTTP {status}: {page.message}")
+            query["continue"] = page.metadata.token
+            status, page = self._get(path, query)
+
+    def _first(self, kind: ListedKind, query: dict[str, str]) -> tuple[str, str, int, Page]:
+        for version in kind.versions:
+            status, page = self._get(path := kind.path(version), query)
+            if status == HTTPStatus.FORBIDDEN and kind.name:
+                # A Role in the usual namespace is enough for the Cluster Autoscaler's ConfigMaps.
+                status, page = self._get(path := kind.path(version, "kube-system"), query)
+            if status == HTTPStatus.FORBIDDEN:
+                # Authorization comes before routing: only discovery tells whether the kind exists.
+                if not kind.group or self._serves(kind, version):
+                    raise ForbiddenError
+            elif status != HTTPStatus.NOT_FOUND:
+                return version, path, status, page
+        raise AbsentError
+
+    def _serves(self, kind: ListedKind, version: str) -> bool:
+        status, body = self._retried(f"/apis/{kind.api_version(version)}")
+        return status != HTTPStatus.NOT_FOUND and (status != HTTPStatus.OK or f'"{kind.plural}"'.encode() in body)
+
+    def _get(self, path: str, query: dict[str, str]) -> tuple[int, Page]:
+        status, body = self._retried(f"{path}?{urlencode(query)}")
+        try:
+            return status, msgspec.json.decode(body, type=Page)
+        except msgspec.DecodeError:
+            if status == HTTPStatus.OK:
+                raise SnapshotError(f"{self._connection.server}: the answer to {path} is no Kubernetes list") from None
+            return status, Page(kind="Status", message="the answer is no Kubernetes Status")
+
+    def _retried(self, target: str) -> tuple[int, bytes]:
+        retrying = Retrying(
+            retry=retry_if_exception_type(_TransientError),
+            stop=stop_after_attempt(_ATTEMPTS),
+            wait=wait_exponential(multiplier=0.25),
+            reraise=True,
+        )
+        return retrying(self._request, target)
+
+    def _request(self, target: str) -> tuple[int, bytes]:
+        server = self._connection.server
+        try:
+            header = self._connection.renew(False).header
+            headers = {"Accept": "application/json", "Accept-Encoding": "gzip"}
+            headers |= {"Authorization": header} if header else {}
+            answer = self._pool.request("GET", server + target, headers=headers, timeout=_TIMEOUT, retries=False)
+        except ConnectionSettingsError as error:
+            raise SnapshotError(str(error)) from None
+        except urllib3.exceptions.SSLError as error:
+            raise SnapshotError(f"{server}: TLS failed: {error}") from None
+        except urllib3.exceptions.HTTPError as error:
+            cause = getattr(error.__cause__, "strerror", None) or type(error).__name__
+            raise _TransientError(f"{server}: cannot be reached: {cause}") from None
+        if answer.status == HTTPStatus.UNAUTHORIZED:
+            raise SnapshotError(f"{server}: the kubeconfig's credentials were refused (HTTP 401); log in again")
+        if answer.status in _TRANSIENT:
+            raise _TransientError(f"{server}: HTTP {answer.status} for {target.partition('?')[0]}")
+        return answer.status, answer.data

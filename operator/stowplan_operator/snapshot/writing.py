@@ -1,0 +1,133 @@
+"""Writes the snapshot: a JSON List with one object per line. Memory holds one page of objects at a time."""
+
+from __future__ import annotations
+
+import gzip
+import json
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextlib import closing, nullcontext
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import IO, Any
+
+import msgspec
+
+from stowplan_autoscaling.inputs import config_maps
+from stowplan_autoscaling.inputs.atomic import replacing
+from stowplan_operator.api.connection import Connection
+from stowplan_operator.resources import ProfileError, compile_profile, configuration_of, read_profile
+
+from .anonymizer import Anonymizer
+from .kinds import KINDS, ListedKind
+from .listing import AbsentError, ForbiddenError, Lister, SnapshotError
+from .redaction import Object, redact
+
+Report = Callable[[str, int, int], None]
+"""Told what is being listed, how many objects are done, and how many there are (0: not known)."""
+
+
+@dataclass(slots=True)
+class SnapshotResult:
+    """What was written, by kind, and the resources that could not be listed."""
+
+    counts: Counter[str] = field(default_factory=Counter)
+    forbidden: list[str] = field(default_factory=list)
+    absent: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+
+    @property
+    def warnings(self) -> list[str]:
+        """One line for each reason why something is missing."""
+        lines = [*self.notes]
+        if self.absent:
+            lines.append(f"not installed in this cluster, so not in the snapshot: {', '.join(self.absent)}")
+        if self.forbidden:
+            lines.append(
+                f"RBAC forbids listing {', '.join(self.forbidden)}: a run will not see these objects; "
+                "ask for the list permission on them"
+            )
+        return lines
+
+
+def write_snapshot(
+    connection: Connection, path: Path, *, anonymize: bool = False, report: Report | None = None
+) -> SnapshotResult:
+    """Replaces `path` in one step; gzip if it ends in .gz. Raises SnapshotError, OSError."""
+    with replacing(path) as file:
+        packed = gzip.GzipFile("", "wb", compresslevel=4, fileobj=file, mtime=0) if path.suffix == ".gz" else None
+        with packed or nullcontext(file) as out:
+            return stream_snapshot(connection, out, anonymize=anonymize, report=report)
+
+
+def stream_snapshot(
+    connection: Connection, out: IO[bytes] | gzip.GzipFile, *, anonymize: bool = False, report: Report | None = None
+) -> SnapshotResult:
+    """Writes to an open file. Raises SnapshotError, OSError."""
+    result = SnapshotResult()
+    anonymizer = Anonymizer() if anonymize else None
+    taken = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    profiles: list[Object] = []
+    out.write(b'{"apiVersion":"v1","kind":"List","items":[\n')
+    with closing(Lister(connection)) as lister:
+        for kind in KINDS:
+            for value in _objects(lister, kind, result, report):
+                if kind.kind == "SchedulerProfile":
+                    profiles.append(value)
+                elif not _is_old_revision(value):
+                    redact(value)
+                    out.write(msgspec.json.encode(anonymizer.object(value) if anonymizer else value) + b",\n")
+                    result.counts[kind.kind] += 1
+    if {"pods", "nodes"} <= {*result.forbidden, *result.absent}:
+        why = "RBAC forbids listing pods and nodes" if "pods" in result.forbidden else "it serves no pods and no nodes"
+        raise SnapshotError(f"{connection.server}: {why}; use another context, or ask for the list permission")
+    data = {config_maps.TAKEN_AT: taken, config_maps.FORBIDDEN: ",".join(result.forbidden)}
+    if documents := _active(profiles, result, anonymizer):
+        data[config_maps.SCHEDULER_CONFIGURATION] = json.dumps(configuration_of(documents))
+    meta = {"name": config_maps.SNAPSHOT, "namespace": "default", "uid": config_maps.SNAPSHOT}
+    out.write(msgspec.json.encode({"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": data}))
+    out.write(b"\n]}\n")
+    return result
+
+
+def _objects(lister: Lister, kind: ListedKind, result: SnapshotResult, report: Report | None) -> Iterator[Object]:
+    done = 0
+    try:
+        for api_version, page in lister.pages(kind):
+            for item in page.items or ():
+                yield {"apiVersion": api_version, "kind": kind.kind, **item}
+            done += len(page.items or ())
+            if report is not None:
+                report(f"listing {kind.resource}", done, done + page.metadata.remaining)
+    except ForbiddenError:
+        result.forbidden.append(kind.resource)
+    except AbsentError:
+        result.absent.append(kind.resource)
+
+
+def _is_old_revision(value: Object) -> bool:
+    """A ReplicaSet that is kept only for a rollback. Without its env it could pass for the current one."""
+    return (
+        value["kind"] == "ReplicaSet"
+        and bool(value["metadata"].get("ownerReferences"))
+        and not value["spec"].get("replicas")
+        and not value.get("status", {}).get("replicas")
+    )
+
+
+def _active(profiles: list[Object], result: SnapshotResult, anonymizer: Anonymizer | None) -> list[dict[str, Any]]:
+    """The default profile and those that schedule pods, as a KubeSchedulerConfiguration has them; [] without any."""
+    found: dict[str, dict[str, Any]] = {}
+    # Of two profiles with one schedulerName, the older runs.
+    for value in sorted(profiles, key=lambda each: each["metadata"].get("creationTimestamp", "")):
+        try:
+            profile = read_profile(value)
+            if profile.spec.rollout.mode == "Active":
+                found.setdefault(profile.spec.scheduler_name, compile_profile(profile, urls=None))
+        except ProfileError as error:
+            result.notes.append(f"SchedulerProfile {value['metadata']['name']} is left out: {error}")
+    if not found:
+        return []
+    documents = list({"default-scheduler": {"schedulerName": "default-scheduler"}, **found}.values())
+    return [anonymizer.profile(each) for each in documents] if anonymizer else documents
