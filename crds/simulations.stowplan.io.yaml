@@ -1556,6 +1556,53 @@ spec:
                             type: string
                           maxItems: 16
                           x-kubernetes-list-type: atomic
+                        container:
+                          description: 'The main container: it uses all that `sidecars` do not, within its own limits. Empty:
+                            the one in the annotation kubectl.kubernetes.io/default-container, or the first that is not a
+                            service mesh proxy.'
+                          type: string
+                          maxLength: 63
+                        sidecars:
+                          description: What other containers use.
+                          type: array
+                          items:
+                            description: What another container of the pod uses. These figures are parts of the pod's, not
+                              additions to them.
+                            type: object
+                            required:
+                            - name
+                            properties:
+                              name:
+                                description: The container.
+                                type: string
+                                maxLength: 63
+                                minLength: 1
+                              share:
+                                description: 'Its share of the CPU that the load costs. Default: 0.'
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                x-kubernetes-int-or-string: true
+                                maxLength: 64
+                              idleCPU:
+                                description: 'Its part of the pod''s idleCPU, in cores. Default: 0.'
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                x-kubernetes-int-or-string: true
+                                maxLength: 64
+                              memory:
+                                description: 'Its part of the pod''s memory. Default: 0.'
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                x-kubernetes-int-or-string: true
+                                maxLength: 64
+                          maxItems: 32
+                          x-kubernetes-list-type: atomic
                         cpuPerRequest:
                           description: 'Core seconds of a request: "12m" is 12 ms of one core.'
                           anyOf:
@@ -1666,6 +1713,53 @@ spec:
                           items:
                             type: string
                           maxItems: 16
+                          x-kubernetes-list-type: atomic
+                        container:
+                          description: 'The main container: it uses all that `sidecars` do not, within its own limits. Empty:
+                            the one in the annotation kubectl.kubernetes.io/default-container, or the first that is not a
+                            service mesh proxy.'
+                          type: string
+                          maxLength: 63
+                        sidecars:
+                          description: What other containers use.
+                          type: array
+                          items:
+                            description: What another container of the pod uses. These figures are parts of the pod's, not
+                              additions to them.
+                            type: object
+                            required:
+                            - name
+                            properties:
+                              name:
+                                description: The container.
+                                type: string
+                                maxLength: 63
+                                minLength: 1
+                              share:
+                                description: 'Its share of the CPU that the load costs. Default: 0.'
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                x-kubernetes-int-or-string: true
+                                maxLength: 64
+                              idleCPU:
+                                description: 'Its part of the pod''s idleCPU, in cores. Default: 0.'
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                x-kubernetes-int-or-string: true
+                                maxLength: 64
+                              memory:
+                                description: 'Its part of the pod''s memory. Default: 0.'
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                x-kubernetes-int-or-string: true
+                                maxLength: 64
+                          maxItems: 32
                           x-kubernetes-list-type: atomic
                         cpuPerMessage:
                           description: 'Core seconds of a message: "1500m" is one and a half seconds of one core. Default:
@@ -1871,6 +1965,53 @@ spec:
                           items:
                             type: string
                           maxItems: 16
+                          x-kubernetes-list-type: atomic
+                        container:
+                          description: 'The main container: it uses all that `sidecars` do not, within its own limits. Empty:
+                            the one in the annotation kubectl.kubernetes.io/default-container, or the first that is not a
+                            service mesh proxy.'
+                          type: string
+                          maxLength: 63
+                        sidecars:
+                          description: What other containers use.
+                          type: array
+                          items:
+                            description: What another container of the pod uses. These figures are parts of the pod's, not
+                              additions to them.
+                            type: object
+                            required:
+                            - name
+                            properties:
+                              name:
+                                description: The container.
+                                type: string
+                                maxLength: 63
+                                minLength: 1
+                              share:
+                                description: 'Its share of the CPU that the load costs. Default: 0.'
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                x-kubernetes-int-or-string: true
+                                maxLength: 64
+                              idleCPU:
+                                description: 'Its part of the pod''s idleCPU, in cores. Default: 0.'
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                x-kubernetes-int-or-string: true
+                                maxLength: 64
+                              memory:
+                                description: 'Its part of the pod''s memory. Default: 0.'
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                x-kubernetes-int-or-string: true
+                                maxLength: 64
+                          maxItems: 32
                           x-kubernetes-list-type: atomic
                   x-kubernetes-validations:
                   - rule: '!has(self.trace)'

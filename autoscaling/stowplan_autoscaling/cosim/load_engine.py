@@ -21,13 +21,15 @@ import numpy as np
 
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.contention import NANO
-from stowplan_autoscaling.cosim.wiring import ceilings, service_model, start_delay, worker_model
+from stowplan_autoscaling.cosim.wiring import ceilings, service_model, worker_model
 from stowplan_autoscaling.demand import Fleet, Service, WorkQueue
 from stowplan_autoscaling.kernel import MICROSECOND, SECOND, Timer
 
+from .container_use import ContainerUse, Split
 from .groups import Entry, Group, Model
 from .members import Member
 from .roster import Floats, Ints, NodeColumns, Roster
+from .starts import Starts
 from .tasks import LOAD as TASKS
 from .tasks import Tasks
 from .use import Use
@@ -83,6 +85,8 @@ class LoadEngine:
         """The services that have their pods for themselves."""
         self.fleet.source = lambda places: self.roster.division.available[places]
         self.tasks = Tasks(world, self.roster, applications, self._note)
+        self._container_use = ContainerUse(world, applications)
+        self._starts = Starts(world, self._changed_member)
         self.groups: dict[str, Group] = {}
         self._dirty_groups: list[Group] = []
         """Those with other pods than at the last look, or the same in another state."""
@@ -151,6 +155,11 @@ class LoadEngine:
         self._counting = [group for group in self._of_fleet if group.entries[0].counts_by_pod]
         self._plan_series()
 
+    def split_of(self, pod: ClusterPod) -> Split:
+        """How a pod's use divides among its containers."""
+        life = self._book.lives.get(pod.key)
+        return self._container_use.of(pod, "" if life is None or life.workload is None else life.workload.name)
+
     # ---- what happens to pods ----------------------------------------------------------------
 
     def pod_runs(self, pod: ClusterPod, life: PodLife, start: str) -> None:
@@ -160,30 +169,28 @@ class LoadEngine:
         name = life.workload.name
         group = self.groups.get(name)
         if group is None:
-            self.tasks.begin(pod, life, start)
+            self.tasks.begin(pod, life, start, self.split_of(pod))
             self._note()
             return
         member = group.members.get(life.key)
+        has_started = member is None and pod.is_ready  # a pod of a dump
         if member is None:
-            row = self.roster.add(pod, life.workload.number)
+            split = self.split_of(pod)
+            row = self.roster.add(pod, life.workload.number, split)
             member = Member(life.key, life.uid, row, self._world.seconds)
+            member.container = split.main
             group.members.add(member)
             if self.history is not None:
                 self.history.assign(row, self.history.load(name), life.uid)
             member.works = bool(self.nodes.works[self.roster.node[row]])
         member.started = self._world.seconds
-        member.startup = self._startup_of(name, start)
+        member.startup, member.answers = 0.0, True
+        if not has_started and self.kubelets is not None and self._applications.startup_of(name) is not None:
+            self._starts.begin(group, member, self.kubelets)
         member.is_ready = self._is_ready(pod)
         if member.is_ready:
             member.ready_since = member.started
         self._changed_member(group, member)
-
-    def _startup_of(self, workload: str, start: str) -> float:
-        """The start-up time that the kubelet has drawn for a start of a container."""
-        startup = self._applications.startup_of(workload)
-        if startup is None:
-            return math.nan
-        return start_delay(startup).seconds(self._world.streams.uniform("kubelet/start", start))
 
     def pod_stops(self, life: PodLife, *, killed: bool) -> None:
         """A main container of a pod has ended; it may start again."""
@@ -194,7 +201,8 @@ class LoadEngine:
         if found is None:
             return
         group, member = found
-        member.started = math.nan
+        self._starts.end(member)
+        member.started, member.answers = math.nan, False
         if killed:
             group.lost.append(life.key)
         self._changed_member(group, member)
@@ -224,6 +232,7 @@ class LoadEngine:
         found = self._member(life)
         if found is not None:
             group, member = found
+            self._starts.end(member)
             group.members.remove(member)
             self.roster.remove(member.row)
             self._dirty(group)
@@ -426,12 +435,7 @@ class LoadEngine:
         chosen = set(due.part.numbers.tolist())
         for group in self._start_up:
             if group in due.others or (group.service is not None and group.service.number in chosen):
-                self._speed_starts(group, self.kubelets)
-
-    def _speed_starts(self, group: Group, kubelets: Kubelets) -> None:
-        for member in group.members.starting():
-            cores = float(self.roster.division.available[member.row])
-            kubelets.set_speed(member.key, min(1.0, cores / group.startup_cpu))
+                self._starts.set_speeds(group, self.roster.division.available, self.kubelets)
 
     def _record(self, due: _Due, now: int) -> None:
         history = self.history

@@ -23,7 +23,9 @@ _FIRST_ROWS: Final = 16
 class Member:
     """One running pod. `started` and `ready_since` in seconds since the start, NaN for not yet."""
 
-    __slots__ = ("is_ready", "key", "number", "ready_since", "row", "started", "startup", "uid", "works")
+    __slots__ = (
+        "answers", "container", "is_ready", "key", "number", "ready_since", "row", "started", "startup", "uid", "works",
+    )  # fmt: skip
 
     def __init__(self, key: str, uid: str, row: int, started: float) -> None:
         self.key = key
@@ -33,7 +35,11 @@ class Member:
         """Of those of its workload, in the order in which they came; -1 if it has left."""
         self.started = started
         self.startup = math.nan
-        """Seconds of its start-up work at full speed; NaN: what the models say."""
+        """Seconds that its start-up work takes; infinite until that is known; NaN: what the models say."""
+        self.container = ""
+        """Its main container."""
+        self.answers = True
+        """Whether the application in it does. Without a readiness probe a pod is ready before that."""
         self.is_ready = False
         self.ready_since = math.nan
         self.works = True
@@ -49,6 +55,7 @@ class Members:
         self._by_key: dict[str, Member] = {}
         self._changed: list[Member] = []
         self._starting: dict[str, Member] = {}
+        self._refusing: set[str] = set()
         self._came = False
         self._left: list[int] = []
         """Numbers of those that have left and still have a position in the columns."""
@@ -91,19 +98,24 @@ class Members:
         """It runs no more."""
         del self._by_key[member.key]
         self._starting.pop(member.key, None)
+        self._refusing.discard(member.key)
         self._left.append(member.number)
         member.number = -1
 
     def note(self, member: Member) -> None:
         """It has changed."""
         self._changed.append(member)
-        if member.is_ready or math.isnan(member.started):
+        if member.is_ready and not member.answers:
+            self._refusing.add(member.key)
+        else:
+            self._refusing.discard(member.key)
+        if (member.is_ready and member.answers) or math.isnan(member.started):
             self._starting.pop(member.key, None)
         else:
             self._starting[member.key] = member
 
     def starting(self) -> list[Member]:
-        """Those that run and are not ready, in the order in which they came."""
+        """Those that run and are not ready or do not answer, in the order in which they came."""
         return sorted(self._starting.values(), key=attrgetter("number")) if self._starting else []
 
     def columns(self) -> PodColumns:
@@ -117,7 +129,7 @@ class Members:
         changed = [member for member in self._changed if member.number >= 0]
         for member, position in zip(changed, self._positions([member.number for member in changed]), strict=True):
             self._floats[:, position] = member.started, member.ready_since, member.startup
-            self._ready[position] = member.is_ready and (member.works or self._takes_dead)
+            self._ready[position] = member.is_ready and member.answers and (member.works or self._takes_dead)
         self._changed, self._came = [], False
         started, ready_since, startup = self._floats[:, :count].copy()
         return PlacedPods(
@@ -127,6 +139,7 @@ class Members:
             ready_since=ready_since,
             startup=startup,
             place=self.rows,
+            refusing=len(self._refusing),
         )
 
     def _close_gaps(self) -> None:

@@ -112,7 +112,7 @@ class MemoryWatch:
     def _kill_over_limit(self) -> None:
         rows, used, _ = self._living()
         for row in rows[over_limit(used, self._loads.roster.memory_limit[rows])].tolist():
-            self._oom(row, "Memory cgroup out of memory: its limit")
+            self._oom(row, "Memory cgroup out of memory: its limit", by_limit=True)
 
     def _kill_on_full_nodes(self) -> None:
         roster, nodes = self._loads.roster, self._loads.nodes
@@ -134,11 +134,15 @@ class MemoryWatch:
         rows = roster.rows
         return rows, roster.memory[rows].astype(np.int64), roster.node[rows]
 
-    def _oom(self, row: int, why: str) -> None:
+    def _oom(self, row: int, why: str, *, by_limit: bool = False) -> None:
         roster = self._loads.roster
         key = roster.keys[row]
         life = self._book.lives.get(key)
-        if life is None or not self._kubelets.kill(key):
+        pod: ClusterPod | None = self._world.server.find("Pod", key)
+        if life is None or pod is None:
+            return
+        split = self._loads.split_of(pod)
+        if not self._kubelets.kill(key, container=split.killed if by_limit else split.main):
             return
         name = "" if life.workload is None else life.workload.name
         self._world.recorder.count("oom_kills", name)
@@ -206,7 +210,7 @@ class MemoryWatch:
         except ApiError:
             return
         message = eviction_message(
-            max(available, 0), [(pod.spec.containers[0].name, used, life.memory)], threshold=HARD_THRESHOLD
+            max(available, 0), [(self._loads.split_of(pod).main, used, life.memory)], threshold=HARD_THRESHOLD
         )
         if not self._kubelets.evict(key, EVICTED, message=message):
             return

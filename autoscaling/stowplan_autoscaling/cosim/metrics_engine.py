@@ -68,7 +68,12 @@ class MetricsEngine:
             config = metrics_server_config(metrics, start)
             loads.history = loads.tasks.history = UsageHistory(history_of(config))
             self.server = MetricsServer(
-                config, usage=loads.history, index=self.index, streams=world.streams, start=start
+                config,
+                usage=loads.history,
+                index=self.index,
+                streams=world.streams,
+                start=start,
+                shares=lambda pod: loads.split_of(pod).shares,
             )
         self.prometheus = Prometheus(prometheus_config(metrics), streams=world.streams)
         self.adapter = PrometheusAdapter(

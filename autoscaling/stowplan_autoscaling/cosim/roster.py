@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from stowplan_autoscaling.contention import PodResources, cpu_quota, over_limit, pod_resources, pod_weight
+from stowplan_autoscaling.contention import UNLIMITED, PodResources, cpu_quota, over_limit, pod_resources, pod_weight
 from stowplan_autoscaling.demand import Ledger
 from stowplan_scheduler.cache.flags import any_true, true_at
 from stowplan_scheduler.quantity import parse_quantity, value
@@ -22,6 +22,8 @@ from .division import Division
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.objects.nodes import Node
     from stowplan_autoscaling.cluster.pods import ClusterPod
+
+    from .container_use import Split
 
 Ints = NDArray[np.int64]
 Floats = NDArray[np.float64]
@@ -146,8 +148,8 @@ class Roster:
             self._rows = true_at(self.alive)
         return self._rows
 
-    def add(self, pod: ClusterPod, workload: int) -> int:
-        """A pod begins to use something; returns its row."""
+    def add(self, pod: ClusterPod, workload: int, split: Split | None = None) -> int:
+        """A pod begins to use something; returns its row. `split`: its containers' limits, if they bind first."""
         if not self._free:
             self._grow()
         row = self._free.pop()
@@ -161,6 +163,11 @@ class Roster:
         self.oom_score[row], self.priority[row] = resources.oom_score, resources.priority
         self.critical[row] = resources.critical
         self.weight[row], self.quota[row] = known.weight, known.quota
+        if split is not None:
+            if split.cpu_quota < known.quota:
+                self.limit[row], self.quota[row] = split.cpu_limit, split.cpu_quota
+            limits = {resources.memory_limit, split.memory_limit} - {UNLIMITED}
+            self.memory_limit[row] = min(limits, default=UNLIMITED)
         self.demand[row] = self.memory[row] = 0.0
         self.ledger.clear(row)
         self.alive[row] = True

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.metrics import UsageHistory
 
     from .applications import Applications
+    from .container_use import Split
     from .pods import PodLife
     from .world import World
 
@@ -59,14 +60,14 @@ class Tasks:
     def __len__(self) -> int:
         return len(self._runs)
 
-    def begin(self, pod: ClusterPod, life: PodLife, start: str) -> None:
+    def begin(self, pod: ClusterPod, life: PodLife, start: str, split: Split) -> None:
         """The containers of a pod run; pods that are no tasks use nothing. `start` names the kubelet's draws."""
         workload = life.workload
         task = None if workload is None else self._applications.task_of(workload.name)
         if workload is None or task is None:
             return
         self.end(life.key)
-        row = self._roster.add(pod, workload.number)
+        row = self._roster.add(pod, workload.number, split)
         if self.history is not None:
             self.history.assign(row, self.history.load(LOAD), life.uid)
         self._free(life.key)

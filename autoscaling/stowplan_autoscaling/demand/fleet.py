@@ -79,6 +79,10 @@ class Fleet(FleetResponse):
         """Work on a straight piece of load."""
         arrived = seconds * (value + slope * seconds / 2)
         self.arrived[numbers] += arrived
+        if self._refuses:
+            refused = self.refused[numbers]
+            self.dropped[numbers] += arrived * refused
+            arrived, value, slope = arrived * (1 - refused), value * (1 - refused), slope * (1 - refused)
         taken = self.takers[numbers] > 0
         # No pod waits and none gets more than it can serve: all goes through.
         easy = self._is_easy(numbers, taken & self.calm[numbers], np.maximum(value, value + slope * seconds))
@@ -255,8 +259,11 @@ class Fleet(FleetResponse):
 
     def _divide(self, number: int) -> Floats:
         """Who gets work, and how much of it."""
-        ready = self.pods[number].ready
-        found = self.bounds[number] = bound(self.ceilings[number], int(np.count_nonzero(ready)))
+        ready, refusing = self.pods[number].ready, self.pods[number].refusing
+        answering = int(np.count_nonzero(ready))
+        self.refused[number] = refusing / (refusing + answering) if refusing else 0.0
+        self._refuses = bool(refusing) or (self._refuses and any_true(self.refused > 0))
+        found = self.bounds[number] = bound(self.ceilings[number], answering)
         takers = found.useful
         self.takers[number], self.ceiling[number] = takers, found.rate
         self._portion[number] = portion = 1 / takers if takers else 0.0

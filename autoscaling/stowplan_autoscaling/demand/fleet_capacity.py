@@ -130,8 +130,9 @@ class FleetCapacity(FleetRows):
     # ---- what pods want --------------------------------------------------------------------------------------------
 
     def load(self, part: Part) -> Floats:
-        """Requests per second that arrive now, by service."""
-        return self._lines.at(part.numbers, self.now[part.numbers])
+        """Requests per second that arrive now at pods which answer, by service."""
+        load = self._lines.at(part.numbers, self.now[part.numbers])
+        return load * (1 - self.refused[part.numbers]) if self._refuses else load
 
     def want(self, part: Part) -> Floats:
         """Cores that each pod would use now if nobody else were on its node, and it had no limit; by row."""

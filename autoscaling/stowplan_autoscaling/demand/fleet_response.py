@@ -125,7 +125,12 @@ class FleetResponse(FleetCapacity):
         """Requests that a pod of a service will serve until then, if all go through; None where `advance` must tell."""
         now = self.now.item(number)
         loads = self._lines.ends(number, now, then)
-        if loads is None or not self.calm.item(number) or max(loads) > self.easy.item(number):
+        if (
+            loads is None
+            or self.refused.item(number)
+            or not self.calm.item(number)
+            or max(loads) > self.easy.item(number)
+        ):
             return None
         return (then - now) * sum(loads) / 2 * self.share.item(self.first.item(number) + pod)
 

@@ -36,6 +36,7 @@ _COUNTERS: Final = (
     "arrived",
     "served",
     "dropped",
+    "refused",
     "timed",
     "spent",
     "_shown",
@@ -133,6 +134,8 @@ class FleetRows:
     served: Floats
     dropped: Floats
     """Requests since the start: timed out, lost with their pod, or without a pod to go to."""
+    refused: Floats
+    """Share of the load that goes to pods which do not answer. All other rules see only the rest."""
     timed: Floats
     spent: Floats
     """Requests since the start whose response times were worked out, and the sum of these in seconds."""
@@ -249,6 +252,7 @@ class FleetRows:
         self._grows = False
         self._has_ceilings = False
         self._waits_for_ever = False
+        self._refuses = False
 
     def __len__(self) -> int:
         return len(self.models)

@@ -66,10 +66,13 @@ class PodColumns:
     costs are stated. `started`: when the container started, `ready_since`: since when it is ready, both in seconds
     since the start of the run, NaN for not yet. `startup`: how long its start-up work takes, seconds, NaN for what the
     model says. `place`: the row in which the caller keeps the pod as long as it lives, None to leave that to the fleet.
-    A single value stands for all rows. Raises FieldError.
+    A single value stands for all rows. `refusing`: how many of the pods that are not `ready` are sent requests all the
+    same, and fail them. Raises FieldError.
     """
 
-    __slots__ = ("_rows", "is_even", "keys", "place", "ready", "ready_since", "runs", "speed", "started", "startup")
+    __slots__ = (
+        "_rows", "is_even", "keys", "place", "ready", "ready_since", "refusing", "runs", "speed", "started", "startup",
+    )  # fmt: skip
 
     is_even: bool
     """Whether all have speed 1."""
@@ -86,8 +89,10 @@ class PodColumns:
         ready_since: ArrayLike = 0.0,
         startup: ArrayLike = math.nan,
         place: Ints | Sequence[int] | None = None,
+        refusing: int = 0,
     ) -> None:
         self.keys = tuple(keys)
+        self.refusing = refusing
         self._rows: dict[str, int] | None = None
         if len(self.rows) < len(self.keys):
             raise FieldError("keys", "two pods have the same key")
@@ -141,8 +146,9 @@ class PlacedPods(PodColumns):
         ready_since: Floats,
         startup: Floats,
         place: Ints,
+        refusing: int = 0,
     ) -> None:
-        self.keys, self.place, self._rows = keys, place, None
+        self.keys, self.place, self._rows, self.refusing = keys, place, None, refusing
         self.started, self.ready_since, self.startup = started, ready_since, startup
         self.runs = ~np.isnan(started)
         self.ready = ready & self.runs

@@ -9,8 +9,9 @@
 
 Requests are spread evenly over the ready pods, as kube-proxy does, whatever each can do. Each pod has its own backlog,
 exact between calls (`fluid.py`); a request that would wait longer than the timeout, or finds the line full, is
-dropped. Requests that find no ready pod are dropped at once. What a pod can serve is the least of what its cores, its
-threads and its share of the ceilings allow.
+dropped. Requests that find no ready pod are dropped at once, and so is the share of a pod that is ready before its
+application answers. What a pod can serve is the least of what its cores, its threads and its share of the ceilings
+allow.
 
 The rules are in `fleet.py`, for any number of services at once; a `Service` is one of them.
 """

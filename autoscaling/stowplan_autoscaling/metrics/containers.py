@@ -55,6 +55,9 @@ class ContainerTable:
         self._epoch = usage.epoch
         self._cpu_share = np.zeros(0)
         self._memory_share = np.zeros(0)
+        self._cpu_offset = np.zeros(0)
+        self._memory_offset = np.zeros(0)
+        self._has_offsets = False
         self._counted_to = np.zeros(0, np.int64)
         self.cpu = np.zeros(0, np.int64)
         """What kubelets answer since the last `measure`: cumulated CPU in nanoseconds."""
@@ -76,6 +79,8 @@ class ContainerTable:
             self.alive[row], self.node[row], self.slot[row], self._uid[row] = True, node, running.slot, uid
             self._handle[row] = UNKNOWN
             self._cpu_share[row], self._memory_share[row] = share.cpu, share.memory
+            self._cpu_offset[row], self._memory_offset[row] = share.cpu_offset, share.memory_offset
+            self._has_offsets |= bool(share.cpu_offset or share.memory_offset)
             name = f"{pod.luck}/{share.name}"
             self._rhythm.seed[row] = self._streams.own_seed("housekeeping", name)
             self._begin(row, now)
@@ -145,9 +150,14 @@ class ContainerTable:
 
     def _take_in(self, rows: Ints, until: Ints) -> None:
         """Bring the CPU counters to the moment of the latest housekeeping, and take the memory of that moment."""
-        seconds, size = self._usage.use_of(self._handles(rows), self._counted_to.take(rows), until)
-        self.cpu[rows] += np.rint(seconds * self._cpu_share.take(rows) * 1e9).astype(np.int64)
-        self.memory[rows] = np.rint(size * self._memory_share.take(rows)).astype(np.int64)
+        since = self._counted_to.take(rows)
+        seconds, size = self._usage.use_of(self._handles(rows), since, until)
+        cpu, memory = seconds * self._cpu_share.take(rows), size * self._memory_share.take(rows)
+        if self._has_offsets:
+            cpu = np.clip(cpu + self._cpu_offset.take(rows) * (until - since) / 1e9, 0.0, seconds)
+            memory = np.clip(memory + self._memory_offset.take(rows), 0.0, size)
+        self.cpu[rows] += np.rint(cpu * 1e9).astype(np.int64)
+        self.memory[rows] = np.rint(memory).astype(np.int64)
         self._counted_to[rows] = until
 
     def _handles(self, rows: Ints) -> Ints:

@@ -95,11 +95,16 @@ class EachPod:
 
 @dataclass(frozen=True, slots=True)
 class ContainerShare:
-    """A container and its part of the pod's use; the parts of a pod sum to 1."""
+    """A container and its part of the pod's use: a share of it, plus an offset in cores or bytes.
+
+    Over a pod the shares sum to 1 and the offsets to 0.
+    """
 
     name: str
     cpu: float = 1.0
     memory: float = 1.0
+    cpu_offset: float = 0.0
+    memory_offset: float = 0.0
 
 
 Shares = Callable[[ClusterPod], tuple[ContainerShare, ...]]

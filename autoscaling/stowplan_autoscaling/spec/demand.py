@@ -118,8 +118,19 @@ class Warmup(Part):
     factor: PositiveNumber = option(1, "So many times as much at first, at least 1.")
 
 
-class PodCosts(Part):
+class Sidecar(Part):
+    """What another container of the pod uses. These figures are parts of the pod's, not additions to them."""
+
+    name: str = needed("The container.", min_length=1, max_length=63)
+    share: Share = option(0, "Its share of the CPU that the load costs.")
+    idle_cpu: Number = option(0, "Its part of the pod's idleCPU, in cores.", alias="idleCPU")
+    memory: Bytes = option(0, "Its part of the pod's memory.")
+
+
+class PodCosts(GrownPart):
     """What a pod uses whatever it does."""
+
+    LATER = ("container", "sidecars")
 
     idle_cpu: Number = option(0, "Cores that a pod uses without work.", alias="idleCPU")
     memory: Bytes = option(0, "Working set of a pod without work.")
@@ -127,6 +138,13 @@ class PodCosts(Part):
     startup: StartUpUse = option({}, "What it uses while it starts.")
     warmup: Warmup = option({}, "What its work costs more at first.")
     downstreams: Names = parts("Names of spec.downstreams that the work needs.", max_length=16)
+    container: str = option(
+        "",
+        "The main container: it uses all that `sidecars` do not, within its own limits. Empty: the one in the "
+        "annotation kubectl.kubernetes.io/default-container, or the first that is not a service mesh proxy.",
+        max_length=63,
+    )
+    sidecars: Annotated[tuple[Sidecar, ...], FromList] = parts("What other containers use.", max_length=32)
 
 
 class WebService(PodCosts):

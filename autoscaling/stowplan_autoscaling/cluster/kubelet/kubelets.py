@@ -174,6 +174,14 @@ class Kubelets:
         if worker is not None and not worker.has_ended:
             worker.running.set_speed(speed)
 
+    def answers_from(self, pod: str, container: str) -> int | None:
+        """When the application in a running container answers, at the pod's present speed; None: not in sight."""
+        worker = self._workers.get(pod)
+        if worker is None:
+            return None
+        found = next((each for each in (*worker.main, *worker.init) if each.name == container), None)
+        return None if found is None else found.answers_from(worker.running.speed)
+
     def set_answering(self, pod: str, *, is_answering: bool) -> None:
         """Say whether the pod, as far as its load goes, answers probes in time from now on; a new container does."""
         worker = self._workers.get(pod)

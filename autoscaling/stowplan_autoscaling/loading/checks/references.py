@@ -19,6 +19,7 @@ from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.values import format_duration
 from stowplan_scheduler.timestamps import format_time, parse_time
 
+from .applications import check_applications
 from .autoscalers import check_autoscaler, check_scaled_object_of, namesakes, rivals
 from .faults import check_faults
 from .known import SCALABLE, Known, at_least, unique, within
@@ -53,6 +54,7 @@ def check(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:
         check_scaled_object_of(manifest, spec, known)
     for manifest in known.autoscalers:
         yield from check_autoscaler(manifest, spec, known)
+    yield from check_applications(spec, objects)
     yield from rivals(known)
     yield from namesakes(spec, known)
 
