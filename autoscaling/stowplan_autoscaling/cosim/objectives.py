@@ -69,7 +69,7 @@ class _QueueAge:
         self._name = name
         self._queue = queue
         self._age = age
-        self._time, self._served, self._length = 0.0, queue.served, queue.length
+        self._time, self._taken, self._length = 0.0, queue.taken, queue.length
         """At the last look."""
 
     def look(self, seconds: float, recorder: Recorder) -> None:
@@ -77,19 +77,19 @@ class _QueueAge:
         if length <= 0 or self._queue.now != seconds:
             return
         late = length * self._share_too_old()
-        self._time, self._served, self._length = seconds, self._queue.served, self._queue.length
+        self._time, self._taken, self._length = seconds, self._queue.taken, self._queue.length
         recorder.objective(self._name, total=length, missed=late, missed_seconds=late)
 
     def _share_too_old(self) -> float:
         """Of the time since the last look. Workers keep their pace while messages wait, and a look ends that."""
-        queue, then, had_served = self._queue, self._time, self._served
-        if not (self._length or queue.length) or queue.age_at(queue.now, had_served) <= self._age:
+        queue, then, had_taken = self._queue, self._time, self._taken
+        if not (self._length or queue.length) or queue.age_at(queue.now, had_taken) <= self._age:
             return 0.0
-        if queue.age_at(then, queue.served) > self._age:
+        if queue.age_at(then, queue.taken) > self._age:
             return 1.0
         middles = ((step + 0.5) / _STEPS for step in range(_STEPS))
-        length, served = queue.now - then, queue.served - had_served
-        return sum(queue.age_at(then + at * length, had_served + at * served) > self._age for at in middles) / _STEPS
+        length, taken = queue.now - then, queue.taken - had_taken
+        return sum(queue.age_at(then + at * length, had_taken + at * taken) > self._age for at in middles) / _STEPS
 
 
 class _Latencies:

@@ -3,8 +3,9 @@
     queue.advance(now); queue.set_pods(columns); wanted = queue.cpu_demand(); queue.grant(available); queue.sample()
 
 The same calls as a service (`service.py`), but there is one queue for all: workers fetch, so a faster one does more,
-and nothing is lost. The length is exact between calls, and so is the age: first in, first out, so the oldest message
-is the one that arrived when the total of arrivals was what has been done by now.
+and no message is lost, only the work on those in the hands of a worker that ends (`in_hand.py`). The length is exact
+between calls, and so is the age: first in, first out, so the oldest message is the one that arrived when the total of
+arrivals was what has been done by now.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ import numpy as np
 from .ceilings import Bound, Ceiling, bound, level
 from .checks import at_least, count
 from .fluid import CATCH_UP, flow
+from .in_hand import InHand
 from .latency import service_time
 from .loaded import LoadedPods
 from .pods import FixedUse, PodColumns, PodModel, warm_factor, warm_from
@@ -30,6 +32,8 @@ _TRACE: Final = 1e-9
 """Share of some messages; more than what sums lose to rounding, and far less than one message."""
 _LOOK_AHEAD: Final = 100_000
 """So many pieces of load `empty_at` looks at."""
+_LONG: Final = 10.0
+"""Seconds. Messages that take this long count as served only when finished, and are not split among idle workers."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -90,12 +94,34 @@ class WorkQueue(LoadedPods):
         self.arrived = at_least("backlog", backlog)
         """Messages since the start, with those that waited then."""
         self.length = float(backlog)
+        self.taken = 0.0
+        """Messages since the start that wait no more: `served`, and the work done on those in hand."""
         self._done = 0.0
+        self._hands = InHand(model.concurrency)
+        self._is_long = model.cpu_per_message + model.wait_per_message >= _LONG
+        self._longest = self.length
+        """The length at its longest since the queue was last empty."""
         self._start = start
         self._before = backlog - load.cumulative(start)
         self._know_pods()
 
     # ---- what happens to it ----------------------------------------------------------------------------------------
+
+    def advance(self, now: float) -> None:
+        """See LoadedPods.advance."""
+        before = self._done
+        super().advance(now)
+        if self._done > before:
+            self._hands.work((self._done - before) * self._part)
+        if not self.length and not self.load.at(now):
+            self._hands.forget()
+        if finished := min(self._hands.finish(now), self.length):
+            self.length = self.length - finished if self.length - finished > _TRACE else 0.0
+            self.taken += finished
+        self._longest = max(self._longest, self.length) if self.length else 0.0
+        unfinished = self._hands.unfinished(self._in_hand()) if self._is_long else 0.0
+        # Work that is done a second time does not count twice.
+        self.served = max(self.served, self.taken - unfinished)
 
     def _piece(self, a: float, b: float, value: float, slope: float) -> None:
         seconds = b - a
@@ -104,11 +130,11 @@ class WorkQueue(LoadedPods):
         if not self.length and max(value, value + slope * seconds) <= self.capacity:
             done = arrived
         else:
-            one = np.asarray([[self.length], [value], [slope], [self.capacity]])
+            one = np.asarray([[self.length], [value], [slope], [self._pace(max(value, value + slope * seconds))]])
             part = flow(one[0], one[1], one[2], one[3], _NO_LIMIT, seconds)
             done, left = float(part.served[0]), float(part.backlog[0])
             self.length = left if left > _TRACE * done else 0.0
-        self.served += done
+        self.taken += done
         self._done += done
 
     def _settle(self) -> None:
@@ -121,11 +147,17 @@ class WorkQueue(LoadedPods):
         self._settled = self.now
 
     def set_pods(self, pods: PodColumns, *, lost: Collection[str] = ()) -> None:
-        """Other pods, or the same in another state, from now on. What a lost one had in hand is delivered again.
+        """Other pods, or the same in another state, from now on. `lost`: those that were killed.
 
+        A pod that is no longer ready finishes its messages if it runs long enough. Otherwise they are delivered again.
         New pods may use all the cores there are until `grant` says otherwise.
         """
         self._settle()
+        rates = self._part * self.capacity if math.isfinite(self.capacity) else np.zeros(len(self.pods))
+        again = self._hands.change(self.pods, pods, lost=lost, held=self._in_hand(), rates=rates, now=self.now)
+        if again > _TRACE:
+            self.length += again
+            self.taken -= again
         self._take_over(pods)
         self._know_pods()
 
@@ -179,6 +211,13 @@ class WorkQueue(LoadedPods):
         np.divide(cores * speed, self._work, out=whole, where=self._work > 0)
         return np.where(self._mask, np.minimum(rates, whole), 0.0)
 
+    def _pace(self, load: float) -> float:
+        """Messages per second while some wait: one long message keeps one worker busy, however many are idle."""
+        if not self._is_long or not self._bound.useful:
+            return self.capacity
+        slots = self._bound.useful * self.model.concurrency
+        return min(self.capacity, load + max(self._longest, self.length, 1.0) * self._own / slots)
+
     @property
     def bound(self) -> Bound:
         """What the ceilings leave of the present pods."""
@@ -192,6 +231,9 @@ class WorkQueue(LoadedPods):
             return fixed
         rates = self._most
         together = self._bound.rate if self.length > 0 else min(self._bound.rate, self.load.at(self.now))
+        if self._is_long and self.length > 0:
+            each = float(rates.max()) / model.concurrency
+            together = min(together, self.load.at(self.now) + max(self._longest, 1.0) * each)
         share = level(rates[self._mask].tolist(), together)
         result: Floats = fixed + np.minimum(rates, share) * self._work / pods.speed
         return result
@@ -204,7 +246,7 @@ class WorkQueue(LoadedPods):
         return self.age_at(self.now, self.arrived - self.length) if self.length > 0 else 0.0
 
     def age_at(self, time: float, served: float) -> float:
-        """The same at an earlier time, by which so many messages had been served."""
+        """The same at an earlier time, by which so many messages had been `taken`."""
         # A trace of a message beyond those that are done: where nothing arrived for a while, the oldest that waits is
         # the first one after that while, not the last one before it.
         head = self.load.time_of(served - self._before + _TRACE * max(self.arrived, 1.0))
@@ -215,7 +257,8 @@ class WorkQueue(LoadedPods):
         """Seconds until the queue is empty if load and capacity stay as they are; infinite if it never is."""
         if self.length <= 0:
             return 0.0
-        net = self.capacity - self.load.at(self.now)
+        load = self.load.at(self.now)
+        net = self._pace(load) - load
         return self.length / net if net > 0 else math.inf
 
     def empty_at(self) -> float:
@@ -225,7 +268,7 @@ class WorkQueue(LoadedPods):
         length, t = self.length, self.now
         for _ in range(_LOOK_AHEAD):
             end = self.load.next_change(t)
-            a, s = self.load.at(t) - self.capacity, self.load.slope(t)
+            a, s = self.load.at(t) - self._pace(self.load.at(t)), self.load.slope(t)
             found = _first_root(length, a, s)
             if t + found <= end:
                 return t + found
@@ -242,7 +285,10 @@ class WorkQueue(LoadedPods):
         return fixed + each * self._in_hand() if each else fixed
 
     def _serving(self) -> float:
-        return min(self.load.at(self.now) + self.length / CATCH_UP, self.capacity)
+        load = self.load.at(self.now)
+        if self._is_long and self.length > 0:
+            return self._pace(load)
+        return min(load + self.length / CATCH_UP, self.capacity)
 
     def _in_hand(self) -> Floats:
         """Messages that each pod works on: their rate times what each takes (Little)."""

@@ -213,3 +213,56 @@ def test_what_rounding_leaves_is_no_backlog() -> None:
     jobs = queue(constant(3), 1, cores=0.3)
     jobs.advance(15)
     assert (jobs.length, *jobs.cpu_demand()) == (0, pytest.approx(0.3))
+
+
+# ---- messages in hand ----------------------------------------------------------------------------------------------
+
+LONG = {"cpu_per_message": 0.0, "wait_per_message": 1200.0}
+
+
+@pytest.mark.parametrize(
+    ("pods", "lost"),
+    [(PodColumns(["other"]), ()), (PodColumns(["w0"]), ("w0",)), (PodColumns(["w0"], started=900.0), ())],
+    ids=["replaced", "killed", "restarted"],
+)
+def test_a_worker_that_ends_loses_the_message_in_hand(pods, lost):
+    """After 15 of its 20 minutes the message starts again."""
+    jobs = queue(constant(0), 1, backlog=1, **LONG)
+    jobs.advance(900)
+    jobs.set_pods(pods, lost=lost)
+    assert (jobs.length, jobs.served) == (1, 0)
+    jobs.advance(2099)
+    assert jobs.served == pytest.approx(0)
+    jobs.advance(2101)
+    assert (jobs.length, jobs.served) == (0, pytest.approx(1))
+
+
+def test_finished_messages_stay_finished():
+    """Two at a time for 50 minutes: four are done, and the work on the next two is lost."""
+    jobs = queue(constant(0), 1, backlog=10, concurrency=2, **LONG)
+    jobs.advance(3000)
+    jobs.set_pods(PodColumns([]))
+    assert (jobs.served, jobs.length) == pytest.approx((4, 6))
+
+
+@pytest.mark.parametrize(("ends", "served"), [(1100, 0), (1300, 1)])
+def test_a_terminating_worker_finishes_if_it_runs_long_enough(ends, served):
+    """SIGTERM comes after 15 of 20 minutes. It fetches no second message."""
+    jobs = queue(constant(0), 1, backlog=2, **LONG)
+    jobs.advance(900)
+    jobs.set_pods(PodColumns(["w0"], ready=False))
+    jobs.advance(ends)
+    jobs.set_pods(PodColumns([]))
+    assert (jobs.served, jobs.length) == pytest.approx((served, 2 - served))
+
+
+@pytest.mark.parametrize("backlog", [1, 10])
+def test_idle_workers_do_not_speed_up_a_long_message(backlog):
+    jobs = queue(constant(0), 10, backlog=backlog, cpu_per_message=1200.0)
+    assert jobs.cpu_demand().sum() == pytest.approx(backlog)
+    assert jobs.empty_at() == pytest.approx(1200)
+    for now in range(20, 1200, 20):
+        jobs.advance(now)
+    assert jobs.served == pytest.approx(0)
+    jobs.advance(1201)
+    assert jobs.served == pytest.approx(backlog)
