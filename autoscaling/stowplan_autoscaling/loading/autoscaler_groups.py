@@ -28,6 +28,7 @@ from .autoscaler_flags import running_flags, with_flags
 from .checks.known import labels_of_node
 from .cluster_settings import ClusterSettings
 from .manifests import Manifest
+from .node_groups import GROUP_LABEL
 from .pool_members import offering_of
 
 Limits = tuple[int, int]
@@ -160,7 +161,7 @@ def _groups(
     found: dict[tuple[str, str], _Group] = {}
     for node in objects:
         labels = labels_of_node(node) if node.kind == "Node" else None
-        if labels is None or POOL_LABEL in labels or KARPENTER_POOL_LABEL in labels:
+        if labels is None or not labels.keys().isdisjoint((POOL_LABEL, KARPENTER_POOL_LABEL, GROUP_LABEL)):
             continue
         owner = (node.value["metadata"].get("annotations") or {}).get(_OWNER, "")
         label = next((labels[key] for key in _GROUP_LABELS if labels.get(key)), "") or deployments.get(owner) or owner

@@ -34,11 +34,6 @@ class ClusterSettings:
         """The data of a ConfigMap; empty if it is absent."""
         return self._data.get(name, {})
 
-    @property
-    def scheduler_configuration(self) -> str:
-        """The SchedulerProfiles that were active when the snapshot was taken, as JSON; "" for none."""
-        return self.data(config_maps.SNAPSHOT).get(config_maps.SCHEDULER_CONFIGURATION, "")
-
     def warnings(self) -> Iterator[str]:
         """What a snapshot is known to lack."""
         if forbidden := self.data(config_maps.SNAPSHOT).get(config_maps.FORBIDDEN):

@@ -43,6 +43,7 @@ from stowplan_scheduler.config import (
     load_configuration_text,
 )
 
+from .autoscaler_groups import with_node_groups
 from .checks import references
 from .dumps import resumed
 from .loads import Clock, Load, job_of, load_of
@@ -52,6 +53,7 @@ from .patching import other_work, patched
 from .pool_loading import catalog_types, node_offers, pools_of
 from .pool_members import strangers
 from .recording import Recorded, recorded_of
+from .running_profiles import with_running_profiles
 from .typed import OWN_READERS, typed_object
 
 if TYPE_CHECKING:
@@ -259,7 +261,12 @@ def _loaded(
         _check_fields(manifest)
         if manifest.kind not in OWN_READERS:
             typed_object(manifest)
-    scheduler = _scheduler(spec, files, third_party)
+    spec, manifests.objects, notes = with_node_groups(
+        spec, base, manifests.objects, manifests.settings, may_select=True
+    )
+    simulation = simulation.model_copy(update={"spec": spec})
+    scheduler, more = with_running_profiles(_scheduler(spec, files, third_party), spec, manifests.settings, third_party)
+    warnings += [*notes, *more]
     clock = Clock(duration=spec.duration, start=spec.start, streams=Streams(spec.seed), files=files)
     warnings += [
         *manifests.warnings(),

@@ -21,6 +21,8 @@ from stowplan_autoscaling.inputs.sources import Format, Progress, find_files, op
 from stowplan_autoscaling.inputs.yaml_reader import read_yaml
 from stowplan_scheduler.objects import DEFAULT_NAMESPACE
 
+from .cluster_settings import ClusterSettings
+
 MORE_KINDS: Final[Mapping[str, tuple[str, ...]]] = {
     "HorizontalPodAutoscaler": ("autoscaling/v2", "autoscaling/v1"),
     "CronJob": ("batch/v1",),
@@ -124,6 +126,7 @@ class Manifests:
         self._seen: dict[tuple[str, str], Manifest] = {}
         self._ignored: Counter[str] = Counter()
         self.objects: list[Manifest] = []
+        self.settings = ClusterSettings()
 
     def add_inline(self, values: Iterable[dict[str, Any]], field: str) -> None:
         """Objects that stand in the simulation. Raises InputError."""
@@ -181,7 +184,7 @@ class Manifests:
         elif kind in KINDS and KINDS[kind].has_group(version or KINDS[kind].group + "/v1"):
             self._checker.add(value, Place(where), kind, version)
             self._keep(_known(value, kind, version, where))
-        else:
+        elif not self.settings.take(value, kind, version):
             self._ignored[kind] += 1
 
     def _keep(self, manifest: Manifest) -> None:
@@ -193,6 +196,7 @@ class Manifests:
 
     def warnings(self) -> Iterator[str]:
         """What was left out."""
+        yield from self.settings.warnings()
         if self._ignored:
             listed = ", ".join(f"{kind} ({count})" for kind, count in sorted(self._ignored.items()))
             yield f"{sum(self._ignored.values())} objects of other kinds ignored: {listed}"

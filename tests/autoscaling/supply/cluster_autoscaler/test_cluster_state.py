@@ -180,3 +180,16 @@ def test_a_wrong_size_is_dated_from_when_it_was_first_seen() -> None:
     assert (found.expected, found.current, found.since) == (3, 1, T0)
     state.update(1, T0 + 2 * MINUTE)
     assert state.registry.incorrect_size("ng") is None
+
+
+def test_a_group_whose_only_node_never_came_is_not_ready_in_the_loop_of_the_time_out():
+    """Upstream judges it by the target before the revert; from the next loop on it is only in back-off."""
+    state = State()
+    state.registry.register_scale_up(state.group, 1, T0)
+    late = T0 + 905 * SECOND
+    state.update(1, late)
+    assert state.registry.reverts == [("ng", 1)]
+    assert not state.registry.scale_up_safety("ng", late).healthy
+    state.update(0, late + 10 * SECOND)
+    safety = state.registry.scale_up_safety("ng", late + 10 * SECOND)
+    assert (safety.healthy, safety.is_safe) == (True, False)
