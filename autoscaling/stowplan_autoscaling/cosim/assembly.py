@@ -48,6 +48,7 @@ from .attempts import Attempts
 from .autoscalers import KIND as HPA
 from .autoscalers import Autoscalers
 from .containers import ContainerEvents
+from .diagnosis.availability import Availability
 from .faults import FaultPlayer
 from .initial import add_initial_nodes, create_objects, scaled_objects, scaled_resources
 from .load_engine import LoadEngine
@@ -126,6 +127,7 @@ class Assembly:
         self.player = FaultPlayer(self.world, self.book, self.faults, self.kubelets, self.loads)
         self.memory = MemoryWatch(self.world, self.book, self.loads, self.kubelets)
         self.provider = self._provider()
+        self.availability = Availability(self.world, self.book, self.kubelets, self.faults, self.provider)
         self.pools = NodePools(self.world, self.book, self.loads, self.provider)
         self.observations = Observations(
             self.world, self.book, self.loads, self.kubelets, self.streams, self.pools, on_sample
@@ -317,6 +319,7 @@ class Assembly:
 
     def _begin(self) -> None:
         """Plan the first of everything that the run is about."""
+        self.availability.start()
         self.player.start()
         self.loads.start()
         self.metrics.start()

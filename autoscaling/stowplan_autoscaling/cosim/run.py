@@ -78,6 +78,7 @@ class Run:
         """The pods that are there get their rows, too."""
         seconds = max(self.assembly.world.seconds, 0.0)
         self.recorder.reached(seconds)
+        self.assembly.availability.finish()
         self.assembly.observations.rest()
         return self.recorder.finish(seconds, stopped=stopped)
 

@@ -215,7 +215,7 @@ def _candidate(
         ),
         metrics=bands,
         curves=tuple(_curves(list(runs.values()))),
-        findings=findings_of({cell.seed: measures.findings for cell, measures in runs.items()}),
+        findings=findings_of({cell.seed: measures for cell, measures in runs.items()}),
         warnings=plan.loaded[candidate.name].warnings,
     )
 

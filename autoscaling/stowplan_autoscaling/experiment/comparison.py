@@ -10,6 +10,7 @@ from typing import Final, Literal
 
 import msgspec
 
+from stowplan_autoscaling.results.report import Finding as RunFinding
 from stowplan_autoscaling.results.report import ReportPart
 
 SCHEMA: Final = "stowplan.io/comparison/v1"
@@ -89,8 +90,11 @@ class Change(ReportPart, frozen=True, kw_only=True):
     value: str
 
 
-class Finding(ReportPart, frozen=True, kw_only=True):
-    """Something that a person should know, and in which seeds it was so."""
+class Finding(RunFinding, frozen=True, kw_only=True):
+    """A finding and the seeds that have it. Evidence and cost are the costliest seed's; the sentences give ranges.
+
+    `text`: message and fix as one. Of runs that an earlier version stored there are only `text` and `seeds`.
+    """
 
     text: str
     seeds: tuple[int, ...]

@@ -1,52 +1,32 @@
-"""Findings over seeds: those that say the same with other numbers become one, with the range of each number."""
+"""Findings over seeds: those with the same code, cause and objects become one, with the range of each number."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Mapping, Sequence
-from typing import Final
+from collections import defaultdict
+from collections.abc import Mapping
+
+from msgspec.structs import asdict
+
+from stowplan_autoscaling.results import report
+from stowplan_autoscaling.results.findings import identity, merged, rank, sentence
 
 from .comparison import Finding
-
-_NUMBER: Final = re.compile(r"(?<![\w./:-])\d[\d,]*(?:\.\d+)?(?![\w/:-]|\.\d)")
-"""A number that stands by itself: not within a name, a time of day or a path."""
+from .measuring import Measures
 
 
-def findings_of(texts: Mapping[int, Sequence[str]]) -> tuple[Finding, ...]:
-    """By seed the findings of its run; each once, with the seeds in which it was so."""
-    groups: dict[str, list[tuple[int, str]]] = {}
-    for seed, found in texts.items():
-        for text in found:
-            groups.setdefault(_NUMBER.sub("#", text), []).append((seed, text))
-    result: list[Finding] = []
+def findings_of(runs: Mapping[int, Measures]) -> tuple[Finding, ...]:
+    """The findings of the runs of one candidate, by seed: each once, with its seeds, the costliest first."""
+    groups: dict[tuple[str, ...], list[tuple[int, report.Finding]]] = defaultdict(list)
+    texts: dict[str, list[int]] = defaultdict(list)
+    for seed, run in runs.items():
+        for each in run.finding_details or ():
+            groups[identity(each)].append((seed, each))
+        if not run.finding_details:
+            # A run that an earlier version stored has only sentences.
+            for text in run.findings:
+                texts[text].append(seed)
+    found = []
     for group in groups.values():
-        seeds = [seed for seed, _ in group]
-        if len(set(seeds)) == len(seeds):
-            result.append(Finding(text=_ranged([text for _, text in group]), seeds=tuple(seeds)))
-        else:
-            # Of one run there are several: their numbers tell things apart.
-            result += _same(group)
-    return tuple(result)
-
-
-def _same(group: Sequence[tuple[int, str]]) -> list[Finding]:
-    seeds: dict[str, list[int]] = {}
-    for seed, text in group:
-        seeds.setdefault(text, []).append(seed)
-    return [Finding(text=text, seeds=tuple(dict.fromkeys(where))) for text, where in seeds.items()]
-
-
-def _ranged(texts: Sequence[str]) -> str:
-    """Texts that differ in numbers only as one: "26 times", "31 times" is "26 to 31 times"."""
-    columns = zip(*(_NUMBER.findall(text) for text in texts), strict=True)
-    ranges = iter([_range(column) for column in columns])
-    return _NUMBER.sub(lambda _: next(ranges), texts[0])
-
-
-def _range(numbers: Sequence[str]) -> str:
-    low, high = (pick(numbers, key=_value) for pick in (min, max))
-    return low if _value(low) == _value(high) else f"{low} to {high}"
-
-
-def _value(text: str) -> float:
-    return float(text.replace(",", ""))
+        one = merged([each for _, each in group])
+        found.append(Finding(**asdict(one), text=sentence(one), seeds=tuple(dict.fromkeys(seed for seed, _ in group))))
+    return (*sorted(found, key=rank), *(Finding(text=text, seeds=tuple(seeds)) for text, seeds in texts.items()))

@@ -15,7 +15,7 @@ from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of, scale
 from stowplan_autoscaling.results.folder import replace_file
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.records import MEASURES_FILE
-from stowplan_autoscaling.results.report import ReportPart, RunReport, report_bytes
+from stowplan_autoscaling.results.report import Finding, ReportPart, RunReport, report_bytes
 
 from .elasticity import elasticity_of_run, node_flapping, node_lives, replica_flapping
 from .pending import wait_quantile
@@ -61,6 +61,8 @@ class Measures(ReportPart, frozen=True, kw_only=True):
     values: dict[str, float]
     curves: tuple[RunCurve, ...]
     findings: tuple[str, ...]
+    finding_details: tuple[Finding, ...] | None = None
+    """None in a run stored by a version that had only the sentences."""
     warnings: tuple[str, ...]
 
 
@@ -78,6 +80,7 @@ def measure(folder: str, report: RunReport, loaded: LoadedSimulation) -> Measure
         values=values,
         curves=tuple(_curves(folder, report, targets, pods)),
         findings=report.findings,
+        finding_details=report.finding_details,
         warnings=report.warnings,
     )
 

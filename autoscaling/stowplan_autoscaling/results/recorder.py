@@ -11,9 +11,11 @@ report = recorder.finish(seconds)            # or finish(seconds, stopped="inter
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Literal, Self, TypeVar
+
+from msgspec.structs import replace
 
 from stowplan_autoscaling.prices import NO_PRICES, PriceBook
 from stowplan_autoscaling.spec.supply import REGISTRATION_LIMIT
@@ -22,7 +24,10 @@ from stowplan_autoscaling.supply.stock_outs import times_without_machines
 from stowplan_scheduler import __version__
 from stowplan_scheduler.timestamps import format_time
 
+from .clues import Clues
+from .findings import finding, rank, sentence
 from .levels import Integrals, rounded
+from .outages import Outage
 from .records import (
     AttemptRecord,
     AutoscalerSample,
@@ -37,7 +42,17 @@ from .records import (
     SupplyRecord,
     WorkloadSample,
 )
-from .report import SCHEMA, ContentionReport, InputsReport, LoopReport, ObjectiveReport, PoolReport, RunReport
+from .report import (
+    SCHEMA,
+    ContentionReport,
+    Finding,
+    InputsReport,
+    LoopReport,
+    ObjectiveReport,
+    PoolReport,
+    RunReport,
+    WorkloadReport,
+)
 from .sink import ResultSink
 from .supply_findings import SupplyFindings
 from .supply_tallies import CostTally, LoopTally, Paid, PoolTally
@@ -51,7 +66,7 @@ from .tallies import (
     WaitingTally,
     WorkloadTally,
 )
-from .workload_findings import workload_findings
+from .workload_findings import autoscaler_findings, outage_findings, workload_findings
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -96,7 +111,8 @@ class RunHeader:
     """What is known before a run begins. `objectives`: name -> share that must hold. `duration` in seconds.
 
     `sold_out`: times (begin, end), in seconds, in which nobody who wants a node can have one. `registration_limit`:
-    after so many seconds a machine is given up that has not become a node.
+    after so many seconds a machine is given up that has not become a node. `targets`: (demand, the workload that it
+    loads).
     """
 
     inputs: InputsReport
@@ -109,6 +125,7 @@ class RunHeader:
     loops: tuple[LoopReport, ...] = ()
     sold_out: tuple[tuple[float, float], ...] = ()
     registration_limit: float = REGISTRATION_LIMIT / _NANO
+    targets: tuple[tuple[str, str], ...] = ()
 
     @classmethod
     def of(cls, loaded: LoadedSimulation, loops: tuple[LoopReport, ...] = ()) -> Self:
@@ -128,6 +145,7 @@ class RunHeader:
             loops=loops,
             sold_out=_sold_out(loaded),
             registration_limit=spec.supply.registration_limit / _NANO,
+            targets=tuple((each.name, str(each.target)) for each in spec.demand if each.target is not None),
             prices=loaded.prices,
             has_pools=bool(loaded.pools),
             objectives=tuple((objective.name, objective.share) for objective in spec.slo),
@@ -178,6 +196,7 @@ class Recorder:
         self._pools: dict[str, PoolTally] = {}
         self._cost = CostTally(header.prices, duration, has_pools=header.has_pools)
         self._supply = SupplyFindings(header.sold_out, header.registration_limit)
+        self.clues = Clues(dict(header.targets))
         self._loops = {about.loop: LoopTally(about) for about in header.loops}
         self._later: dict[type[Row], tuple[list[Any], Callable[[list[Any]], None]]] = {
             WorkloadSample: ([], self._take_workloads),
@@ -224,7 +243,13 @@ class Recorder:
     def event(self, event: EventRecord) -> None:
         """One event."""
         self._events[event.reason] += 1
+        if event.type == "Warning":
+            self.clues.take_warning(event)
         self._sink.event(event)
+
+    def outage(self, workload: str, outage: Outage) -> None:
+        """A workload has no ready replica from now on; the caller sets the outage's end when it has one again."""
+        self._workload(workload).downtimes.append(outage)
 
     def count(self, what: Count, workload: str = "", amount: float = 1) -> None:
         """Something that is only counted, of a workload or of nobody's."""
@@ -283,9 +308,16 @@ class Recorder:
             self._next = (seconds // self._every + 1) * self._every
             self._sink.checkpoint(self.report(seconds))
 
-    def finish(self, seconds: float, *, stopped: str = "") -> RunReport:
-        """The end of the run, complete unless something stopped it. Tells the sink."""
+    def finish(
+        self, seconds: float, *, stopped: str = "", diagnose: Callable[[RunReport], Iterable[Finding]] | None = None
+    ) -> RunReport:
+        """The end of the run, complete unless something stopped it. Tells the sink.
+
+        `diagnose` is given the report and returns all its findings, with those that need a look at the cluster.
+        """
         report = self.report(seconds, complete=not stopped, stopped=stopped)
+        if diagnose is not None:
+            report = _with_findings(report, diagnose(report))
         self._sink.finish(report)
         return report
 
@@ -322,11 +354,14 @@ class Recorder:
 
     def _take_supply(self, row: SupplyRecord) -> None:
         self._supply.take_supply(row)
+        self.clues.take_supply(row)
         if row.loop in self._loops:
             self._loops[row.loop].take(row)
 
     def _take_pod(self, row: PodRecord) -> None:
         self._supply.take_pod(row)
+        if row.ended is not None:
+            self.clues.warnings.pop(f"Pod {row.pod}", None)
         for name, objective in self.header.pending:
             if row.has_waited(among=objective.workload):
                 self._objectives[name].take_pod(row, objective.within, self._now)
@@ -340,7 +375,7 @@ class Recorder:
     def _service(self, name: str) -> ServiceTally:
         found = self._services.get(name)
         if found is None:
-            found = self._services[name] = ServiceTally(name, self._duration)
+            found = self._services[name] = ServiceTally(name, self._duration, self.clues.take_failures)
         return found
 
     def _node(self, name: str) -> NodeTally:
@@ -365,7 +400,7 @@ class Recorder:
         objectives: tuple[ObjectiveReport, ...] = tuple(tally.report() for tally in self._objectives.values())
         workloads = tuple(self._workloads[name].report(seconds) for name in sorted(self._workloads))
         autoscalers = tuple(self._autoscalers[name].report(seconds) for name in sorted(self._autoscalers))
-        return RunReport(
+        report = RunReport(
             schema=SCHEMA,
             complete=complete,
             stopped=stopped,
@@ -393,12 +428,24 @@ class Recorder:
             pools=self._pool_reports(seconds),
             cost=self._cost.report(seconds),
             loops=tuple(tally.report() for tally in self._loops.values()),
-            findings=(
-                *(found for name in sorted(self._pools) for found in self._pools[name].findings(seconds)),
-                *self._supply.texts(seconds),
-                *workload_findings(workloads, autoscalers, self._counts["jobs_failed"]),
-            ),
         )
+        return _with_findings(report, [*self._findings(workloads, seconds), *autoscaler_findings(autoscalers)])
+
+    def _findings(self, workloads: Sequence[WorkloadReport], seconds: float) -> Iterator[Finding]:
+        """Those that the rows and events so far show."""
+        clues = self.clues
+        pending = self._supply.findings(seconds, clues.warning_of)
+        for name in sorted(self._pools):
+            yield from self._pools[name].findings(seconds)
+        down = [each.workload for each in workloads if each.outages]
+        outages = {name: self._workloads[name].outages(seconds)[0] for name in down}
+        # An outage that lasts because pods are Pending says so itself.
+        told = {name for name, found in outages.items() if found[-1].end is None and found[-1].cause == "unschedulable"}
+        yield from (each for each in pending if each.code != "pods-pending" or each.objects[0] not in told)
+        yield from outage_findings(outages, seconds, clues.failed)
+        yield from workload_findings(workloads, {name for each in pending for name in each.objects}, clues.refusal_of)
+        if self._counts["jobs_failed"]:
+            yield finding("jobs-failed", (), jobs=self._counts["jobs_failed"])
 
     def _pool_reports(self, seconds: float) -> tuple[PoolReport, ...]:
         paid = self._cost.hours(seconds)
@@ -407,6 +454,11 @@ class Recorder:
             hours, cost = paid.get(name, (0.0, 0.0))
             reports.append(self._pools[name].report(seconds, node_hours=hours, cost=cost))
         return tuple(reports)
+
+
+def _with_findings(report: RunReport, found: Iterable[Finding]) -> RunReport:
+    ranked = tuple(sorted(found, key=rank))
+    return replace(report, findings=tuple(map(sentence, ranked)), finding_details=ranked)
 
 
 def _by_name(rows: list[_Named]) -> dict[str, list[_Named]]:

@@ -66,6 +66,9 @@ class WorkloadReport(ReportPart, frozen=True, kw_only=True):
 
     `never_made`: replicas without a pod at the end, if there have been such for ten minutes. `unavailable_seconds`:
     replicas that were wanted and not ready for ten minutes on end or longer, times how long; 0 for Jobs.
+    `outage_seconds`, `outages`: for how long, and how often, it wanted replicas and none was serving, however briefly;
+    0 for Jobs and DaemonSets. `cold_start_seconds`: the wait for the first pod at the start or after scaling from zero.
+    Such a wait is an outage instead if it takes ten minutes, or if no pod is ever ready.
     """
 
     workload: str
@@ -76,6 +79,9 @@ class WorkloadReport(ReportPart, frozen=True, kw_only=True):
     pods_created: int
     never_made: int = 0
     unavailable_seconds: float = 0.0
+    outage_seconds: float = 0.0
+    outages: int = 0
+    cold_start_seconds: float = 0.0
     throttled_core_seconds: float
     oom_kills: int
     evictions: int
@@ -242,11 +248,42 @@ class ContentionReport(ReportPart, frozen=True, kw_only=True):
     jobs_completed: int = 0
 
 
+class FindingCost(ReportPart, frozen=True, kw_only=True):
+    """What a finding costs; zero for what does not apply.
+
+    outage_seconds: time without a ready replica. unserved: requests that failed meanwhile. waiting_seconds: replicas
+    that were wanted and not ready, times how long. monthly: money per 730 hours, at estimated prices if is_estimate.
+    """
+
+    outage_seconds: float = 0.0
+    unserved: float = 0.0
+    waiting_seconds: float = 0.0
+    monthly: float = 0.0
+    currency: str = ""
+    is_estimate: bool = False
+
+
+class Finding(ReportPart, frozen=True, kw_only=True):
+    """A problem that a run shows. `code` and `cause` are stable; docs/reference/findings.md lists them.
+
+    objects: those concerned, as "Deployment shop/web". message and fix (the change that would address it) are rendered
+    from the rest.
+    """
+
+    code: str = ""
+    cause: str = ""
+    objects: tuple[str, ...] = ()
+    evidence: dict[str, int | float | str] = {}
+    cost: FindingCost = FindingCost()
+    message: str = ""
+    fix: str = ""
+
+
 class RunReport(ReportPart, frozen=True, kw_only=True):
     """A run. `complete` is false, and `stopped` says why, if it did not reach its end; all else is up to `reached`.
 
-    `cost` is None where no node has a price. `findings`: what a person should know, such as nodes that come and go for
-    ever, or pods that no pool can take.
+    `cost` is None where no node has a price. `finding_details`: the findings, the costliest first. `findings`: the
+    same as sentences.
     """
 
     schema: str
@@ -268,6 +305,7 @@ class RunReport(ReportPart, frozen=True, kw_only=True):
     cost: CostReport | None = None
     loops: tuple[LoopReport, ...] = ()
     findings: tuple[str, ...] = ()
+    finding_details: tuple[Finding, ...] = ()
     events: dict[str, int]
 
 

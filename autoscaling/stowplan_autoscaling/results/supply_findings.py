@@ -1,28 +1,24 @@
-"""What a person should know of a run's supply of nodes, each as one sentence with its figures.
+"""Findings about nodes that pods wait for in vain.
 
-Nothing could be had at all; the machines of a pool never became nodes; no pool can take some pods whatever it buys;
-others are stuck without a node. Nothing in a sentence but its numbers depends on these, so that those of several
-seeds become one.
+The provider had no capacity; the instances of a pool never registered; no pool can run some pods; others stay Pending.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from math import inf
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.spec.values import format_duration
-
+from .findings import finding
 from .records import ClusterSample, NodeRecord, PodRecord, SupplyRecord
+from .report import Finding, FindingCost
 
 WORTH_TELLING: Final = 60.0
 """Pods that no pool can take are a finding once one of them has waited for so many seconds."""
 STUCK: Final = 600.0
 """A pod is stuck that has no node at the end of a run, so many seconds or more after it was made."""
 _MOST_POOLS: Final = 3
-_NANO: Final = 10**9
 
 
 def is_stuck(created: float, scheduled: float | None, ended: float | None, until: float = inf) -> bool:
@@ -39,13 +35,14 @@ class _Misfit(NamedTuple):
 
 
 class _Waits(NamedTuple):
-    """How many such pods, and the longest of their waits."""
+    """How many such pods, the longest of their waits, and the sum."""
 
     pods: int = 0
     longest: float = 0.0
+    total: float = 0.0
 
     def and_one(self, seconds: float) -> _Waits:
-        return _Waits(self.pods + 1, max(self.longest, seconds))
+        return _Waits(self.pods + 1, max(self.longest, seconds), self.total + seconds)
 
 
 class SupplyFindings:
@@ -100,7 +97,7 @@ class SupplyFindings:
         texts = [f"{pool}: {reason}" for pool, reason in list(reasons.items())[:_MOST_POOLS]]
         more = len(reasons) - len(texts)
         whole = "; ".join(texts) + f"; and {more} other pool{'s' * (more > 1)}" * bool(more)
-        self._misfits[pod] = _Misfit(workload, whole, created)
+        self._misfits[pod] = _Misfit(workload or f"Pod {pod}", whole, created)
 
     def take_pod(self, row: PodRecord) -> None:
         """A pod that is gone, or is there at the end; the same key may come again."""
@@ -116,60 +113,59 @@ class SupplyFindings:
             key = (misfit.workload, misfit.reasons)
             self._waited[key] = self._waited.get(key, _Waits()).and_one(end - misfit.created)
 
-    # ---- sentences ---------------------------------------------------------------------------
+    # ---- findings ----------------------------------------------------------------------------
 
-    def texts(self, until: float) -> tuple[str, ...]:
-        """All of them, as of that moment."""
-        return (*self._stock_outs(until), *self._unregistered(until), *self._unfit(until), *self._stuck(until))
+    def findings(self, until: float, why_pending: Callable[[str], str] = lambda _: "") -> tuple[Finding, ...]:
+        """All of them, as of that moment. `why_pending(pod)`: what the scheduler said last."""
+        stuck = self._stuck(until, why_pending)
+        return (*self._stock_outs(until), *self._unregistered(until), *self._unfit(until), *stuck)
 
-    def _stock_outs(self, until: float) -> Iterable[str]:
+    def _stock_outs(self, until: float) -> Iterable[Finding]:
         times = [(begin, min(end, until)) for begin, end in self._sold_out if begin < until]
         times = [each for each in times if self._most_pending(*each) and self._was_refused(*each)]
-        if not times:
-            return
-        whole = sum(end - begin for begin, end in times)
-        when = f"from {format_duration(round(times[0][0] * _NANO))} on" if len(times) == 1 else f"{len(times)} times"
-        pods = max(self._most_pending(*each) for each in times)
-        waited = sum(self._time_pending(*each) for each in times)
-        yield (
-            f"no machine of any pool could be had {when}, for {_minutes(whole)} in all; pods that waited for a node: "
-            f"up to {pods:,} at once, {_minutes(waited)} of that time; another instance type, zone or capacity type "
-            "would help"
-        )
-
-    def _unregistered(self, until: float) -> Iterable[str]:
-        for pool in sorted(self._silent.keys() - self._registered):
-            launched = self._silent[pool]
-            begin = min(launched)
-            count = len(launched)
-            limit = _minutes(self._registration_limit)
-            yield (
-                f"pool {pool}: no new machine became a node, for {_minutes(until - begin)}; launched, and given up "
-                f"after {limit} without a sign of it: {count:,}; pods that waited for a node: up to "
-                f"{self._most_pending(begin, until):,} at once"
+        if times:
+            yield finding(
+                "no-capacity",
+                (),
+                FindingCost(waiting_seconds=sum(pods * span for each in times for pods, span in self._spans(*each))),
+                seconds=sum(end - begin for begin, end in times),
+                first=times[0][0],
+                pods=max(self._most_pending(*each) for each in times),
+                waited=sum(span for each in times for _, span in self._spans(*each)),
             )
 
-    def _unfit(self, until: float) -> Iterable[str]:
+    def _unregistered(self, until: float) -> Iterable[Finding]:
+        for pool in sorted(self._silent.keys() - self._registered):
+            begin = min(self._silent[pool])
+            yield finding(
+                "nodes-never-register",
+                [f"NodePool {pool}"],
+                FindingCost(waiting_seconds=sum(pods * span for pods, span in self._spans(begin, until))),
+                instances=len(self._silent[pool]),
+                limit=self._registration_limit,
+                seconds=until - begin,
+                pods=self._most_pending(begin, until),
+            )
+
+    def _unfit(self, until: float) -> Iterable[Finding]:
         waits = dict(self._waited)
         for misfit in self._misfits.values():
             key = (misfit.workload, misfit.reasons)
             waits[key] = waits.get(key, _Waits()).and_one(until - misfit.created)
         for (workload, reasons), found in sorted(waits.items()):
             if found.longest >= WORTH_TELLING:
-                whose = f"pods of {workload}" if workload else "pods without a workload"
-                yield (
-                    f"no pool can take {whose}: {reasons}; pods that waited for a node: {found.pods:,} in all, the "
-                    f"longest for {_minutes(found.longest)}"
-                )
+                objects, cost = [workload], FindingCost(waiting_seconds=found.total)
+                yield finding("no-pool-fits", objects, cost, reasons=reasons, pods=found.pods, longest=found.longest)
 
-    def _stuck(self, until: float) -> Iterable[str]:
-        stuck = [row for row in self._left if is_stuck(row.created, row.scheduled, row.ended, until)]
-        if stuck:
-            whose = some_of(sorted({row.workload or "no workload" for row in stuck}))
-            yield (
-                f"pods of {whose} are stuck without a node at the end: {len(stuck):,} in all, the longest for "
-                f"{_minutes(until - min(row.created for row in stuck))}; attempts.csv and supply.csv say why"
-            )
+    def _stuck(self, until: float, why_pending: Callable[[str], str]) -> Iterable[Finding]:
+        stuck: dict[str, list[PodRecord]] = {}
+        for row in self._left:
+            if is_stuck(row.created, row.scheduled, row.ended, until):
+                stuck.setdefault(row.workload or f"Pod {row.pod}", []).append(row)
+        for name, rows in stuck.items():
+            waits = [until - row.created for row in rows]
+            cost, detail = FindingCost(waiting_seconds=sum(waits)), why_pending(rows[0].pod)
+            yield finding("pods-pending", [name], cost, pods=len(rows), longest=max(waits), detail=detail)
 
     # ---- pods that wait ----------------------------------------------------------------------
 
@@ -179,14 +175,10 @@ class SupplyFindings:
         last = bisect_right(self._times, end)
         return max(self._pending[first:last], default=0)
 
-    def _time_pending(self, begin: float, end: float) -> float:
-        """Seconds of a time in which a pod had no node."""
-        edges = zip(self._times, [*self._times[1:], end], self._pending, strict=True)
-        return sum(max(min(after, end) - max(at, begin), 0.0) for at, after, pods in edges if pods)
+    def _spans(self, begin: float, end: float) -> list[tuple[int, float]]:
+        """The parts of a time in which pods had no node: how many pods, and for how many seconds."""
+        edges = zip(self._times, [*self._times[1:], end], self._pending, strict=False)
+        return [(pods, max(min(after, end) - max(at, begin), 0.0)) for at, after, pods in edges if pods]
 
     def _was_refused(self, begin: float, end: float) -> bool:
         return any(begin <= seconds <= end for seconds in self._refused)
-
-
-def _minutes(seconds: float) -> str:
-    return f"{round(seconds / 60):,} min"

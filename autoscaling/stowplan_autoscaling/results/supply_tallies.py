@@ -12,9 +12,10 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.prices import Offering, PriceBook
 
+from .findings import finding
 from .levels import Curve, Held, Share, rounded
 from .records import AutoscalerSample, NodeRecord, PoolSample, SupplyRecord
-from .report import CostReport, LoopReport, PoolReport
+from .report import CostReport, Finding, LoopReport, PoolReport
 
 _HOUR: Final = 3600.0
 
@@ -76,18 +77,14 @@ class PoolTally:
         if row.end == "Expired" and row.ended is not None and _left(row) - row.requested < SHORT_LIFE:
             self._short_lived.append(row)
 
-    def findings(self, until: float) -> Iterator[str]:
-        """That its nodes come and go for ever, in one way or another."""
+    def findings(self, until: float) -> Iterator[Finding]:
+        """Node churn, by scale-down or by expiry."""
         yield from self._churn(until)
         if _is_endless([_left(row) for row in self._short_lived], until):
             times, unborn = len(self._short_lived), sum(row.ready is None for row in self._short_lived)
-            yield (
-                f"pool {self._name}: nodes expire soon after they were asked for: {times} times within "
-                f"{SHORT_LIFE / 60:.0f} minutes, of these before the node was ready: {unborn}, until the end of the "
-                "run; a longer expireAfter would stop it"
-            )
+            yield finding("nodes-expire-early", [f"NodePool {self._name}"], nodes=times, unready=unborn)
 
-    def _churn(self, until: float) -> Iterator[str]:
+    def _churn(self, until: float) -> Iterator[Finding]:
         asked = sorted(self._asked)
         cycles: list[float] = []
         following = 0
@@ -97,13 +94,8 @@ class PoolTally:
             if following < len(asked) and asked[following] <= gone + CHURN_WITHIN:
                 cycles.append(asked[following])
                 following += 1
-        if not _is_endless(cycles, until):
-            return
-        yield (
-            f"pool {self._name}: nodes come and go: {len(cycles)} times one was given up and another asked for within "
-            f"{CHURN_WITHIN / 60:.0f} minutes, until the end of the run; a longer time before nodes are given up "
-            "(consolidateAfter, scaleDownUnneededTime) or other requests would stop it"
-        )
+        if _is_endless(cycles, until):
+            yield finding("node-churn", [f"NodePool {self._name}"], cycles=len(cycles))
 
     def report(self, until: float, *, node_hours: float, cost: float) -> PoolReport:
         """What it comes to."""

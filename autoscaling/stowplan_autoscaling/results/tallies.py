@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import reduce
 from operator import add, gt, lt, sub
 
 from .levels import Counted, Curve, Held, Lasting, Share, Values, rounded
+from .outages import Outage, split_outages
 from .records import (
     AttemptRecord,
     AutoscalerSample,
@@ -82,6 +83,8 @@ class WorkloadTally:
         self._counts: Counter[str] = Counter()
         self._throttled = 0.0
         self._waiting = WaitingTally()
+        self.downtimes: list[Outage] = []
+        """Every stretch without a ready replica, cold starts included."""
 
     def take(self, rows: Sequence[WorkloadSample]) -> None:
         """Samples in their order."""
@@ -109,8 +112,15 @@ class WorkloadTally:
         else:
             self._counts[what] += int(amount)
 
+    def outages(self, until: float) -> tuple[list[Outage], float]:
+        """Its outages, and the seconds of its cold starts."""
+        first = self.downtimes[0] if self.downtimes else None
+        was_ever_ready = first is None or len(self.downtimes) > 1 or first.begin > 0
+        return split_outages(self.downtimes, until, was_ever_ready=was_ever_ready)
+
     def report(self, until: float) -> WorkloadReport:
         """What it comes to."""
+        outages, cold_start = self.outages(until)
         return WorkloadReport(
             workload=self._name,
             replicas=self._replicas.level(until),
@@ -120,6 +130,9 @@ class WorkloadTally:
             pods_created=self._created,
             never_made=max(self._lacking, 0) if until - self._complete_at >= STUCK else 0,
             unavailable_seconds=0.0 if self._unavailable is None else rounded(self._unavailable.area(until)),
+            outage_seconds=rounded(sum(each.seconds(until) for each in outages)),
+            outages=len(outages),
+            cold_start_seconds=rounded(cold_start),
             throttled_core_seconds=rounded(self._throttled),
             oom_kills=self._counts["oom_kills"],
             evictions=self._counts["evictions"],
@@ -129,10 +142,14 @@ class WorkloadTally:
 
 
 class ServiceTally:
-    """One entry of spec.demand. Rates and latency are those since the sample before."""
+    """One entry of spec.demand. Rates and latency are those since the sample before.
 
-    def __init__(self, name: str, duration: float) -> None:
+    `on_failed` is told the demand, the times of two samples, and the requests that failed between them.
+    """
+
+    def __init__(self, name: str, duration: float, on_failed: Callable[[str, float, float, float], None]) -> None:
         self._name = name
+        self._on_failed = on_failed
         self._last: float | None = None
         self._offered = self._served = self._failed = self._latency = self._timed = 0.0
         self._worst: float | None = None
@@ -160,6 +177,8 @@ class ServiceTally:
         self._offered += offered * length
         self._served += served * length
         self._failed += failed * length
+        if failed:
+            self._on_failed(self._name, seconds - length, seconds, failed * length)
         if latency is not None:
             self._latency += latency * served * length
             self._timed += served * length

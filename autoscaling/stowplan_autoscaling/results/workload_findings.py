@@ -1,52 +1,72 @@
-"""What a person should know of a run's workloads, where a low cost and short waits would hide it."""
+"""Findings about workloads, where a low cost and short waits would hide a problem."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Final
 
-from stowplan_autoscaling.spec.errors import some_of
-
-from .report import AutoscalerReport, WorkloadReport
+from .findings import finding
+from .outages import Outage
+from .report import AutoscalerReport, Finding, FindingCost, WorkloadReport
+from .supply_findings import STUCK
 
 BLIND_SHARE: Final = 0.1
 BLIND_SYNCS: Final = 20
 """An autoscaler is a finding without metrics in this share of its syncs, and in so many: each has none at first."""
 
+_VOLUNTARY: Final = frozenset({"expiry", "consolidation", "drift", "scale-down"})
+
+Failures = Callable[[str, Sequence[tuple[float, float]]], float | None]
+"""Requests to a workload that failed in some times (begin, end); None for a workload without demand."""
+
+
+def outage_findings(outages: Mapping[str, Sequence[Outage]], until: float, failed: Failures) -> Iterator[Finding]:
+    """One per workload and cause. Single replicas that merely moved are one finding together."""
+    moved: dict[str, list[float]] = defaultdict(list)
+    for workload, found in outages.items():
+        by_cause: dict[str, list[Outage]] = defaultdict(list)
+        for each in found:
+            by_cause[each.cause].append(each)
+        for cause, same in by_cause.items():
+            lengths = [each.seconds(until) for each in same]
+            lost = failed(workload, [(each.begin, each.begin + each.seconds(until)) for each in same])
+            if lost is None and cause in _VOLUNTARY and all(each.replicas == 1 for each in same):
+                moved[workload] += lengths
+                continue
+            cost = FindingCost(outage_seconds=sum(lengths), unserved=lost or 0.0)
+            evidence = {"seconds": sum(lengths), "outages": len(same), "first": same[0].begin}
+            yield finding("no-ready-pod", [workload], cost, cause=cause, detail=same[-1].detail, **evidence)
+    if moved:
+        lengths = [seconds for each in moved.values() for seconds in each]
+        cost = FindingCost(outage_seconds=sum(lengths))
+        yield finding("single-replica-moved", sorted(moved), cost, longest=max(lengths), outages=len(lengths))
+
 
 def workload_findings(
-    workloads: Sequence[WorkloadReport], autoscalers: Sequence[AutoscalerReport], jobs_failed: int
-) -> Iterator[str]:
-    """Jobs that failed, replicas never made or long not ready, kills, autoscalers without metrics: a sentence each."""
-    if jobs_failed:
-        yield f"Jobs have failed or were replaced: {jobs_failed:,} in all; pods.csv says how their pods ended"
-    short = [each for each in workloads if each.never_made]
-    if short:
-        yield (
-            f"replicas of {some_of([each.workload for each in short])} were never made: "
-            f"{sum(each.never_made for each in short):,} at the end; a quota may refuse them (FailedCreate in "
-            "events.jsonl), or a StatefulSet wait for the pod before"
-        )
-    down = [each for each in workloads if each.unavailable_seconds]
-    if down:
-        yield (
-            f"replicas of {some_of([each.workload for each in down])} were wanted and not ready for ten minutes on end "
-            f"or longer: {sum(each.unavailable_seconds for each in down) / 60:,.0f} min of a replica in all; "
-            "series/workloads.csv says when"
-        )
-    killed = [each for each in workloads if each.oom_kills]
-    if killed:
-        yield (
-            f"containers of {some_of([each.workload for each in killed])} were killed for memory: "
-            f"{sum(each.oom_kills for each in killed):,} in all; OOMKilling in events.jsonl says why"
-        )
-    blind = [each for each in autoscalers if _failed(each) >= max(BLIND_SYNCS, BLIND_SHARE * each.syncs)]
-    if blind:
-        yield (
-            f"the autoscaler {some_of([each.autoscaler for each in blind])} could not read metrics in "
-            f"{sum(map(_failed, blind)):,} of {sum(each.syncs for each in blind):,} syncs; under- and "
-            "over-provisioning say nothing of that time"
-        )
+    workloads: Sequence[WorkloadReport], explained: Collection[str], refusal: Callable[[str], str]
+) -> Iterator[Finding]:
+    """Replicas never created or long not ready, and OOM kills.
+
+    `explained`: workloads whose missing replicas another finding explains. `refusal(workload)`: why the API server
+    refused its last pod, "" if it did not.
+    """
+    for each in workloads:
+        name, cost = each.workload, FindingCost(waiting_seconds=each.unavailable_seconds)
+        if each.never_made:
+            yield finding("replicas-not-created", [name], cost, replicas=each.never_made, detail=refusal(name))
+        elif each.unavailable_seconds and name not in explained and each.outage_seconds < STUCK:
+            yield finding("replicas-not-ready", [name], cost, seconds=each.unavailable_seconds)
+        if each.oom_kills:
+            yield finding("oom-killed", [name], kills=each.oom_kills)
+
+
+def autoscaler_findings(autoscalers: Sequence[AutoscalerReport]) -> Iterator[Finding]:
+    """Autoscalers without metrics."""
+    for each in autoscalers:
+        if _failed(each) >= max(BLIND_SYNCS, BLIND_SHARE * each.syncs):
+            objects = [f"HorizontalPodAutoscaler {each.autoscaler}"]
+            yield finding("hpa-failing", objects, failed=_failed(each), syncs=each.syncs, error="")
 
 
 def _failed(autoscaler: AutoscalerReport) -> int:

@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 from stowplan_autoscaling.cosim import Run
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import MemorySink, PodRecord, RunReport
+from stowplan_autoscaling.results.report import Finding
 from support.simulations import write
 
 Row = TypeVar("Row")
@@ -29,6 +30,15 @@ class Played:
         """The pods of a workload in order of creation."""
         found = [row for row in self.rows(PodRecord) if row.workload == workload]
         return sorted(found, key=lambda row: (row.created, row.pod))
+
+    def found(self, code: str) -> list[Finding]:
+        """The findings with a code."""
+        return [each for each in self.report.finding_details if each.code == code]
+
+    @property
+    def codes(self) -> list[str]:
+        """The codes of all findings, the costliest first."""
+        return [each.code for each in self.report.finding_details]
 
     def times(self, reason: str) -> list[float]:
         """When events of a reason happened."""

@@ -133,7 +133,7 @@ def test_work_that_is_evicted_is_not_done(tmp_path: Path) -> None:
     (service,) = played.report.services
     assert (service.offered, service.served, service.failed) == pytest.approx((1, 0, 1))
     assert played.report.contention.jobs_failed == 1
-    assert played.report.findings[-1].startswith("Jobs have failed or were replaced: 1 in all")
+    assert played.found("jobs-failed")[0].evidence == {"jobs": 1}
 
 
 def test_pods_with_other_requests_meet_the_same_luck(tmp_path: Path) -> None:
@@ -156,14 +156,14 @@ def test_replicas_that_a_quota_refuses_are_a_finding(tmp_path: Path) -> None:
     )
     assert (early.workloads[0].never_made, early.findings) == (0, ())
     assert late.workloads[0].never_made == 10
-    assert late.findings[0].startswith("replicas of Deployment shop/web were never made: 10 at the end")
+    assert late.findings[0].startswith("Deployment shop/web has 10 replicas without a pod at the end (exceeded quota")
 
 
 @pytest.mark.parametrize(("outage", "findings"), [("2m", 0), ("30m", 1)])
 def test_an_autoscaler_that_is_blind_for_long_is_a_finding(tmp_path: Path, outage: str, findings: int) -> None:
     metrics = {"outages": [{"at": "10m", "duration": outage, "api": "Resource", "effect": "Error"}]}
     document = scene(deployment(), hpa(), demand=[visits(steps(("0s", 40)))], metrics=metrics, duration="1h")
-    assert sum("shop/web could not read" in each for each in play(tmp_path, document).report.findings) == findings
+    assert sum("shop/web failed in" in each for each in play(tmp_path, document).report.findings) == findings
 
 
 @pytest.mark.parametrize(("said", "warnings"), [({}, 1), ({"cpu": "1"}, 0)])

@@ -80,7 +80,7 @@ def test_a_zone_that_is_back_has_machines_again(tmp_path: Path) -> None:
     played = play(tmp_path, pooled(deployment(), pool={"zones": ["a"]}, faults=faults))
     (machine,) = played.rows(NodeRecord)
     assert machine.requested > 120
-    assert played.report.findings[0].startswith("no machine of any pool could be had")
+    assert "no-capacity" in played.codes
 
 
 @pytest.mark.parametrize("initial", [0, 1])
@@ -134,9 +134,8 @@ def test_pods_that_wait_to_the_end_are_a_finding_whatever_the_reason(tmp_path: P
     """Here a daemon leaves three of four cores."""
     large = deployment(replicas=2, resources={"requests": {"cpu": "3500m"}})
     played = play(tmp_path, pooled(large, daemon_set(), engine=engine, duration="20m"))
-    finding, unavailable = played.report.findings
-    assert "were wanted and not ready" in unavailable
-    assert finding.startswith(f"pods of {WEB} are stuck without a node at the end: 2 in all, the longest for 20 min")
+    (finding,) = played.report.findings
+    assert finding.startswith(f"{WEB} had no ready pod for 20 min (1 outage): its pods were Pending")
 
 
 def test_a_candidate_can_add_the_first_pool_by_its_name(tmp_path: Path) -> None:

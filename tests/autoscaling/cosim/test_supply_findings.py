@@ -17,8 +17,8 @@ def test_a_total_stock_out_is_a_finding(engine: str, tmp_path: Path) -> None:
     simulation = pooled(deployment(replicas=2), engine=engine, pool={"zones": ["a"]}, duration="12m", provider=out)
     (finding,) = play(tmp_path / "one", simulation).report.findings
     assert finding == (
-        "no machine of any pool could be had from 0s on, for 4 min in all; pods that waited for a node: up to 2 "
-        "at once, 4 min of that time; another instance type, zone or capacity type would help"
+        "no node pool could launch an instance for 4 min, first at 0 s into the run; up to 2 pods waited, for 4 min. "
+        "Fix: allow more instance types, zones or capacity types"
     )
     simulation["spec"]["nodePools"][0]["zones"] = ["a", "b"]
     assert play(tmp_path / "two", simulation).report.findings == ()
@@ -28,12 +28,10 @@ def test_a_total_stock_out_is_a_finding(engine: str, tmp_path: Path) -> None:
 def test_a_pool_whose_machines_never_register_is_a_finding(engine: str, tmp_path: Path) -> None:
     """The second machine is asked for after a quarter of an hour, and is still on its way at the end."""
     played = play(tmp_path, pooled(deployment(), engine=engine, duration="20m", provider={"failures": 1}))
-    finding, stuck, unavailable = played.report.findings
-    assert "were wanted and not ready" in unavailable
-    assert "stuck without a node" in stuck
-    assert finding == (
-        "pool general: no new machine became a node, for 20 min; launched, and given up after 15 min without a "
-        "sign of it: 1; pods that waited for a node: up to 1 at once"
+    assert played.codes == ["no-ready-pod", "nodes-never-register"]
+    assert played.report.finding_details[1].message == (
+        "NodePool general launched 1 instance that did not register within 15 min, and got no new node for 20 min; "
+        "up to 1 pod waited"
     )
 
 
@@ -43,24 +41,19 @@ def test_the_cluster_autoscaler_gives_machines_up_after_its_own_limit(tmp_path: 
     simulation = pooled(
         deployment(), engine="clusterAutoscaler", settings=settings, duration="7m", provider={"failures": 1}
     )  # fmt: skip
-    report = play(tmp_path, simulation).report
-    (finding,) = report.findings
-    assert "launched, and given up after 2 min without a sign of it: " in finding
+    played = play(tmp_path, simulation)
+    report = played.report
+    assert played.found("nodes-never-register")[0].evidence["limit"] == 120
     (up, _) = report.loops
     assert up.stopped_by["NeverRegistered"] == report.pools[0].failed > 1
 
 
 def test_nodes_that_expire_as_soon_as_they_come_are_a_finding(tmp_path: Path) -> None:
     """After a minute, or before there is a node at all; once in a quarter of an hour is none."""
-    texts = {}
-    for after in ("0s", "1m", "15m"):
+    for after, is_found in (("0s", True), ("1m", True), ("15m", False)):
         pool = {"initial": 1, "disruption": {"expireAfter": after}}
-        texts[after] = play(tmp_path / after, pooled(deployment(), pool=pool, duration="30m")).report.findings
-    assert texts["15m"] == ()
-    for after in ("0s", "1m"):
-        finding = texts[after][0]
-        assert finding.startswith("pool general: nodes expire soon after they were asked for: ")
-        assert finding.endswith("until the end of the run; a longer expireAfter would stop it")
+        played = play(tmp_path / after, pooled(deployment(), pool=pool, duration="30m"))
+        assert ("nodes-expire-early" in played.codes) == is_found
 
 
 @pytest.mark.parametrize("engine", ENGINES)
@@ -68,15 +61,10 @@ def test_pods_that_no_pool_can_take_are_a_finding(engine: str, tmp_path: Path) -
     """Six cores on machines of four; the pod of one core that came along runs."""
     big = deployment("big", replicas=2, resources={"requests": {"cpu": "6"}})
     played = play(tmp_path, pooled(big, deployment(), engine=engine, duration="10m"))
-    assert played.report.findings == (
-        (
-            "no pool can take pods of Deployment shop/big: general: requests more cpu than m4 has; pods that waited "
-            "for a node: 2 in all, the longest for 10 min"
-        ),
-        (
-            "replicas of Deployment shop/big were wanted and not ready for ten minutes on end or longer: 20 min of a "
-            "replica in all; series/workloads.csv says when"
-        ),
+    assert played.codes == ["no-ready-pod", "no-pool-fits"]
+    assert played.report.finding_details[1].message == (
+        "no node pool can run the pods of Deployment shop/big (general: requests more cpu than m4 has); 2 pods waited "
+        "for up to 10 min"
     )
 
 
@@ -94,4 +82,4 @@ def test_where_nobody_buys_nodes_nothing_is_said_about_what_could_be_bought(tmp_
     big = deployment("big", replicas=2, resources={"requests": {"cpu": "6"}})
     out = {"stockOuts": [{"at": "0s"}]}
     simulation = pooled(big, engine="none", pool={"initial": 1}, duration="5m", provider=out)
-    assert play(tmp_path, simulation).report.findings == ()
+    assert play(tmp_path, simulation).codes == ["no-ready-pod"]

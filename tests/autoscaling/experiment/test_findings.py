@@ -2,40 +2,57 @@
 
 from __future__ import annotations
 
-import pytest
+from types import SimpleNamespace
 
 from stowplan_autoscaling.experiment.findings import findings_of
+from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.report import FindingCost
 
 
-def found(*texts: tuple[str, ...]) -> list[tuple[str, tuple[int, ...]]]:
-    """Of seeds from 1 on."""
-    return [(each.text, each.seeds) for each in findings_of(dict(enumerate(texts, 1)))]
+def over_seeds(*runs):
+    return findings_of({seed: SimpleNamespace(finding_details=run, findings=()) for seed, run in enumerate(runs, 1)})
 
 
-def test_findings_that_differ_in_numbers_only_are_one_with_their_range() -> None:
-    """Numbers that are the same stay one number."""
-    assert found(
-        ("pool a: nodes come and go: 26 times within 10 minutes",),
-        ("pool a: nodes come and go: 9 times within 10 minutes",),
-        ("pool a: nodes come and go: 1,031 times within 10 minutes", "something else"),
-    ) == [
-        ("pool a: nodes come and go: 9 to 1,031 times within 10 minutes", (1, 2, 3)),
-        ("something else", (3,)),
+def churn(pool, cycles):
+    return finding("node-churn", [f"NodePool {pool}"], cycles=cycles)
+
+
+def outage(cause, seconds, detail=""):
+    cost = FindingCost(outage_seconds=seconds, unserved=10 * seconds)
+    return finding("no-ready-pod", ["Deployment a/b"], cost, cause=cause, seconds=seconds, outages=1, detail=detail)
+
+
+def test_findings_of_one_code_and_object_are_one_with_the_range_of_their_numbers():
+    one, other = over_seeds([churn("a", 26)], [churn("a", 9)], [churn("a", 1031), churn("b", 7)])
+    assert (one.objects, one.seeds) == (("NodePool a",), (1, 2, 3))
+    assert one.text.startswith("NodePool a has node churn: 9 to 1,031 times it removed a node")
+    assert (other.objects, other.seeds) == (("NodePool b",), (3,))
+
+
+def test_differing_texts_do_not_keep_findings_apart_and_the_costliest_seed_gives_the_data():
+    (found,) = over_seeds([outage("unschedulable", 50, "0/3 nodes")], [outage("unschedulable", 700, "0/4 nodes")])
+    assert found.message == (
+        "Deployment a/b had no ready pod for 50 s to 12 min (1 outage): its pods were Pending (0/4 nodes); "
+        "500 to 7,000 requests failed"
+    )
+    assert (found.cost.outage_seconds, found.evidence["seconds"]) == (700, 700)
+
+
+def test_causes_are_kept_apart_and_the_costliest_comes_first():
+    found = over_seeds([churn("a", 9), outage("oom", 5)], [outage("expiry", 80)])
+    assert [(each.code, each.cause, each.seeds) for each in found] == [
+        ("no-ready-pod", "expiry", (2,)), ("no-ready-pod", "oom", (1,)), ("node-churn", "", (1,)),
+    ]  # fmt: skip
+
+
+def test_a_finding_about_many_objects_together_merges_whichever_they_are():
+    runs = [
+        [finding("single-replica-moved", [name], longest=3, outages=1)] for name in ("Deployment a/x", "Deployment a/y")
     ]
+    (found,) = over_seeds(*runs)
+    assert (found.objects, found.seeds) == (("Deployment a/x", "Deployment a/y"), (1, 2))
 
 
-@pytest.mark.parametrize("name", ["pool-{}", "m5.{}", "zone{}", "shop/{}", "web.{}.a"])
-def test_numbers_within_names_tell_things_apart(name: str) -> None:
-    """A pool is not another one."""
-    one, other = (f"{name.format(number)}: 3 times" for number in (1, 2))
-    assert found((one,), (other,), (one,)) == [(one, (1, 3)), (other, (2,))]
-
-
-def test_several_of_one_run_are_not_merged() -> None:
-    """They say different things, although only a number tells them apart."""
-    assert found(("after 5 s", "after 7 s"), ("after 7 s",)) == [("after 5 s", (1,)), ("after 7 s", (1, 2))]
-
-
-def test_without_findings_there_are_none() -> None:
-    """As it should be."""
-    assert found((), ()) == []
+def test_sentences_of_runs_stored_without_data_are_kept():
+    stored = SimpleNamespace(finding_details=None, findings=("pool a: nodes come and go",))
+    assert [(each.text, each.seeds) for each in findings_of({1: stored, 2: stored})] == [(stored.findings[0], (1, 2))]

@@ -275,7 +275,7 @@ def test_findings_are_named_with_their_seeds(tmp_path: Path, finished: tuple[Pla
         measures = read_measures(str(folder / cell.folder))
         assert measures is not None
         text = ("pool a: nodes come and go for ever",) if cell.candidate == "lean" else ()
-        found[cell] = msgspec.structs.replace(measures, findings=text)
+        found[cell] = msgspec.structs.replace(measures, findings=text, finding_details=None)
     candidates = report_of(plan, found).candidates
     assert [[(each.text, each.seeds) for each in candidate.findings] for candidate in candidates] == [
         [], [], [("pool a: nodes come and go for ever", (0, 1))],

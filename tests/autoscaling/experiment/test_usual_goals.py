@@ -72,7 +72,7 @@ def test_daemons_that_never_fit(tmp_path: Path) -> None:
     report = cheaper(tmp_path, scene(daemon_set(resources={"requests": {"cpu": "3"}}), duration="30m"), cpu="2")
     assert harm(report) == ["unavailable"]
     assert report.candidates[1].metrics["unavailable"].median == pytest.approx(0.5)
-    assert "DaemonSet shop/agent were wanted and not ready" in report.candidates[1].findings[0].text
+    assert report.candidates[1].findings[0].objects == ("DaemonSet shop/agent",)
 
 
 def test_replicas_that_are_down_for_a_time_and_back_at_the_end(tmp_path: Path) -> None:
@@ -86,7 +86,7 @@ def test_kills_that_cost_few_requests(tmp_path: Path) -> None:
     limited = container(resources={"limits": {"memory": "1Gi"}})
     report = cheaper(tmp_path, scene(deployment(replicas=3), demand=[leak]), limited)
     assert harm(report) == ["oomKills"]
-    assert "containers of Deployment shop/web were killed for memory: 3 in all" in report.candidates[1].findings[0].text
+    assert any("shop/web were OOM-killed 3 times" in each.text for each in report.candidates[1].findings)
 
 
 def test_an_autoscaler_that_may_not_scale_has_no_pods_that_wait(tmp_path: Path) -> None:

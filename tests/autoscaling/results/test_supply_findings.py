@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from stowplan_autoscaling.experiment.findings import findings_of
 from stowplan_autoscaling.results import ClusterSample, NodeRecord, PodRecord, SupplyRecord, Waiting
 from stowplan_autoscaling.results.supply_findings import SupplyFindings
 
 HOUR = 3600.0
+
+
+def texts(findings, until):
+    return tuple(each.message for each in findings.findings(until))
 
 
 def sample(seconds: float, pending: int) -> ClusterSample:
@@ -35,16 +38,16 @@ def test_a_total_stock_out_is_told_with_its_length_and_who_waited() -> None:
     findings = SupplyFindings([(HOUR, 1.5 * HOUR)], 900.0)
     for seconds, pending in ((0, 9), (60, 0), (4200, 3), (5000, 1), (6000, 4)):
         findings.take_cluster(sample(seconds, pending))
-    assert findings.texts(2 * HOUR) == ()
+    assert texts(findings, 2 * HOUR) == ()
     findings.take_supply(refused(4201))
-    assert findings.texts(2 * HOUR) == (
+    assert texts(findings, 2 * HOUR) == (
         (
-            "no machine of any pool could be had from 1h on, for 30 min in all; pods that waited for a node: up "
-            "to 3 at once, 20 min of that time; another instance type, zone or capacity type would help"
+            "no node pool could launch an instance for 30 min, first at 60 min into the run; up to 3 pods waited, "
+            "for 20 min"
         ),
     )
-    (early,) = findings.texts(4500.0)
-    assert "for 15 min in all; pods that waited for a node: up to 3 at once, 5 min of that time" in early
+    (early,) = texts(findings, 4500.0)
+    assert "for 15 min, first at 60 min into the run; up to 3 pods waited, for 5 min" in early
 
 
 def test_several_total_stock_outs_are_one_sentence() -> None:
@@ -54,9 +57,8 @@ def test_several_total_stock_outs_are_one_sentence() -> None:
         findings.take_cluster(sample(seconds, pending))
     findings.take_supply(refused(1100))
     findings.take_supply(refused(2150))
-    assert findings.texts(HOUR)[0].startswith(
-        "no machine of any pool could be had 2 times, for 10 min in all; pods that waited for a node: up to 5 at once, "
-        "7 min of that time"
+    assert texts(findings, HOUR)[0].startswith(
+        "no node pool could launch an instance for 10 min, first at 17 min into the run; up to 5 pods waited, for 7 min"
     )
 
 
@@ -69,10 +71,10 @@ def test_machines_that_never_register_are_told_unless_one_of_the_pool_does() -> 
     findings.take_node(machine(600, pool="b"))
     findings.take_node(machine(700, end="Running", registered=720, pool="b"))
     findings.take_node(machine(600, end="Empty", pool="c"))
-    assert findings.texts(HOUR) == (
+    assert texts(findings, HOUR) == (
         (
-            "pool a: no new machine became a node, for 50 min; launched, and given up after 15 min without a sign of "
-            "it: 2; pods that waited for a node: up to 4 at once"
+            "NodePool a launched 2 instances that did not register within 15 min, and got no new node for 50 min; "
+            "up to 4 pods waited"
         ),
     )
 
@@ -81,7 +83,7 @@ def test_machines_are_given_up_after_the_limit_of_the_engine() -> None:
     """Which is two minutes here."""
     findings = SupplyFindings((), 120.0)
     findings.take_node(machine(600))
-    assert "launched, and given up after 2 min without a sign of it: 1" in findings.texts(HOUR)[0]
+    assert "1 instance that did not register within 2 min" in texts(findings, HOUR)[0]
 
 
 def test_pods_that_no_pool_can_take_are_told_by_workload() -> None:
@@ -96,28 +98,10 @@ def test_pods_that_no_pool_can_take_are_told_by_workload() -> None:
     findings.take_pod(pod("s/4", 500.0))
     wanted = (
         (
-            "no pool can take pods of Deployment s/web: a: requests more cpu than m has; b: does not tolerate "
-            "x=y:NoSchedule; c: z; and 1 other pool; pods that waited for a node: 2 in all, the longest for "
-            "60 min"
+            "no node pool can run the pods of Deployment s/web (a: requests more cpu than m has; b: does not tolerate "
+            "x=y:NoSchedule; c: z; and 1 other pool); 2 pods waited for up to 60 min"
         ),
     )
-    assert findings.texts(HOUR) == wanted
+    assert texts(findings, HOUR) == wanted
     findings.take_pod(pod("s/2", None))
-    assert findings.texts(HOUR) == wanted, "its row at the end of the run"
-
-
-def test_what_is_so_with_several_seeds_is_one_finding_with_ranges() -> None:
-    """One pod that waited for 10 min, and two for up to 61 min."""
-    texts = {}
-    for seed, waits in ((1, [600.0]), (2, [900.0, 3660.0])):
-        findings = SupplyFindings((), 900.0)
-        for number, wait in enumerate(waits):
-            findings.cannot_take(f"s/{number}", "Job s/night", 0.0, {"a": "asks for other labels of nodes"})
-            findings.take_pod(pod(f"s/{number}", wait))
-        texts[seed] = findings.texts(HOUR)
-    (finding,) = findings_of(texts)
-    assert finding.text == (
-        "no pool can take pods of Job s/night: a: asks for other labels of nodes; pods that waited for a node: 1 to 2 "
-        "in all, the longest for 10 to 61 min"
-    )
-    assert finding.seeds == (1, 2)
+    assert texts(findings, HOUR) == wanted, "its row at the end of the run"

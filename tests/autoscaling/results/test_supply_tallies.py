@@ -30,7 +30,7 @@ def finding(gone: list[float], asked: list[float]) -> str:
         tally.take_node(given_up(seconds))
     for seconds in asked:
         tally.take_node(asked_for(seconds))
-    return "".join(tally.findings(1000.0))
+    return "".join(each.message for each in tally.findings(1000.0))
 
 
 def expired(gone: list[float], *, life: float = 60.0, registered: bool = True) -> str:
@@ -41,7 +41,7 @@ def expired(gone: list[float], *, life: float = 60.0, registered: bool = True) -
         launched = began if registered else None
         times = (began, launched, launched, launched, seconds, seconds + 30)
         tally.take_node(NodeRecord("n", "a", "m", "", "on-demand", 1.0, *times, "Provisioning", "Expired"))
-    return "".join(tally.findings(1000.0))
+    return "".join(each.message for each in tally.findings(1000.0))
 
 
 def test_the_curve_of_a_pool_has_nodes_that_are_leaving() -> None:
@@ -57,7 +57,7 @@ def test_six_nodes_given_up_and_asked_for_again_are_a_finding() -> None:
     """From 110 s to 860 s of 1,000 s; five times are none."""
     gone = [100.0 + 150 * number for number in range(6)]
     asked = [seconds + 10 for seconds in gone]
-    assert finding(gone, asked).startswith("pool a: nodes come and go: 6 times one was given up")
+    assert finding(gone, asked).startswith("NodePool a has node churn: 6 times")
     assert finding(gone, asked[:1] + asked[2:]) == ""
 
 
@@ -77,11 +77,8 @@ def test_a_request_follows_a_node_from_the_moment_it_goes_for_ten_minutes(first:
 def test_nodes_that_expire_soon_after_they_were_asked_for_are_a_finding() -> None:
     """Those that never became nodes are counted, too; five times, or not until the end, or after an hour are none."""
     gone = [100.0 + 150 * number for number in range(6)]
-    assert expired(gone) == (
-        "pool a: nodes expire soon after they were asked for: 6 times within 60 minutes, of these before the node was "
-        "ready: 0, until the end of the run; a longer expireAfter would stop it"
-    )
-    assert "before the node was ready: 6" in expired(gone, life=0.0, registered=False)
+    assert expired(gone) == ("NodePool a had 6 nodes expire within an hour of launch, 0 of them before becoming ready")
+    assert "6 of them before" in expired(gone, life=0.0, registered=False)
     assert expired(gone[:5]) == ""
     assert expired([100.0 + number for number in range(6)]) == ""
     assert expired(gone, life=3600.0) == ""

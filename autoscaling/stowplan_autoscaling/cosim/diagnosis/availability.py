@@ -1,0 +1,164 @@
+"""Follows which pods of each workload serve, and records every stretch in which none does, with its cause.
+
+A pod serves while it is Ready, is not being deleted, its node is alive and its application answers. The last matters
+without a readiness probe: such a pod is Ready before it can serve.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, Any, Final
+
+from stowplan_autoscaling.cosim.pods import DONE, PENDING, READY, SCALED_KINDS, STARTING, PodLife, Workload
+from stowplan_autoscaling.results.outages import Outage
+from stowplan_autoscaling.results.supply_findings import STUCK
+from stowplan_scheduler.objects import key_of
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.cluster.kubelet import Kubelets
+    from stowplan_autoscaling.cluster.node_faults import NodeFaults
+    from stowplan_autoscaling.cosim.pods import PodBook
+    from stowplan_autoscaling.cosim.world import World
+    from stowplan_autoscaling.supply.provider import Provider
+
+_BY_WARNING: Final = {"OOMKilling": "oom", "Unhealthy": "probe"}
+_PER_NODE_OR_TASK: Final = ("DaemonSet ", "Job ", "CronJob ")
+
+
+class Availability:
+    """The one of a run."""
+
+    def __init__(
+        self, world: World, book: PodBook, kubelets: Kubelets, faults: NodeFaults, provider: Provider | None
+    ) -> None:
+        self._world = world
+        self._book = book
+        self._kubelets = kubelets
+        self._faults = faults
+        self._provider = provider
+        self._clues = world.recorder.clues
+        self._serving: dict[str, dict[PodLife, None]] = defaultdict(dict)
+        """By node."""
+        self._counts: dict[Workload, int] = defaultdict(int)
+        self._open: dict[Workload, Outage] = {}
+        self._has_started = False
+        book.listeners.append(self._pod_changed)
+        faults.listen(self._node_heard)
+        world.server.observe(self._observe, "Node", *SCALED_KINDS)
+
+    def start(self) -> None:
+        """The run begins: a workload without a serving pod is in its cold start."""
+        self._has_started = True
+        for workload in self._book.workloads.values():
+            if not workload.name.startswith(_PER_NODE_OR_TASK):
+                self._check(workload, None)
+
+    def finish(self) -> None:
+        """The run ends: outages that still last get the cause that keeps them going."""
+        waiting = {life.workload: life for life in self._book.lives.values() if life.state in {PENDING, STARTING}}
+        for workload, outage in self._open.items():
+            if outage.is_cold_start or outage.seconds(self._world.seconds) >= STUCK:
+                life = waiting.get(workload)
+                if life is not None:
+                    self._blame(outage, life, was_pending=life.state == PENDING)
+                elif not workload.active:
+                    outage.cause, outage.detail = "not-created", self._clues.refusal_of(workload.name)
+
+    # ---- who serves --------------------------------------------------------------------------
+
+    def _pod_changed(self, life: PodLife, old: object = None, new: object = None) -> None:
+        workload = life.workload
+        if workload is None or workload.replicas is None or life.is_own or not life.node:
+            return
+        serving = self._serving[life.node]
+        if life.state != READY:
+            if life in serving:
+                del serving[life]
+                self._count(workload, life, -1)
+        elif life not in serving and self._faults.is_alive(life.node):
+            kubelets = self._kubelets
+            answers = max(
+                (kubelets.answers_from(life.key, name) or 0 for name in kubelets.running(life.key)), default=0
+            )
+            if answers > self._world.kernel.now:
+                self._world.kernel.later(answers, lambda: self._pod_changed(life))
+            else:
+                serving[life] = None
+                self._count(workload, life, 1)
+
+    def _node_heard(self, node: str, is_alive: bool) -> None:
+        if is_alive:
+            for life in [each for each in self._book.lives.values() if each.node == node]:
+                self._pod_changed(life)
+        else:
+            self._node_lost(node)
+
+    def _node_lost(self, node: str) -> None:
+        for life in self._serving.pop(node, {}):
+            assert life.workload is not None
+            self._count(life.workload, life, -1)
+
+    def _observe(self, kind: str, old: Any, new: Any) -> None:
+        if kind == "Node":
+            if new is None:
+                self._node_lost(old.metadata.name)
+        elif old is None or new is None or old.spec is not new.spec:
+            workload = self._book.workloads.get(f"{kind} {key_of((new or old).metadata)}")
+            if workload is not None:
+                self._check(workload, None)
+
+    def _count(self, workload: Workload, life: PodLife, sign: int) -> None:
+        count = self._counts[workload] = self._counts[workload] + sign
+        if count <= 1:
+            self._check(workload, life)
+
+    def _check(self, workload: Workload, life: PodLife | None) -> None:
+        """Begin or end an outage. `life`: the pod that has just stopped or begun to serve."""
+        if not self._has_started:
+            return
+        seconds, outage = self._world.seconds, self._open.get(workload)
+        is_down = bool(workload.replicas) and not self._counts[workload]
+        if is_down and outage is None:
+            outage = Outage(begin=seconds, replicas=workload.replicas or 0, is_cold_start=life is None)
+            outage.cause, outage.detail = ("not-started", "") if life is None else self._why_lost(life)
+            self._open[workload] = outage
+            self._world.recorder.outage(workload.name, outage)
+        elif outage is not None and not is_down:
+            del self._open[workload]
+            outage.end = seconds
+            if life is not None and life.bound is not None and seconds - outage.begin >= STUCK:
+                self._blame(outage, life, was_pending=self._world.since_start(life.bound) - outage.begin >= STUCK / 2)
+
+    # ---- why ---------------------------------------------------------------------------------
+
+    def _why_lost(self, life: PodLife) -> tuple[str, str]:
+        """The cause and its detail, at the moment at which the pod stops serving."""
+        provider, node = self._provider, life.node
+        if provider is not None and node in provider.left_behind:
+            return "spot-interruption", ""
+        if not self._faults.is_alive(node) or life.end == "NodeLost":
+            return "node-lost", ""
+        if life.end == "Preempted":
+            return "preemption", ""
+        if life.state == READY or (life.end and (life.was_deleted or life.key not in self._book.lives)):
+            return self._clues.drained_for.get(node, "node-lost"), ""
+        if life.end:
+            return "node-pressure", ""
+        if life.state != STARTING and (life.state != DONE or life.key not in self._book.lives):
+            return "rollout", ""
+        return self._why_not_ready(life)
+
+    def _why_not_ready(self, life: PodLife) -> tuple[str, str]:
+        event = self._clues.warnings.get(f"Pod {life.key}")
+        if event is None or event.reason == "FailedScheduling":
+            return "not-started", ""
+        return _BY_WARNING.get(event.reason, "not-started"), self._clues.warning_of(life.key)
+
+    def _blame(self, outage: Outage, life: PodLife, *, was_pending: bool) -> None:
+        """A long outage is about what kept the next pod from serving, more than about what took the last one."""
+        if was_pending:
+            outage.cause, outage.detail = "unschedulable", self._clues.warning_of(life.key)
+            return
+        cause, detail = self._why_not_ready(life)
+        if detail or outage.is_cold_start:
+            outage.cause, outage.detail = cause, detail

@@ -1,0 +1,80 @@
+"""What a run remembers only to explain its findings: warnings, drained nodes, and when requests failed."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from .records import EventRecord, SupplyRecord
+
+_DRAINED_FOR: Final = {
+    "Expiration": "expiry",
+    "Consolidation": "consolidation",
+    "Drift": "drift",
+    "ScaleDown": "scale-down",
+    "Interruption": "spot-interruption",
+}
+"""The cause of an outage, by the loop that drained the node."""
+
+
+class Clues:
+    """Those of one run. `targets`: the workload that each entry of spec.demand loads."""
+
+    def __init__(self, targets: Mapping[str, str]) -> None:
+        self._targets = targets
+        self._loaded = frozenset(targets.values())
+        self.warnings: dict[str, EventRecord] = {}
+        """By object ("Pod shop/web-1"): its last Warning event. BackOff is left out: it only follows the real one."""
+        self.drained_for: dict[str, str] = {}
+        """By node: why it was drained last, as a cause of no-ready-pod."""
+        self._failures: dict[str, list[tuple[float, float, float]]] = defaultdict(list)
+        """By workload: (begin, end, failed requests) of the sampling periods in which any failed."""
+
+    def take_warning(self, event: EventRecord) -> None:
+        """An event of type Warning."""
+        if event.reason != "BackOff":
+            self.warnings[event.object] = event
+
+    def take_supply(self, row: SupplyRecord) -> None:
+        """A decision of the node autoscaler; one to remove a node ends with the node's name."""
+        if row.nodes < 0 and row.loop in _DRAINED_FOR:
+            self.drained_for[row.message.rpartition(" ")[2]] = _DRAINED_FOR[row.loop]
+
+    def take_failures(self, demand: str, begin: float, end: float, requests: float) -> None:
+        """So many requests failed between two samples."""
+        if demand in self._targets:
+            self._failures[self._targets[demand]].append((begin, end, requests))
+
+    def failed(self, workload: str, times: Sequence[tuple[float, float]]) -> float | None:
+        """Requests that failed in the sampling periods that overlap `times`, which are in order and disjoint.
+
+        None for a workload without demand.
+        """
+        if workload not in self._loaded:
+            return None
+        total = 0.0
+        for begin, end, requests in self._failures.get(workload, ()):
+            index = bisect_left(times, begin, key=lambda time: time[1])
+            if index < len(times) and times[index][0] < end:
+                total += requests
+        return total
+
+    def warning_of(self, pod: str) -> str:
+        """The message of a pod's last warning; "" if it had none."""
+        event = self.warnings.get(f"Pod {pod}")
+        return "" if event is None else brief(event.message)
+
+    def refusal_of(self, workload: str) -> str:
+        """Why the API server last refused a pod of the workload; "" if it never did."""
+        key = workload.partition(" ")[2]
+        for name, event in reversed(self.warnings.items()):
+            if event.reason == "FailedCreate" and (name == workload or name.rpartition("-")[0] == f"ReplicaSet {key}"):
+                return event.message.rpartition("is forbidden: ")[2]
+        return ""
+
+
+def brief(message: str) -> str:
+    """A message of the scheduler or a kubelet without its final period and without what preemption adds."""
+    return message.partition(" preemption:")[0].partition(" no new claims")[0].rstrip(".")

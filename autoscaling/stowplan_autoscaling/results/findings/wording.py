@@ -1,0 +1,68 @@
+"""Renders the sentences of a finding from the templates in `codes.py`.
+
+A field of a template is a key of the evidence, `object` (the first object) or `objects` (the first few). Numbers take
+a format: `duration`, `percent`, a noun that is counted ("3 nodes"), or none. A number that differs between seeds
+becomes a range. A text with a format is optional: `{detail: (%)}` is " (the text)", or nothing if the text is empty.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from string import Formatter
+from typing import Any
+
+from stowplan_autoscaling.results.report import Finding
+from stowplan_autoscaling.spec.errors import some_of
+
+from .codes import CODES
+
+
+def render(found: Finding, seeds: Sequence[Finding]) -> tuple[str, str]:
+    """The message and the fix. `seeds`: the same finding in each run that has it, `found` among them."""
+    code = CODES[found.code]
+    fields: dict[str, Any] = {"object": found.objects[0] if found.objects else "", "objects": some_of(found.objects)}
+    for name, value in found.evidence.items():
+        fields[name] = value if isinstance(value, str) else [each.evidence.get(name, value) for each in seeds]
+    fix = code.fix
+    if found.cause:
+        cause = code.causes[found.cause]
+        fields["cause"], fix = _FORMATTER.vformat(cause.clause, (), fields), cause.fix
+    message = _FORMATTER.vformat(code.message, (), fields)
+    if found.cost.unserved:
+        message += f"; {_range([each.cost.unserved for each in seeds], 'request')} failed"
+    if found.cost.monthly:
+        amount = _range([each.cost.monthly for each in seeds], "money")
+        message += f"; costs {amount} {found.cost.currency} a month" + " (estimate)" * found.cost.is_estimate
+    return message, _FORMATTER.vformat(fix, (), fields)
+
+
+class _Formatter(Formatter):
+    def format_field(self, value: Any, format_spec: str) -> str:
+        if not isinstance(value, str):
+            return _range(value, format_spec)
+        return format_spec.replace("%", value) if format_spec and value else value
+
+
+_FORMATTER = _Formatter()
+
+
+def _range(numbers: Sequence[float], form: str) -> str:
+    low, high = _number(min(numbers), form), _number(max(numbers), form)
+    text = low if low == high else f"{low} to {high}"
+    return text if form in {"", "duration", "percent", "money"} else f"{text} {form}{'s' * (high != '1')}"
+
+
+def _number(value: float, form: str) -> str:
+    if form == "duration":
+        return _duration(value)
+    if form == "percent":
+        return f"{value:.1%}" if 0 < value < 0.0995 else f"{value:.0%}"
+    if form == "money":
+        return f"{value:,.0f}" if value >= 10 else f"{value:.2f}"
+    return f"{value:,.0f}" if form or abs(value) >= 100 else f"{value:.3g}"
+
+
+def _duration(seconds: float) -> str:
+    if seconds < 120:
+        return f"{seconds:.2g} s" if seconds < 1 else f"{seconds:.0f} s"
+    return f"{seconds / 60:.0f} min" if seconds < 7200 else f"{seconds / 3600:,.1f} h".replace(".0 h", " h")

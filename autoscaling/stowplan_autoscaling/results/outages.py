@@ -1,0 +1,40 @@
+"""The times in which a workload had no ready replica."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from .supply_findings import STUCK
+
+
+@dataclass(slots=True, kw_only=True)
+class Outage:
+    """One stretch without a ready replica, in seconds of the run; `end` is None while it lasts.
+
+    `cause` and `detail`: as in the finding no-ready-pod. `is_cold_start`: no ready pod was lost; the run began, or the
+    workload scaled from zero. `replicas`: how many it wanted at the beginning.
+    """
+
+    begin: float
+    replicas: int
+    is_cold_start: bool
+    cause: str = ""
+    detail: str = ""
+    end: float | None = None
+
+    def seconds(self, until: float) -> float:
+        """Its length, as of that moment."""
+        return max((until if self.end is None else self.end) - self.begin, 0.0)
+
+
+def split_outages(found: Sequence[Outage], until: float, *, was_ever_ready: bool) -> tuple[list[Outage], float]:
+    """Those that count as outages, and the seconds of the others, which are ordinary cold starts."""
+    outages, cold = [], 0.0
+    for each in found:
+        seconds = each.seconds(until)
+        if each.is_cold_start and seconds < STUCK and (was_ever_ready or each.end is not None):
+            cold += seconds
+        elif seconds:
+            outages.append(each)
+    return outages, cold
