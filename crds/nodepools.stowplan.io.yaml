@@ -86,7 +86,6 @@ spec:
                   type: object
                   required:
                   - name
-                  - capacity
                   properties:
                     name:
                       description: Name; every such node has it as label node.kubernetes.io/instance-type.
@@ -94,7 +93,8 @@ spec:
                       maxLength: 63
                       minLength: 1
                     capacity:
-                      description: Capacity by resource. Without pods it is 110, kubelet's --max-pods.
+                      description: Capacity by resource. What is left out comes from dumped nodes of the type, or else from
+                        the catalog. Without either, cpu and memory are required and pods is 110, kubelet's --max-pods.
                       type: object
                       additionalProperties:
                         anyOf:
@@ -104,9 +104,9 @@ spec:
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       maxProperties: 32
-                      minProperties: 1
                     reserved:
-                      description: What pods cannot have of the capacity.
+                      description: 'What pods cannot have of the capacity. For resources that it omits: as on dumped nodes
+                        or by the catalog.'
                       type: object
                       properties:
                         kube:
@@ -142,7 +142,8 @@ spec:
                             nodefs.available: 10%
                       default: {}
                     price:
-                      description: 'Price per hour on demand, in the currency of spec.prices. Absent: that of the price book.'
+                      description: 'Price per hour on demand, in the currency of spec.prices. Absent: from the catalog, or
+                        else an estimate.'
                       anyOf:
                       - type: integer
                       - type: string
@@ -150,8 +151,7 @@ spec:
                       x-kubernetes-int-or-string: true
                       maxLength: 64
                     spotPrice:
-                      description: 'Price per hour as a spot machine. Absent: that of the price book; without one it is not
-                        offered as spot.'
+                      description: 'Price per hour as a spot instance. Absent: from the price book or catalog; else see provider.spot.discount.'
                       anyOf:
                       - type: integer
                       - type: string
@@ -523,7 +523,21 @@ spec:
                         maxLength: 64
                         pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
                         default: 2m
+                      discount:
+                        description: 'Share taken off the on-demand price where no spot price is known. Absent: 0.6, but a
+                          pool of spec.nodePools that can buy a type of spec.instanceTypes on demand does not buy it as spot
+                          without a spot price.'
+                        anyOf:
+                        - type: integer
+                        - type: string
+                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                        x-kubernetes-int-or-string: true
+                        maxLength: 64
                     default: {}
+                  region:
+                    description: 'Whose prices to take from a catalog with several regions. Empty: the region of the nodes.'
+                    type: string
+                    maxLength: 63
                 default: {}
             x-kubernetes-validations:
             - rule: '!has(self.max) || self.max >= (has(self.min) ? self.min : 0)'

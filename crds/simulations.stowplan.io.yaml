@@ -278,7 +278,6 @@ spec:
                   type: object
                   required:
                   - name
-                  - capacity
                   properties:
                     name:
                       description: Name; every such node has it as label node.kubernetes.io/instance-type.
@@ -286,7 +285,8 @@ spec:
                       maxLength: 63
                       minLength: 1
                     capacity:
-                      description: Capacity by resource. Without pods it is 110, kubelet's --max-pods.
+                      description: Capacity by resource. What is left out comes from dumped nodes of the type, or else from
+                        the catalog. Without either, cpu and memory are required and pods is 110, kubelet's --max-pods.
                       type: object
                       additionalProperties:
                         anyOf:
@@ -296,9 +296,9 @@ spec:
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       maxProperties: 32
-                      minProperties: 1
                     reserved:
-                      description: What pods cannot have of the capacity.
+                      description: 'What pods cannot have of the capacity. For resources that it omits: as on dumped nodes
+                        or by the catalog.'
                       type: object
                       properties:
                         kube:
@@ -330,7 +330,8 @@ spec:
                             type: string
                           maxProperties: 16
                     price:
-                      description: 'Price per hour on demand, in the currency of spec.prices. Absent: that of the price book.'
+                      description: 'Price per hour on demand, in the currency of spec.prices. Absent: from the catalog, or
+                        else an estimate.'
                       anyOf:
                       - type: integer
                       - type: string
@@ -338,8 +339,7 @@ spec:
                       x-kubernetes-int-or-string: true
                       maxLength: 64
                     spotPrice:
-                      description: 'Price per hour as a spot machine. Absent: that of the price book; without one it is not
-                        offered as spot.'
+                      description: 'Price per hour as a spot instance. Absent: from the price book or catalog; else see provider.spot.discount.'
                       anyOf:
                       - type: integer
                       - type: string
@@ -367,8 +367,8 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
               instanceTypesFile:
-                description: 'A file with more of them, relative to this file: JSON as Karpenter''s kwok provider has it,
-                  with prices.'
+                description: 'A catalog of instance types, relative to this file, or a pattern that matches several: CSV,
+                  or the JSON of aws, gcloud, az, ec2instances.info or Karpenter''s kwok provider (docs/instance-types.md).'
                 type: string
                 maxLength: 4096
                 x-kubernetes-validations:
@@ -390,8 +390,8 @@ spec:
                       maxLength: 50
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     instanceTypes:
-                      description: Types of machines, of spec.instanceTypes or its file; patterns (m-*) are allowed. The Cluster
-                        Autoscaler takes one per pool.
+                      description: 'Instance types: of spec.instanceTypes, the catalog or dumped nodes, or generic-* for the
+                        built-in ones. Patterns (m5.*) are allowed. The Cluster Autoscaler takes one per pool.'
                       type: array
                       items:
                         type: string
@@ -1006,6 +1006,20 @@ spec:
                         type: string
                         maxLength: 64
                         pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                      discount:
+                        description: 'Share taken off the on-demand price where no spot price is known. Absent: 0.6, but a
+                          pool of spec.nodePools that can buy a type of spec.instanceTypes on demand does not buy it as spot
+                          without a spot price.'
+                        anyOf:
+                        - type: integer
+                        - type: string
+                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                        x-kubernetes-int-or-string: true
+                        maxLength: 64
+                  region:
+                    description: 'Whose prices to take from a catalog with several regions. Empty: the region of the nodes.'
+                    type: string
+                    maxLength: 63
               schedulerProfiles:
                 description: 'Scheduler profiles. Without any: kube-scheduler''s default profile.'
                 type: object

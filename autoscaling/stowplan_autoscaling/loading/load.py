@@ -18,9 +18,8 @@ from stowplan_autoscaling.inputs.yaml_reader import read_yaml
 from stowplan_autoscaling.loading.checks.api_fields import check_fields
 from stowplan_autoscaling.loading.checks.node_labels import check_group
 from stowplan_autoscaling.loading.checks.pool_use import groups_over_zones, unusable_pools
-from stowplan_autoscaling.loading.checks.price_use import doubtful_prices, unused_prices
 from stowplan_autoscaling.loading.checks.settling import hidden_kills
-from stowplan_autoscaling.prices import NO_PRICES, PriceBook, read_catalog, read_price_book
+from stowplan_autoscaling.prices import NO_PRICES, PriceBook, read_price_book
 from stowplan_autoscaling.prices.book import DEFAULT_CURRENCY
 from stowplan_autoscaling.spec.base import duplicate
 from stowplan_autoscaling.spec.candidates import (
@@ -35,7 +34,7 @@ from stowplan_autoscaling.spec.merging import check_removals, merged
 from stowplan_autoscaling.spec.simulation import API_VERSION, KIND, Simulation, SimulationSpec
 from stowplan_autoscaling.spec.values import format_duration
 from stowplan_autoscaling.streams import Streams
-from stowplan_autoscaling.supply.pools import MachineType, Offer, Pool
+from stowplan_autoscaling.supply.pools import Offer, Pool
 from stowplan_scheduler.config import (
     ConfigurationError,
     KubeSchedulerConfiguration,
@@ -50,8 +49,8 @@ from .loads import Clock, Load, job_of, load_of
 from .manifests import Files, Manifest, Manifests
 from .node_groups import nodes_of
 from .patching import other_work, patched
-from .pool_loading import catalog_types, node_offers, pools_of
-from .pool_members import strangers
+from .pool_supply import node_supply
+from .pool_types import Estimate
 from .recording import Recorded, recorded_of
 from .running_profiles import with_running_profiles
 from .typed import OWN_READERS, typed_object
@@ -69,7 +68,7 @@ class LoadedSimulation:
     other nodes are bought as, where they have a price. `loads`: by the name of the entry in spec.demand.
     `digest`: of everything that was read, but for what only says how candidates are compared. `files`: of the
     contents of all files, the simulation's own among them. `candidate`: of spec.candidates, "" for none. `prices`: the
-    price book of spec.prices.
+    price book of spec.prices. `estimated_prices`: the offerings whose price is an estimate.
     """
 
     source: str
@@ -83,6 +82,7 @@ class LoadedSimulation:
     pools: tuple[Pool, ...] = ()
     node_offers: Mapping[str, Offer] = field(default_factory=dict)
     prices: PriceBook = NO_PRICES
+    estimated_prices: frozenset[Estimate] = frozenset()
     recording: Recorded | None = None
     candidate: str = ""
     third_party: Mapping[str, PluginFactory] = field(default_factory=dict)
@@ -275,12 +275,9 @@ def _loaded(
     for index, entry in enumerate(spec.demand):
         if entry.jobs is not None:
             typed_object(manifests.check(job_of(entry), f"spec.demand[{index}].jobs.template"))
-    catalog, prices = _catalog(spec, files), _prices(spec, files)
-    pools = pools_of(spec, catalog, prices.price, manifests.objects)
-    warnings.extend(unused_prices(prices, (base, spec), catalog, manifests.objects))
-    warnings.extend(strangers(pools, manifests.objects))
-    offers = node_offers(spec, catalog, prices.price, manifests.objects)
-    warnings.extend(doubtful_prices(prices, pools, offers, manifests.objects))
+    supply = node_supply(spec, base, manifests.objects, files, _prices(spec, files))
+    pools = supply.pools
+    warnings.extend(supply.warnings)
     warnings.extend(hidden_kills(spec, manifests.objects))
     warnings.extend(unusable_pools(pools, manifests.objects, spec.demand))
     if spec.supply.cluster_autoscaler is not None:
@@ -298,12 +295,13 @@ def _loaded(
         loads=loads,
         recording=recording,
         pools=pools,
-        node_offers=offers,
+        node_offers=supply.node_offers,
+        estimated_prices=supply.estimates,
         warnings=tuple(warnings),
         digest=_digest(simulation, files, candidate),
         files=sha256("\n".join(files.digests).encode()).hexdigest(),
         candidate="" if candidate is None else candidate.name,
-        prices=prices,
+        prices=supply.prices,
         third_party=third_party,
     )
 
@@ -331,17 +329,6 @@ def _add_objects(manifests: Manifests, spec: SimulationSpec) -> None:
         manifests.add_group(nodes_of(group, path), path)
     manifests.add_inline(spec.workloads.objects, "spec.workloads.objects")
     manifests.add_files(spec.workloads.files, "spec.workloads.files")
-
-
-def _catalog(spec: SimulationSpec, files: Files) -> dict[str, MachineType]:
-    """The types of spec.instanceTypesFile by name."""
-    if not spec.instance_types_file:
-        return {}
-    try:
-        path = files.path(spec.instance_types_file)
-        return catalog_types(read_catalog(files.read(path)[0], path))
-    except InputError as error:
-        raise FieldError("spec.instanceTypesFile", str(error)) from None
 
 
 def _prices(spec: SimulationSpec, files: Files) -> PriceBook:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from stowplan_autoscaling.loading.checks.known import labels_of_node
@@ -17,7 +17,6 @@ from stowplan_autoscaling.supply.pools import (
     ON_DEMAND,
     POOL_LABEL,
     SPOT,
-    MachineType,
     Pool,
 )
 from stowplan_scheduler.names import REGION_LABEL, ZONE_LABEL
@@ -54,24 +53,25 @@ def offering_of(labels: Labels) -> Offering:
     return Offering(labels.get(INSTANCE_TYPE_LABEL, ""), labels.get(ZONE_LABEL, ""), terms)
 
 
-def members_of(name: str, objects: Sequence[Manifest]) -> dict[str, Labels]:
-    """The nodes that name a pool, with their labels; the first label that names one counts. Node groups stay apart."""
-    nodes = {manifest.name: labels_of_node(manifest) for manifest in objects if manifest.kind == "Node"}
+def members_of(name: str, objects: Sequence[Manifest], keys: Sequence[str] = _POOL_LABELS) -> dict[str, Manifest]:
+    """The nodes that name a pool, by name; the first label of `keys` that they have counts. Node groups stay apart."""
+    nodes = ((node, labels_of_node(node)) for node in objects if node.kind == "Node")
     return {
-        node: labels
-        for node, labels in nodes.items()
-        if GROUP_LABEL not in labels and next((labels[key] for key in _POOL_LABELS if key in labels), "") == name
+        node.name: node
+        for node, labels in nodes
+        if GROUP_LABEL not in labels and next((labels[key] for key in keys if key in labels), "") == name
     }
 
 
-def completed(pool: NodePool, members: Collection[Labels], types: Iterable[MachineType]) -> NodePool:
+def completed(pool: NodePool, nodes: Collection[Manifest], of_types: Collection[str]) -> NodePool:
     """The pool with what its members tell of it: their zones if it names none, and the labels that they share.
 
     Pods select nodes by these, and the Cluster Autoscaler takes new nodes to be like those that are there.
+    `of_types`: keys of labels that are not the pool's.
     """
-    if not members:
+    if not nodes:
         return pool
-    of_types = {key for machine in types for key in machine.labels}
+    members = [labels_of_node(node) for node in nodes]
     first, *others = members
     shared = {
         key: value
@@ -86,7 +86,8 @@ def completed(pool: NodePool, members: Collection[Labels], types: Iterable[Machi
 def strangers(pools: Sequence[Pool], objects: Sequence[Manifest]) -> Iterator[str]:
     """A warning for each pool that could not take all the nodes which name it."""
     for pool in pools:
-        left = [offering_of(each) for node, each in members_of(pool.name, objects).items() if node not in pool.given]
+        members = members_of(pool.name, objects).values()
+        left = [offering_of(labels_of_node(node)) for node in members if node.name not in pool.given]
         if left:
             kinds = some_of(sorted({f"{each.instance_type or 'no type'} {each.capacity_type}" for each in left}))
             yield (

@@ -13,7 +13,7 @@ from stowplan_autoscaling.inputs.errors import shown
 
 from .base import NAME_PATTERN, FromList, GrownPart, Labels, Names, Part, needed, option, parts
 from .cluster import Amounts, Reservations, Taint
-from .values import Duration, Number, PositiveDuration, parse_duration, problem
+from .values import Duration, Number, PositiveDuration, Share, parse_duration, problem
 
 CapacityType = Literal["on-demand", "spot"]
 NEVER = "Never"
@@ -33,15 +33,22 @@ class InstanceType(Part):
     name: str = needed(
         "Name; every such node has it as label node.kubernetes.io/instance-type.", min_length=1, max_length=63
     )
-    capacity: Amounts = needed(
-        "Capacity by resource. Without pods it is 110, kubelet's --max-pods.", min_length=1, max_length=32
+    capacity: Amounts = option(
+        {},
+        "Capacity by resource. What is left out comes from dumped nodes of the type, or else from the catalog. Without "
+        "either, cpu and memory are required and pods is 110, kubelet's --max-pods.",
+        max_length=32,
     )
-    reserved: Reservations = option({}, "What pods cannot have of the capacity.")
+    reserved: Reservations = option(
+        {},
+        "What pods cannot have of the capacity. For resources that it omits: as on dumped nodes or by the catalog.",
+    )
     price: Number | None = option(
-        None, "Price per hour on demand, in the currency of spec.prices. Absent: that of the price book."
+        None, "Price per hour on demand, in the currency of spec.prices. Absent: from the catalog, or else an estimate."
     )
     spot_price: Number | None = option(
-        None, "Price per hour as a spot machine. Absent: that of the price book; without one it is not offered as spot."
+        None,
+        "Price per hour as a spot instance. Absent: from the price book or catalog; else see provider.spot.discount.",
     )
     labels: Labels = option({}, "Labels of every such node.", max_length=64)
     architecture: str = option("amd64", "Label kubernetes.io/arch.", min_length=1, max_length=63)
@@ -157,8 +164,8 @@ class NodePool(GrownPart):
         "Name of the pool; its nodes have it as label stowplan.io/node-pool.", pattern=NAME_PATTERN, max_length=50
     )
     instance_types: Names = needed(
-        "Types of machines, of spec.instanceTypes or its file; patterns (m-*) are allowed. The Cluster Autoscaler "
-        "takes one per pool.",
+        "Instance types: of spec.instanceTypes, the catalog or dumped nodes, or generic-* for the built-in ones. "
+        "Patterns (m5.*) are allowed. The Cluster Autoscaler takes one per pool.",
         min_length=1,
         max_length=1000,
     )
@@ -215,13 +222,20 @@ class NodePool(GrownPart):
         return self
 
 
-class SpotSettings(Part):
-    """What becomes of spot machines."""
+class SpotSettings(GrownPart):
+    """What spot instances cost, and what becomes of them."""
+
+    LATER: ClassVar[tuple[str, ...]] = ("discount",)
 
     interruptions_per_hour: Number = option(
         0, "Mean number of times per hour that a spot machine is taken back; each has its own draw."
     )
     notice: Duration = option("2m", "Time between the notice and the end.", source="Amazon EC2")
+    discount: Share | None = option(
+        None,
+        "Share taken off the on-demand price where no spot price is known. Absent: 0.6, but a pool of spec.nodePools "
+        "that can buy a type of spec.instanceTypes on demand does not buy it as spot without a spot price.",
+    )
 
 
 class StockOut(Part):
@@ -246,8 +260,10 @@ class BootTime(Part):
     maximum: PositiveDuration | None = option(None, "Longest time.")
 
 
-class ProviderSpec(Part):
-    """Whoever rents out machines."""
+class ProviderSpec(GrownPart):
+    """The cloud provider."""
+
+    LATER: ClassVar[tuple[str, ...]] = ("region",)
 
     request: Duration = option(
         "2s", "From a request for a machine until it is launched and paid for.", source="EC2 CreateFleet, 2022: 2 s"
@@ -263,3 +279,6 @@ class ProviderSpec(Part):
     minimum_bill: Duration = option("60s", "Shortest time that is paid for.", source="Amazon EC2: a minute")
     stock_outs: Annotated[tuple[StockOut, ...], FromList] = parts("Machines that cannot be had.", max_length=256)
     spot: SpotSettings = option({}, "Spot machines.")
+    region: str = option(
+        "", "Whose prices to take from a catalog with several regions. Empty: the region of the nodes.", max_length=63
+    )

@@ -71,7 +71,8 @@ class SimulationSpec(GrownPart):
     )
     instance_types_file: str = option(
         "",
-        "A file with more of them, relative to this file: JSON as Karpenter's kwok provider has it, with prices.",
+        "A catalog of instance types, relative to this file, or a pattern that matches several: CSV, or the JSON of "
+        "aws, gcloud, az, ec2instances.info or Karpenter's kwok provider (docs/instance-types.md).",
         max_length=4096,
     )
     node_pools: Annotated[tuple[NodePool, ...], FromList] = parts(

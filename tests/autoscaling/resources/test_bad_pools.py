@@ -121,13 +121,6 @@ CASES: dict[str, tuple[Change, str]] = {
         changing({"at": "1m", "instanceTypes": ["x"]}),
         'spec.nodePools[0].changes[0].instanceTypes[0]: no instance type "x"; known are m',
     ),
-    "a change to terms without a price": (
-        changing({"at": "1m", "capacityTypes": ["spot"]}),
-        (
-            "spec.nodePools[0].changes[0].instanceTypes: m: has no price spot: set price or spotPrice of the instance "
-            "type, or give it a row in spec.prices.file"
-        ),
-    ),
     "a change to a label that is not the pool's": (
         changing({"at": "1m", "labels": {"kubernetes.io/arch": "arm64"}}),
         (

@@ -1,0 +1,358 @@
+"""Instance types and their prices, resolved field by field.
+
+The first source that has a field wins: the simulation (price book, then spec.instanceTypes), dumped nodes of the type,
+the catalog, the built-in generic catalog.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Final, NamedTuple
+
+from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.checks.node_labels import check_labels, check_value
+from stowplan_autoscaling.prices import PriceBook, generic, reservations
+from stowplan_autoscaling.prices.book import DEFAULT_CURRENCY
+from stowplan_autoscaling.prices.hardware import GPU_RESOURCES, TYPE_PREFIXES, Cloud, Hardware, cloud_of
+from stowplan_autoscaling.prices.reservations import CPU, DEFAULT_SETTINGS, MEMORY, MIB, PODS, SIGNALS, NodeSettings
+from stowplan_autoscaling.spec.cluster import Reservations
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.node_pools import InstanceType
+from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.supply.pools import ARCH_LABEL, INSTANCE_TYPE_LABEL, ON_DEMAND, OS_LABEL, SPOT, MachineType
+from stowplan_scheduler.quantity import NANOS, parse_quantity, quantity_text
+
+from .manifests import Manifest
+from .node_groups import MAX_PODS, allocatable_of
+
+Estimate = tuple[str, str, float]
+"""Instance type, capacity type and price of an offering whose price is an estimate."""
+
+_ADVERTISED: Final = 1.15
+"""Up to this many times what nodes report, a stated memory size is the advertised size of the same hardware."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Catalog:
+    """The types of spec.instanceTypesFile by name. `complete`: from kwok's format, which needs no formulas."""
+
+    hardware: Mapping[str, Hardware] = field(default_factory=dict)
+    complete: Mapping[str, MachineType] = field(default_factory=dict)
+    currency: str = ""
+    warnings: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NodeClass:
+    """What a pool makes of an instance type. `prefix`: of the provider's labels.
+
+    `before`: the settings that the pool's dumped nodes were launched with, if those were different.
+    """
+
+    settings: NodeSettings = DEFAULT_SETTINGS
+    before: NodeSettings | None = None
+    cloud: Cloud = ""
+    prefix: str = ""
+
+
+class _Node(NamedTuple):
+    """A dumped node; amounts in nano units."""
+
+    name: str
+    labels: Mapping[str, str]
+    capacity: dict[str, int]
+    allocatable: dict[str, int]
+
+
+class InstanceTypes:
+    """All that a simulation knows about instance types. Raises FieldError for those of spec.instanceTypes.
+
+    `estimates`: the prices that were made up so far, each with whether it comes from the generic rates. `left_out`:
+    types that a pool allows and does not buy, because they have no price. `inferred`: types of the generic catalog.
+    """
+
+    def __init__(self, spec: SimulationSpec, catalog: Catalog, book: PriceBook, objects: Sequence[Manifest]) -> None:
+        self.book = book
+        self.catalog = catalog
+        self.estimates: dict[Estimate, bool] = {}
+        self.left_out: set[str] = set()
+        self._discount = spec.provider.spot.discount
+        self._has_provider_labels = spec.supply.cluster_autoscaler is None
+        self._hardware = dict(catalog.hardware)
+        self.inferred: set[str] = set()
+        self._nodes: dict[str, list[_Node]] = {}
+        for manifest in objects:
+            name = labels_of_node(manifest).get(INSTANCE_TYPE_LABEL)
+            if name and manifest.dumped and (node := _observed(manifest)):
+                self._nodes.setdefault(name, []).append(node)
+        self._own: dict[str, tuple[InstanceType, str]] = {}
+        for index, each in enumerate(spec.instance_types):
+            self.add(each, f"spec.instanceTypes[{index}]")
+
+    def add(self, own: InstanceType, where: str) -> None:
+        """Takes a type that the user wrote. Raises FieldError."""
+        if own.name in self._own:
+            raise FieldError(f"{where}.name", f"{shown(own.name)}: occurs twice")
+        _check_type(own, where, is_known=own.name in self)
+        self._own[own.name] = own, where
+        self.machine(own.name)
+
+    def assume(self, shapes: Iterable[Hardware]) -> list[str]:
+        """Takes shapes of the generic catalog, unless more is known about their types. Returns their names."""
+        names = []
+        for shape in shapes:
+            names.append(shape.name)
+            if shape.name not in self or shape.name in self.inferred:
+                self._hardware[shape.name] = shape
+                self.inferred.add(shape.name)
+        return names
+
+    def __contains__(self, name: str) -> bool:
+        return any(name in source for source in (self._hardware, self._own, self._nodes, self.catalog.complete))
+
+    @property
+    def names(self) -> list[str]:
+        """Of the types that the simulation, the dump or the catalog has."""
+        return sorted({*self.catalog.hardware, *self.catalog.complete, *self._nodes, *self._own})
+
+    def own(self, name: str) -> InstanceType | None:
+        """The type as the user wrote it."""
+        return self._own[name][0] if name in self._own else None
+
+    def is_in_use(self, name: str) -> bool:
+        """Whether the user wrote the type or runs it: it can be bought, with or without a known price."""
+        return name in self._own or name in self._nodes
+
+    def lists_its_offers(self, name: str) -> bool:
+        """Whether a missing spot price means that the type is not sold as spot."""
+        is_written = name in self._own or name in self.catalog.complete
+        return is_written and name not in self._hardware and self._discount is None
+
+    # ---- shapes ------------------------------------------------------------------------------
+
+    def hardware(self, name: str) -> Hardware:
+        """From the catalog, or else from the capacity that is known."""
+        if name not in self._hardware or (name in self.inferred and self.is_in_use(name)):
+            own, complete, node = self.own(name), self.catalog.complete.get(name), self._typical(name, (), "linux")
+            capacity = node.capacity if node else _nanos(complete.capacity if complete else {})
+            arch = self._architecture(name, node)
+            return _hardware_of(name, {**capacity, **_nanos(own.capacity if own else {})}, arch)
+        return self._hardware[name]
+
+    def labels(self, name: str, node_class: NodeClass | None = None) -> dict[str, str]:
+        """The labels that follow from the type, with those for its name, architecture and operating system."""
+        node = self._typical(name, (), "linux")
+        labels: dict[str, str] = {}
+        if node_class is not None or (name in self._hardware and self._has_provider_labels):
+            labels = self.hardware(name).labels(node_class.prefix if node_class else "")
+        if node is not None:
+            labels.update((key, value) for key, value in node.labels.items() if key.startswith(TYPE_PREFIXES))
+        own, complete = self.own(name), self.catalog.complete.get(name)
+        os = complete.os if complete and not own else "linux"
+        if own is not None:
+            labels.update(own.labels)
+            os = own.os
+        if node_class is not None and node_class.settings.is_windows:
+            os = "windows"
+        arch = self._architecture(name, node) or self.hardware(name).arch
+        return {**labels, INSTANCE_TYPE_LABEL: name, ARCH_LABEL: arch, OS_LABEL: os}
+
+    def machine(self, name: str, members: Collection[str] = (), node_class: NodeClass | None = None) -> MachineType:
+        """The type as a new node of a pool has it, without offers. `members`: the pool's nodes. Raises FieldError."""
+        labels = self.labels(name, node_class)
+        del labels[INSTANCE_TYPE_LABEL]
+        architecture, os = labels.pop(ARCH_LABEL), labels.pop(OS_LABEL)
+        node = self._typical(name, members, os)
+        if node is not None and node.name in members:
+            os = node.labels.get(OS_LABEL, os) if os == "linux" else os
+        capacity, allocatable = self._amounts(name, node, node_class, is_member=bool(node and node.name in members))
+        return MachineType(
+            name=name, capacity=capacity, allocatable=allocatable, architecture=architecture, os=os, labels=labels
+        )
+
+    def _architecture(self, name: str, node: _Node | None) -> str:
+        """Empty if no source states it."""
+        own, complete = self.own(name), self.catalog.complete.get(name)
+        if own is not None and own.architecture != "amd64":
+            return own.architecture
+        if node is not None and ARCH_LABEL in node.labels:
+            return node.labels[ARCH_LABEL]
+        if name in self._hardware:
+            return self._hardware[name].arch
+        if own is not None and (complete is None or _is_whole(own)):
+            return own.architecture
+        return complete.architecture if complete else ""
+
+    def _typical(self, name: str, members: Collection[str], os: str) -> _Node | None:
+        """The median node by memory: of the pool if it has any, and of those whose device plugins have started."""
+        nodes = self._nodes.get(name)
+        if nodes is None:
+            return None
+        alike = [node for node in nodes if node.labels.get(OS_LABEL, "linux") == os]
+        nodes = [node for node in nodes if node.name in members] or alike or nodes
+        counts = [sum(map(bool, node.allocatable.values())) for node in nodes]
+        most = max(counts)
+        nodes = [node for node, count in zip(nodes, counts, strict=True) if count == most]
+        nodes.sort(key=lambda node: (node.allocatable[MEMORY], node.allocatable.get(PODS, 0), node.name))
+        return nodes[(len(nodes) - 1) // 2]
+
+    def _amounts(
+        self, name: str, node: _Node | None, node_class: NodeClass | None, *, is_member: bool
+    ) -> tuple[Mapping[str, str], Mapping[str, str]]:
+        """Capacity and allocatable."""
+        own, complete = self.own(name), self.catalog.complete.get(name)
+        settings = node_class.settings if node_class else DEFAULT_SETTINGS
+        capacity: dict[str, int] = {}
+        allocatable: dict[str, int] = {}
+        if name in self._hardware:
+            hardware = self._hardware[name]
+            capacity = reservations.capacity_of(hardware, settings)
+            allocatable = reservations.allocatable_of(hardware, capacity, settings)
+            for resource in hardware.allocatable.keys() - settings.resources:
+                allocatable[resource] = parse_quantity(hardware.allocatable[resource])
+                capacity[resource] = max(capacity[resource], allocatable[resource])
+            capacity[PODS] = allocatable[PODS]
+            if own is None and node is None:
+                return _texts(capacity), _texts(allocatable)
+        elif complete is not None and not (own and _is_whole(own)):
+            capacity, allocatable = _nanos(complete.capacity), _nanos(complete.allocatable)
+        if node is not None:
+            capacity, allocatable = capacity | node.capacity, allocatable | node.allocatable
+        stated = own.capacity if own else {}
+        whole = {PODS: MAX_PODS, **_texts(capacity), **stated}
+        where = self._own[name][1] if own else "spec.cluster"
+        left = allocatable_of(whole, own.reserved, where) if own else dict(whole)
+        for resource in allocatable.keys() & capacity.keys() - (_reserved_resources(own.reserved) if own else set()):
+            extra = parse_quantity(whole[resource]) - capacity[resource]
+            if resource == MEMORY and 0 <= extra <= capacity[resource] * (_ADVERTISED - 1):
+                extra = 0
+            left[resource] = _text(max(allocatable[resource] + extra, 0))
+        # The pool's own nodes show what its node class makes of the type, unless the class has changed since.
+        before = node_class.before if node_class else None
+        changed = set() if is_member and before is None else {*settings.resources, *(before or settings).resources}
+        if changed and node_class is not None:
+            hardware = self.hardware(name)
+            hardware = replace(hardware, cloud=hardware.cloud or node_class.cloud)
+            made = reservations.capacity_of(hardware, settings)
+            whole |= _texts({key: made[key] for key in made if key in changed - {CPU, MEMORY, *stated}})
+            computed = reservations.allocatable_of(hardware, _nanos(whole), settings)
+            changed -= _reserved_resources(own.reserved) if own else set()
+            left |= _texts({key: amount for key, amount in computed.items() if key in changed})
+        return whole, left
+
+    # ---- prices ------------------------------------------------------------------------------
+
+    def price(self, name: str, zone: str, capacity_type: str) -> float | None:
+        """Per hour, if a source states it."""
+        price = self.book.price(name, zone, capacity_type)
+        own = self.own(name)
+        for source in (own, self._hardware.get(name)):
+            if price is None and source is not None:
+                price = source.spot_price if capacity_type == SPOT else source.price
+        if price is not None or name not in self.catalog.complete or (own and _is_whole(own)):
+            return price
+        offers = [offer for offer in self.catalog.complete[name].offers if offer.capacity_type == capacity_type]
+        return min((offer.price for offer in [o for o in offers if o.zone in {zone, ""}] or offers), default=None)
+
+    def estimate(self, name: str, zone: str, capacity_type: str, node: Manifest | None = None) -> float | None:
+        """For an offering without a price. `node` gives the shape if the type is not known; None if nothing does."""
+        price = self.price(name, zone, ON_DEMAND)
+        is_generic = price is None
+        if price is None and name in self:
+            price = generic.estimated_price(self.hardware(name))
+        elif price is None:
+            seen = None if node is None else _observed(node)
+            if seen is None:
+                return None
+            price = generic.estimated_price(_hardware_of(name, seen.capacity, seen.labels.get(ARCH_LABEL, "")))
+        if capacity_type == SPOT:
+            price = round(price * (1 - self._spot_discount), 9)
+        self.estimates[name, capacity_type, price] = is_generic
+        return price
+
+    @property
+    def _spot_discount(self) -> float:
+        return generic.SPOT_DISCOUNT if self._discount is None else self._discount
+
+    def warnings(self) -> Iterator[str]:
+        """What was assumed, and how to replace it."""
+        yield from self.catalog.warnings
+        if self.left_out:
+            yield f"instance types without a price are not bought: {some_of(sorted(self.left_out))}"
+        names = {name or "nodes without a type" for (name, _, _), is_generic in self.estimates.items() if is_generic}
+        if names:
+            listed = some_of(sorted(names, key=lambda name: (name.startswith(generic.GENERIC), name)))
+            foreign = "" if self.book.currency == DEFAULT_CURRENCY else f", not converted to {self.book.currency}"
+            yield (
+                f"estimated prices: no price is known for {listed}, so the cost is an estimate from built-in rates "
+                f"({generic.PER_CPU} USD per vCPU and {generic.PER_GIB} per GiB an hour{foreign}); name a catalog in "
+                "spec.instanceTypesFile or a price book in spec.prices.file"
+            )
+        if spot := sorted({name or "nodes without a type" for name, terms, _ in self.estimates if terms == SPOT}):
+            yield (
+                f"estimated prices: no spot price is known for {some_of(spot)}: a discount of "
+                f"{self._spot_discount * 100:g}% on the on-demand price is assumed; set spec.provider.spot.discount, "
+                "or give spot prices in spec.prices.file"
+            )
+
+
+def _observed(node: Manifest) -> _Node | None:
+    """None for a node that reports no CPU or memory, or that stands for a serverless service."""
+    status, labels = node.value.get("status") or {}, labels_of_node(node)
+    allocatable = _nanos(status.get("allocatable") or status.get("capacity") or {})
+    capacity = {**allocatable, **_nanos(status.get("capacity") or {})}
+    if not (allocatable.get(CPU) and allocatable.get(MEMORY)) or labels.get("type") == "virtual-kubelet":
+        return None
+    return _Node(node.name, labels, capacity, allocatable)
+
+
+def _hardware_of(name: str, capacity: Mapping[str, int], architecture: str) -> Hardware:
+    cpus = capacity[CPU] / NANOS
+    return Hardware(
+        name=name,
+        cpus=cpus,
+        memory=generic.advertised_memory(cpus, capacity[MEMORY] // MIB),
+        cloud=cloud_of(name),
+        architecture=architecture,
+        gpus=sum(capacity.get(resource, 0) for resource in GPU_RESOURCES) // NANOS,
+    )
+
+
+def _is_whole(own: InstanceType) -> bool:
+    """Whether it stands by itself; it then replaces a type of kwok's format, and does not add to it."""
+    return CPU in own.capacity and MEMORY in own.capacity
+
+
+def _reserved_resources(reserved: Reservations) -> set[str]:
+    """Those about which the user has said something."""
+    found = {*reserved.kube, *reserved.system}
+    usual = Reservations.model_fields["eviction_hard"].default
+    return found | {name for signal, name in SIGNALS.items() if reserved.eviction_hard.get(signal) != usual[signal]}
+
+
+def _nanos(amounts: Mapping[str, str]) -> dict[str, int]:
+    return {name: parse_quantity(amount) for name, amount in amounts.items() if amount is not None}
+
+
+def _text(nanos: int) -> str:
+    return f"{nanos // MIB}Mi" if nanos and not nanos % MIB else quantity_text(nanos)
+
+
+def _texts(amounts: Mapping[str, int]) -> dict[str, str]:
+    return {name: _text(nanos) for name, nanos in amounts.items()}
+
+
+def _check_type(each: InstanceType, where: str, *, is_known: bool) -> None:
+    check_value(each.name, f"{where}.name")
+    check_value(each.architecture, f"{where}.architecture")
+    check_value(each.os, f"{where}.os")
+    check_labels(each.labels, f"{where}.labels")
+    for name in (CPU, MEMORY):
+        if name not in each.capacity and not is_known:
+            raise FieldError(f"{where}.capacity.{name}", "must be set: a machine without it runs no pod")
+    for name in (CPU, MEMORY, PODS):
+        if not parse_quantity(each.capacity.get(name, MAX_PODS)):
+            message = f"{shown(each.capacity[name])}: must be greater than zero: a machine without it runs no pod"
+            raise FieldError(f"{where}.capacity.{name}", message)
