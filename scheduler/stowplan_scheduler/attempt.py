@@ -13,17 +13,27 @@ import msgspec
 
 from stowplan_scheduler.cache.errors import CacheError
 from stowplan_scheduler.config.gotext import format_duration
-from stowplan_scheduler.effects import AttemptFailed, Bind, Effect, Outcome, PatchPodStatus, PreBind, RecordEvent
+from stowplan_scheduler.effects import (
+    AttemptFailed,
+    Bind,
+    DeleteVictim,
+    Effect,
+    Outcome,
+    PatchPodStatus,
+    PreBind,
+    RecordEvent,
+)
 from stowplan_scheduler.framework.cluster_event import ASSIGNED_POD_DELETE
 from stowplan_scheduler.framework.cycle_state import CycleState
 from stowplan_scheduler.framework.diagnosis import SchedulingError
-from stowplan_scheduler.framework.interface import PostFilterResult
+from stowplan_scheduler.framework.interface import PostFilterResult, PreparingPlugin
 from stowplan_scheduler.framework.pod_info import PodInfo
 from stowplan_scheduler.framework.runtime import Decision, FitFailure, NoNodesError, Profile
 from stowplan_scheduler.framework.status import SKIP, Code, Status, error
-from stowplan_scheduler.queue import SECOND, AlreadyQueuedError, NominatingMode, QueuedPodInfo
+from stowplan_scheduler.queue import SECOND, AlreadyQueuedError, NominatingMode, QueuedPodInfo, earlier
 
 from .failure import CLEAR, Failure, fit_failure, in_order, is_shown, refusal, truncated
+from .preparations import Preparations, Preparing
 
 if TYPE_CHECKING:
     from stowplan_scheduler.preemption.executor import PreemptionExecutor
@@ -66,6 +76,7 @@ class Attempts:
         self._by_effect: dict[int, Binding] = {}
         self.waiting: dict[str, Binding] = {}
         """The bindings that wait on Permit, by UID. To look at only."""
+        self.preparations: Preparations[Binding] = Preparations(scheduler.cache, scheduler.pods)
         self._preemptions: dict[int, PreemptionExecutor] = {}
         self._begun: Binding | None = None
         """What the running attempt has assumed."""
@@ -136,7 +147,7 @@ class Attempts:
         self._fail(pod, profile, fit_failure(diagnosis, nominated), now)
         # Upstream deletes victims in the background: its first write on behalf of the pod is the pod's own status.
         if profile.preemption is not None:
-            self._carry_out(evictions, profile.preemption)
+            self._carry_out(evictions, profile.preemption, now)
 
     def run_post_filters(
         self, pod: PodInfo, profile: Profile, failure: FitFailure
@@ -168,11 +179,19 @@ class Attempts:
         self._s.observe("preemption_victims", len(result.victims))
         return executor.start(pod, result.victims, node, lower, self._s.next_id, profile.scheduler_name)
 
-    def _carry_out(self, effects: list[Effect], executor: PreemptionExecutor) -> None:
+    def _carry_out(self, effects: list[Effect], executor: PreemptionExecutor, now: int) -> None:
+        """A victim that still waits for its volumes is not deleted: it goes back to the queue."""
         for effect in effects:
             if executor.awaits(effect.id):
                 self._preemptions[effect.id] = executor
-            self._s.emit(effect)
+            uid = effect.victim.metadata.uid or effect.victim.key if isinstance(effect, DeleteVictim) else ""
+            preparing = self.preparations.by_uid.pop(uid, None)
+            if preparing is None:
+                self._s.emit(effect)
+                continue
+            self._by_effect.pop(preparing.effect_id, None)
+            self._prepared(preparing, error("preempted by DefaultPreemption"), now)
+            self.effect_done(effect.id, Outcome(in_memory=True), now)
 
     # ---- assume, Reserve, Permit -------------------------------------------------------------
 
@@ -272,17 +291,20 @@ class Attempts:
         self._s.observe("permit_wait_duration_seconds", waited, result=code.label)
 
     def run_timers(self, now: int) -> None:
-        """Reject the pods whose wait on Permit is over."""
+        """Reject the pods whose wait on Permit is over, and check those that wait in PreBind."""
+        for preparing, status in self.preparations.ended(now):
+            self._prepared(preparing, status, now)
         for uid, binding in list(self.waiting.items()):
             due = sorted((deadline, name) for name, deadline in binding.waits.items() if deadline <= now)
             if due:
                 self.reject_waiting(uid, due[0][1], _timeout_text(binding, due[0][1]), now)
 
     def next_timer(self) -> int | None:
-        """The earliest deadline of a wait on Permit."""
+        """The earliest deadline of a wait on Permit, or the next check of a wait in PreBind."""
+        check = self.preparations.next_check()
         if not self.waiting:
-            return None
-        return min((t for binding in self.waiting.values() for t in binding.waits.values()), default=None)
+            return check
+        return earlier(check, min((t for each in self.waiting.values() for t in each.waits.values()), default=None))
 
     # ---- binding -----------------------------------------------------------------------------
 
@@ -312,7 +334,7 @@ class Attempts:
         if binding.pre_binds:
             plugin_name = binding.pre_binds.pop(0)
             self._by_effect[effect_id] = binding
-            self._s.emit(PreBind(id=effect_id, pod=pod, node_name=node_name, plugin=plugin_name))
+            self._prepare(binding, PreBind(id=effect_id, pod=pod, node_name=node_name, plugin=plugin_name))
             return
         status = self._choose_binder(binding)
         if status.is_success:
@@ -324,6 +346,28 @@ class Attempts:
         if status.is_skip:
             message = "all bind plugins skipped the pod"
         self._binding_failed(binding, Failure(rejected=False, message=message), now)
+
+    def _prepare(self, binding: Binding, effect: PreBind) -> None:
+        plugin, uid, pod = binding.profile.plugins[effect.plugin], binding.assumed.uid, binding.pod.info.pod
+        if isinstance(plugin, PreparingPlugin):
+            preparation = plugin.preparation(binding.state)
+            self.preparations.by_uid[uid] = Preparing(binding, effect.pod, uid, plugin.name, preparation, effect.id)
+            effect = preparation.effect(effect)
+            if pod.status.nominated_node_name != binding.node_name:
+                # Tells node autoscalers that the pod has a node, and that the node is needed.
+                name = binding.node_name
+                self._s.emit(
+                    PatchPodStatus(id=self._s.next_id(), pod=pod, reason="", message="", nominated_node_name=name)
+                )
+        self._s.emit(effect)
+
+    def _prepared(self, preparing: Preparing[Binding], status: Status, now: int) -> None:
+        """A wait in PreBind has ended."""
+        if status.is_success:
+            self._next_step(preparing.binding, now)
+            return
+        message = f'running PreBind plugin "{preparing.plugin}": {status.message}'
+        self._binding_failed(preparing.binding, Failure(rejected=False, message=message), now)
 
     def _choose_binder(self, binding: Binding) -> Status:
         """The answer of the first Bind plugin that does not skip the pod, with its name."""
@@ -337,7 +381,12 @@ class Attempts:
         """The answer to a Bind, PreBind or DeleteVictim; answers to other effects need no attention."""
         binding = self._by_effect.pop(effect_id, None)
         if binding is not None:
-            if not outcome.is_done:
+            preparing = self.preparations.by_uid.get(binding.assumed.uid)
+            if preparing is not None and outcome.is_done:
+                self.preparations.written(preparing, now)
+            elif preparing is not None:
+                self._prepared(self.preparations.by_uid.pop(preparing.uid), error(outcome.message), now)
+            elif not outcome.is_done:
                 self._binding_failed(binding, Failure(rejected=False, message=outcome.message), now)
             elif binding.is_binding:
                 self._bound(binding, now)
@@ -347,7 +396,7 @@ class Attempts:
         executor = self._preemptions.pop(effect_id, None)
         if executor is not None:
             step = executor.effect_done(effect_id, outcome, self._s.next_id)
-            self._carry_out(step.effects, executor)
+            self._carry_out(step.effects, executor, now)
             if step.ended:
                 self._s.observe("preemption_goroutines_execution_total", 1, result=step.ended)
             if step.activate is not None:

@@ -24,6 +24,7 @@ from .objects import (
     Container,
     ContainerPort,
     ContainerStatus,
+    CSIStorageCapacity,
     DaemonSet,
     Deployment,
     Job,
@@ -32,6 +33,7 @@ from .objects import (
     Namespace,
     Node,
     ObjectMeta,
+    PersistentVolumeClaim,
     Pod,
     PodAffinity,
     PodAffinityTerm,
@@ -311,7 +313,7 @@ def _default_job(job: Job) -> Job:
     return _changed(job, metadata=_changed(meta, labels=meta.labels or spec.template.metadata.labels), spec=spec)
 
 
-_Namespaced = TypeVar("_Namespaced", Service, PodDisruptionBudget)
+_Namespaced = TypeVar("_Namespaced", Service, PodDisruptionBudget, PersistentVolumeClaim, CSIStorageCapacity)
 
 
 def _default_namespaced(obj: _Namespaced) -> _Namespaced:
@@ -329,6 +331,8 @@ _RULES: Final[Mapping[type, Callable[..., object]]] = {
     PriorityClass: _default_priority_class,
     Service: _default_namespaced,
     PodDisruptionBudget: _default_namespaced,
+    PersistentVolumeClaim: _default_namespaced,
+    CSIStorageCapacity: _default_namespaced,
     ReplicationController: _default_replication_controller,
     ReplicaSet: _default_workload,
     Deployment: _default_workload,

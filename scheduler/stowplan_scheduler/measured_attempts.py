@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from stowplan_scheduler.framework.timing import Hooks
     from stowplan_scheduler.queue import QueuedPodInfo
 
+    from .preparations import Preparing
     from .scheduler import Scheduler
 
 _SUCCESS = Code.SUCCESS.label
@@ -134,12 +135,20 @@ class MeasuredAttempts(Attempts):
     def effect_done(self, effect_id: int, outcome: Outcome, now: int) -> None:
         """As `Attempts.effect_done`."""
         binding = self._by_effect.get(effect_id)
-        if binding is not None:
+        if binding is not None and binding.assumed.uid not in self.preparations.by_uid:
             self._answered(binding, self._step(binding), _SUCCESS if outcome.is_done else _ERROR)
         try:
             super().effect_done(effect_id, outcome, now)
         finally:
             self._hooks.sampled = False
+
+    def _prepared(self, preparing: Preparing[Binding], status: Status, now: int) -> None:
+        sampled = self._hooks.sampled
+        self._answered(preparing.binding, self._step(preparing.binding), _SUCCESS if status.is_success else _ERROR)
+        try:
+            super()._prepared(preparing, status, now)
+        finally:
+            self._hooks.sampled = sampled
 
     def _answered(self, binding: Binding, step: _Step, status: str) -> None:
         """The effect of a PreBind or Bind plugin is done, or has failed."""

@@ -288,7 +288,8 @@ class Scheduler:
         if self._plugin_failures:
             raise self._plugin_failures.pop(0)
         # With time going by and pods leaving, what is due next only comes later: the timer that is set will do.
-        if self._timer is None or self.queue.has_new_deadline or self.attempts.waiting:
+        attempts = self.attempts
+        if self._timer is None or self.queue.has_new_deadline or attempts.waiting or attempts.preparations.by_uid:
             self._plan_timer(now)
         effects = self._effects
         self._effects = []
@@ -296,7 +297,7 @@ class Scheduler:
 
     def _plan_timer(self, now: int) -> None:
         self.queue.has_new_deadline = False
-        if self.queue.is_idle() and not self.attempts.waiting:
+        if self.queue.is_idle() and not self.attempts.waiting and not self.attempts.preparations.by_uid:
             return
         timer = self.next_timer(now)
         if timer is not None and (self._timer is None or timer < self._timer):

@@ -4,7 +4,7 @@
 
 The modes evaluate, run and config ask ``python -m stowplan_scheduler.conformance``. Their recorded answers are those
 under ``golden/``; with ``--shared`` those of ``$STOWPLAN_SHARED/conformance``. A scenario of theirs may be left
-unanswered only if a pod of it uses volumes, resource claims or a resource that a device class serves; whether one does
+unanswered only if a pod of it uses resource claims or a resource that a device class serves; whether one does
 is read off the scenario here, not believed.
 
 The modes hpa, cluster and workloads ask ``python -m stowplan_autoscaling.conformance``; every scenario of theirs must
@@ -47,14 +47,6 @@ SHARED_ONLY = {
 
 WIDTH = 34  # of the column of tags
 
-UNDECIDED_SOURCES = frozenset(
-    {
-        "persistentVolumeClaim", "ephemeral", "gcePersistentDisk", "awsElasticBlockStore", "rbd", "iscsi", "cinder",
-        "azureDisk", "azureFile", "vsphereVolume", "portworxVolume",
-    }
-)  # fmt: skip
-"""Sources of volumes that some rule of the scheduler looks at."""
-
 DEVICE_CLASS_PREFIX = "deviceclass.resource.kubernetes.io/"
 
 
@@ -62,9 +54,9 @@ DEVICE_CLASS_PREFIX = "deviceclass.resource.kubernetes.io/"
 
 
 def may_be_left_out(scenario: Mapping[str, Any]) -> bool:
-    """Whether a pod of the scenario uses volumes, resource claims or a resource that a device class serves."""
+    """Whether a pod of the scenario uses resource claims or a resource that a device class serves."""
     served = _served_resources(scenario)
-    return any(_uses_volumes_or_devices(pod.get("spec") or {}, served) for pod in _pods(scenario))
+    return any(_uses_devices(pod.get("spec") or {}, served) for pod in _pods(scenario))
 
 
 def _pods(scenario: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
@@ -86,10 +78,8 @@ def _served_resources(scenario: Mapping[str, Any]) -> frozenset[str]:
     return frozenset(found)
 
 
-def _uses_volumes_or_devices(spec: Mapping[str, Any], served: frozenset[str]) -> bool:
+def _uses_devices(spec: Mapping[str, Any], served: frozenset[str]) -> bool:
     if spec.get("resourceClaims"):
-        return True
-    if any(UNDECIDED_SOURCES & set(volume) for volume in spec.get("volumes") or ()):
         return True
     return any(_names_of_resources(container) & served for container in _containers(spec))
 

@@ -15,8 +15,8 @@ import pytest
 from conformance.run import compare_mode, golden_path, may_be_left_out
 
 SAMPLE = 12
-SUPPORTED = {"evaluate": 890, "run": 230, "config": 37}
-"""So many scenarios of each mode have neither volumes nor claims, and must be answered."""
+SUPPORTED = {"evaluate": 1380, "run": 304, "config": 37}
+"""So many scenarios of each mode need no devices, and must be answered."""
 
 LEAVES_A_PIPE_OPEN = pytest.mark.filterwarnings("ignore:unclosed file:ResourceWarning")
 """The comparer is kept as it was when the answers were recorded; it leaves closing its pipe to the interpreter."""
@@ -70,7 +70,7 @@ def test_our_answers_are_the_recorded_ones(mode: str) -> None:
 @pytest.mark.parametrize(
     ("spec", "allowed"),
     [
-        ({"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "c"}}]}, True),
+        ({"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "c"}}]}, False),
         ({"volumes": [{"name": "v", "configMap": {"name": "c"}}]}, False),
         ({"volumes": [{"name": "v", "csi": {"driver": "d"}}]}, False),
         ({"resourceClaims": [{"name": "r"}]}, True),
@@ -79,7 +79,7 @@ def test_our_answers_are_the_recorded_ones(mode: str) -> None:
         ({"containers": [{"resources": {"requests": {"example.com/other": "1"}}}]}, False),
     ],
 )
-def test_only_volumes_and_devices_excuse_a_missing_answer(spec: dict[str, Any], allowed: bool) -> None:
+def test_only_devices_excuse_a_missing_answer(spec: dict[str, Any], allowed: bool) -> None:
     """Otherwise an answer that differs could be hidden by declaring it unsupported."""
     classes = [{"metadata": {"name": "c"}, "spec": {"extendedResourceName": "example.com/gpu"}}]
     scenario = {"objects": {"deviceClasses": classes, "pods": [{"spec": {}}]}, "pod": {"spec": spec}}

@@ -119,6 +119,7 @@ class NodeInfo:
         "generation",
         "image_set",
         "image_states",
+        "inline_volumes",
         "journal",
         "node",
         "non_zero_cpu",
@@ -144,6 +145,8 @@ class NodeInfo:
         self.allocatable = Resource()
         self.used_ports: HostPortInfo | None = None
         self.pvc_ref_counts: dict[str, int] | None = None
+        self.inline_volumes = 0
+        """How many volumes of its pods are generic ephemeral volumes or in-tree disks: `pvc_ref_counts` has none."""
         self.image_set: ImageSet | None = None
         self.image_states: FrozenStates = NO_IMAGES
         self.declared_features: frozenset[str] = frozenset()
@@ -269,6 +272,7 @@ class NodeInfo:
         target.allocatable = self.allocatable
         target.used_ports = self.used_ports
         target.pvc_ref_counts = self.pvc_ref_counts
+        target.inline_volumes = self.inline_volumes
         target.image_set = self.image_set
         target.image_states = self.image_states
         target.declared_features = self.declared_features
@@ -308,6 +312,7 @@ class NodeInfo:
             self.used_ports = ports if len(ports) else None
 
     def _count_claims(self, shape: PodShape, sign: int) -> None:
+        self.inline_volumes += sign * shape.inline_volumes
         keys = claim_keys(shape)
         if keys:
             counts = dict(self.pvc_ref_counts or {})

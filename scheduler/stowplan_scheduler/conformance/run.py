@@ -23,6 +23,7 @@ from stowplan_scheduler.effects import (
     Effect,
     Outcome,
     PatchPodStatus,
+    PreBind,
     RecordEvent,
     Result,
 )
@@ -140,12 +141,12 @@ class _Run:
         return at, what
 
     def _next_tick(self) -> int:
-        """The next whole second at which a flush of the queue may move a pod."""
+        """The next whole second at which a flush of the queue may move a pod, or the next check of a pod's claims."""
         following = (self.now // SECOND + 1) * SECOND
-        due = self.scheduler.next_timer(self.now)
-        if due is None:
-            return self.until + 1
-        return max(following, -(-due // SECOND) * SECOND)
+        due = self.scheduler.queue.next_timer(self.now)
+        flush = self.until + 1 if due is None else max(following, -(-due // SECOND) * SECOND)
+        check = self.scheduler.attempts.next_timer()
+        return flush if check is None else min(flush, check)
 
     def _fire_timers(self) -> None:
         self._settle(self.scheduler.receive(TimerFired(), self.now))
@@ -162,6 +163,8 @@ class _Run:
         match effect:
             case Bind():
                 return self._bind(effect)
+            case PreBind():
+                return self._pre_bind(effect)
             case PatchPodStatus():
                 return self._patch(effect)
             case DeleteVictim():
@@ -191,6 +194,12 @@ class _Run:
         spec = msgspec.structs.replace(pod.spec, node_name=effect.node_name)
         effects = self._store("Pod", msgspec.structs.replace(pod, spec=spec, status=status))
         self._note("scheduled", pod, node=effect.node_name)
+        return effects + self._done(effect, DONE)
+
+    def _pre_bind(self, effect: PreBind) -> list[Effect]:
+        """Volumes and claims are written. Only the scenario's steps bind them."""
+        effects = [e for volume in effect.volumes for e in self._store("PersistentVolume", volume)]
+        effects += [e for claim in effect.claims for e in self._store("PersistentVolumeClaim", claim)]
         return effects + self._done(effect, DONE)
 
     def _patch(self, effect: PatchPodStatus) -> list[Effect]:

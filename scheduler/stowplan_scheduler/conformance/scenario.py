@@ -91,7 +91,7 @@ def configuration(raw: Mapping[str, Any] | None) -> KubeSchedulerConfiguration:
 
 
 def check_supported(scenario: Mapping[str, Any]) -> None:
-    """Raises Unsupported if a pod of the scenario needs volumes or devices."""
+    """Raises Unsupported if a pod of the scenario needs devices."""
     pods = [decode(Pod, raw) for raw in scenario.get("nominated") or ()]
     if scenario.get("pod"):
         pods.append(decode(Pod, scenario["pod"]))

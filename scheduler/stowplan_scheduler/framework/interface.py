@@ -11,7 +11,7 @@ A rule declares its inputs, so that the runtime knows how long an answer holds:
 * `Inputs.CLUSTER`: other nodes' pods, or anything else. Asked in every cycle; such rules read counters of their own.
 
 The *key* of a rule is what it reads of the pod. For NODE and ROW rules `pre_filter` and `pre_score` must depend on that
-key alone; their result is kept with it.
+key alone; their result is kept with it. Such a rule may count as a CLUSTER rule for some pods (`Plugin.reads_cluster`).
 
 Whoever prefers one node at a time subclasses `PerNodeFilter` or `PerNodeScore`. Extension points follow
 staging/src/k8s.io/kube-scheduler/framework/interface.go of Kubernetes v1.37.2.
@@ -34,6 +34,8 @@ from .status import SUCCESS, Code, Status
 if TYPE_CHECKING:
     from stowplan_scheduler.cache.node_info import NodeInfo
     from stowplan_scheduler.cache.node_view import NodeView
+    from stowplan_scheduler.effects import PreBind
+    from stowplan_scheduler.objects import Node
 
     from .cluster import Cluster
     from .cycle_state import CycleState
@@ -109,6 +111,10 @@ class Plugin(ABC):
     def events(self) -> tuple[EventRegistration, ...] | None:
         """Which changes may make a pod schedulable that this plugin rejected; None: any change (upstream's default)."""
         return None
+
+    def reads_cluster(self, pod: PodInfo) -> bool:
+        """Whether its NODE and ROW rules count as CLUSTER rules for this pod. Asked once for all pods of a shape."""
+        return False
 
 
 class PreEnqueuePlugin(Plugin):
@@ -237,6 +243,30 @@ class PreBindPlugin(Plugin):
     @abstractmethod
     def pre_bind(self, state: CycleState, pod: PodInfo, node_name: str) -> Status:
         """Success: a PreBind effect asks for something to be prepared. Skip: nothing to do. Else why not to bind."""
+
+
+class Preparation(ABC):
+    """Writes for one pod that another controller must act on before the pod can be bound."""
+
+    activity: ClassVar[str]
+    """What stands in front of the errors of the wait."""
+    timeout_seconds: int
+
+    @abstractmethod
+    def effect(self, bare: PreBind) -> PreBind:
+        """The effect with what is to be written."""
+
+    @abstractmethod
+    def check(self, node: Node) -> Status:
+        """Asked every second after the writes: Success, Wait or an error. `node`: the pod's, as it is now."""
+
+
+class PreparingPlugin(PreBindPlugin):
+    """A PreBind plugin that waits for what it asked for. Meanwhile the pod is nominated to its node."""
+
+    @abstractmethod
+    def preparation(self, state: CycleState) -> Preparation:
+        """Asked after `pre_bind` said Success."""
 
 
 class BindPlugin(Plugin):

@@ -43,6 +43,7 @@ class Plan:
     bundle: RowBundle
     fitting: FittingRows
     """What mask and bundle come to."""
+    cluster_pre_filters: tuple[FilterPlugin, ...]
     cluster_filters: tuple[tuple[Slot, FilterPlugin], ...]
     node_scores: tuple[tuple[NodeScores, int], ...]
     cluster_scores: tuple[tuple[ScorePlugin, int], ...]
@@ -72,6 +73,7 @@ class _Part:
     """The rules of a profile that read amounts of resources, or those that do not, sorted for one pod."""
 
     __slots__ = (
+        "cluster_rules",
         "node_keys",
         "node_rules",
         "node_scores",
@@ -95,6 +97,8 @@ class _Part:
         self.node_scores: list[tuple[NodeScores, int]] = []
         self.score_errors: list[tuple[int, Status]] = []
         self.simple = True
+        self.cluster_rules: set[str] = set()
+        """Plugins that count as CLUSTER rules for this pod."""
 
 
 class Planner:
@@ -113,9 +117,9 @@ class Planner:
         self._memo = memo
         slots = list(enumerate(filters, 1))
         local = [(slot, plugin) for slot, plugin in slots if plugin.filter_inputs is not Inputs.CLUSTER]
-        self._cluster_filters = tuple(step for step in slots if step[1].filter_inputs is Inputs.CLUSTER)
+        self._all = tuple(pre_filters), tuple(slots), tuple(scores)
+        self._every_cycle: dict[frozenset[str], _EveryCycle] = {}
         ordered = list(enumerate(scores))
-        self._cluster_scores = tuple((p, w) for p, w in scores if not _is_local(p))
         local_scores = [(place, p, w) for place, (p, w) in ordered if _is_local(p)]
         # A profile may have a plugin's PreFilter without its Filter; such a rule has no slot.
         filtering = {plugin.name for _, plugin in slots}
@@ -148,6 +152,7 @@ class Planner:
         mask = memo.get(("mask", node_keys), lambda: NodeMask(tuple(verdicts for _, verdicts in node_rules)), size)
         fitting = memo.get(("fitting", node_keys, bundle_key), lambda: FittingRows(mask, bundle), 8 * size)
         errors = [*shared.score_errors, *own.score_errors]
+        every_cycle = self._asked_every_cycle(frozenset(shared.cluster_rules | own.cluster_rules))
         return Plan(
             results=(shared.results, own.results),
             simple=shared.simple and own.simple,
@@ -156,19 +161,39 @@ class Planner:
             mask=fitting.mask,
             bundle=fitting.bundle,
             fitting=fitting,
-            cluster_filters=self._cluster_filters,
+            cluster_pre_filters=every_cycle.pre_filters,
+            cluster_filters=every_cycle.filters,
             node_scores=(*shared.node_scores, *own.node_scores),
-            cluster_scores=self._cluster_scores,
+            cluster_scores=every_cycle.scores,
             score_error=min(errors, key=lambda error: error[0])[1] if errors else None,
             has_scores=self._has_scores,
         )
 
+    def _asked_every_cycle(self, also: frozenset[str]) -> _EveryCycle:
+        """The CLUSTER rules and those of the plugins named, in the profile's order."""
+        found = self._every_cycle.get(also)
+        if found is None:
+            pre_filters, slots, scores = self._all
+            filters = tuple((s, p) for s, p in slots if p.filter_inputs is Inputs.CLUSTER or p.name in also)
+            asked = [p for p in pre_filters if p.filter_inputs is Inputs.CLUSTER or p.name in also]
+            # A Filter of these plugins works without their PreFilter, as it does for other pods.
+            asked += [p for _, p in filters if p.name in also and p.name not in self._pre_filters]
+            scorers = tuple((p, w) for p, w in scores if not _is_local(p) or p.name in also)
+            found = self._every_cycle[also] = _EveryCycle(tuple(asked), filters, scorers)
+        return found
+
     def _part(self, rules: _Rules, pod: PodInfo, cluster: Cluster) -> _Part:
         part = _Part()
         for slot, plugin in rules.filters:
-            self._sort_filter(part, slot, plugin, pod, cluster)
+            if plugin.reads_cluster(pod):
+                part.cluster_rules.add(plugin.name)
+            else:
+                self._sort_filter(part, slot, plugin, pod, cluster)
         for place, scorer, weight in rules.scores:
-            self._sort_score(part, place, scorer, weight, pod, cluster)
+            if scorer.reads_cluster(pod):
+                part.cluster_rules.add(scorer.name)
+            else:
+                self._sort_score(part, place, scorer, weight, pod, cluster)
         return part
 
     def _sort_filter(self, part: _Part, slot: Slot, plugin: FilterPlugin, pod: PodInfo, cluster: Cluster) -> None:
@@ -212,6 +237,15 @@ class _Rules:
 
     filters: list[tuple[Slot, FilterPlugin]]
     scores: list[tuple[int, ScorePlugin, int]]
+
+
+@dataclass(frozen=True, slots=True)
+class _EveryCycle:
+    """The rules that are asked in every cycle."""
+
+    pre_filters: tuple[FilterPlugin, ...]
+    filters: tuple[tuple[Slot, FilterPlugin], ...]
+    scores: tuple[tuple[ScorePlugin, int], ...]
 
 
 def _bundle(shared: _Part, own: _Part) -> RowBundle:

@@ -95,6 +95,7 @@ class PodShape:
         "has_affinity",
         "has_required_anti_affinity",
         "host_ports",
+        "inline_volumes",
         "labels",
         "namespace",
         "node_requested",
@@ -122,6 +123,7 @@ class PodShape:
         self.owner: OwnerReference | None = controller_of(pod.metadata)
         self._add_up(pod)
         self.host_ports: tuple[HostPort, ...] = _host_ports(pod)
+        self.inline_volumes = sum(map(_is_inline, pod.spec.volumes)) if pod.spec.volumes else 0
         affinity = pod.spec.affinity
         own = affinity.pod_affinity if affinity else None
         anti = affinity.pod_anti_affinity if affinity else None
@@ -431,6 +433,11 @@ def shape_signature(pod: Pod) -> bytes:
 def _is_relevant(volume: Volume) -> bool:
     """Whether the volume has a source that scheduling reads; config maps, secrets and the like decode to none."""
     return volume != Volume(name=volume.name)
+
+
+def _is_inline(volume: Volume) -> bool:
+    """Whether it is a generic ephemeral volume or an in-tree disk."""
+    return not (volume.persistent_volume_claim or volume.image or volume.csi) and _is_relevant(volume)
 
 
 def _host_ports(pod: Pod) -> tuple[HostPort, ...]:

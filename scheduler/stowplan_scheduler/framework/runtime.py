@@ -20,7 +20,6 @@ from .diagnosis import NO_NODES, Diagnosis, FitError, SchedulingError, Verdicts,
 from .interface import (
     BindPlugin,
     FilterPlugin,
-    Inputs,
     PermitPlugin,
     Plugin,
     PostBindPlugin,
@@ -115,7 +114,6 @@ class Profile:
         self.pre_enqueue = self._at("preEnqueue", PreEnqueuePlugin)
         self.queue_sort = self._at("queueSort", QueueSortPlugin)[0]
         self.pre_filters = self._at("preFilter", FilterPlugin)
-        self._asked = tuple(p for p in self.pre_filters if p.filter_inputs is Inputs.CLUSTER)
         self.filters = self._at("filter", FilterPlugin)
         self.post_filters = self._at("postFilter", PostFilterPlugin)
         self.preempting = tuple(plugin for plugin in self.post_filters if isinstance(plugin, Preempts))
@@ -180,6 +178,9 @@ class Profile:
             if not names:
                 state.not_asked = _names_after(self.pre_filters, plugin)
                 return PreFilterOutcome(_empty_set(restricting), names, frozenset(restricting))
+        for plugin in plan.cluster_pre_filters:
+            if plugin not in self.pre_filters and (result := plugin.pre_filter(pod, cluster)).status.is_success:
+                state.filters[plugin.name] = result.state
         return PreFilterOutcome(rejected or SUCCESS, names, frozenset(restricting))
 
     def _ask_cluster_rules(self, pod: PodInfo, plan: Plan, state: CycleState, cluster: Cluster) -> bool:
@@ -187,7 +188,7 @@ class Profile:
 
         False if one of them objects; the whole sequence is then run for its exact outcome.
         """
-        for plugin in self._asked:
+        for plugin in plan.cluster_pre_filters:
             result = plugin.pre_filter(pod, cluster)
             code = result.status.code
             if code is Code.SKIP:

@@ -74,7 +74,7 @@ class VolumeNodeAffinity(ApiStruct, frozen=True, kw_only=True):
 
 
 class PersistentVolumeSpec(ApiStruct, frozen=True, kw_only=True):
-    """spec of a volume. Of its sources, only CSI and those that migrate to CSI are read."""
+    """spec of a volume. Of its sources, only CSI, those that migrate to CSI and those on a node are read."""
 
     capacity: ResourceMap | None = None
     access_modes: tuple[str, ...] = ()
@@ -85,6 +85,8 @@ class PersistentVolumeSpec(ApiStruct, frozen=True, kw_only=True):
     node_affinity: VolumeNodeAffinity | None = None
     persistent_volume_reclaim_policy: str = "Retain"
     csi: VolumeSource | None = None
+    local: VolumeSource | None = None
+    host_path: VolumeSource | None = None
     gce_persistent_disk: VolumeSource | None = None
     aws_elastic_block_store: VolumeSource | None = None
     azure_disk: VolumeSource | None = None

@@ -1,14 +1,13 @@
-"""The plugins for volumes and devices, as far as they are decided: what they do for pods that use neither.
+"""DynamicResources, as far as it is decided: what it does for pods without resource claims.
 
-VolumeRestrictions, NodeVolumeLimits, VolumeBinding, VolumeZone and DynamicResources have nothing to do for most pods,
-but two of them still take part in scoring. A pod that does use persistent volumes, in-tree disks or resource claims is
-refused before any node is looked at, with a reason that says so: no answer is better than a guess. Which pods a plugin
-is concerned with is upstream's rule in each case.
+It has nothing to do for most pods, but still takes part in scoring. A pod that does use resource claims is refused
+before any node is looked at, with a reason that says so: no answer is better than a guess.
 
 An extended resource that a device class serves is decided where no device has to be chosen: every node has some of it
 itself (a device plugin's), or there are no devices at all. Any other pod that asks for one is refused, too.
 
-Follows plugins/{volumerestrictions,nodevolumelimits,volumebinding,volumezone,dynamicresources} of Kubernetes v1.37.2.
+Follows plugins/dynamicresources of Kubernetes v1.37.2. The volume plugins are in `volumes/`, and can be imported from
+here too.
 """
 
 from __future__ import annotations
@@ -32,7 +31,6 @@ from stowplan_scheduler.framework.interface import (
     PreBindPlugin,
     PreEnqueuePlugin,
     PreFilterResult,
-    PreScoreResult,
     ReasonIds,
     ReservePlugin,
     ScorePlugin,
@@ -44,8 +42,27 @@ from stowplan_scheduler.framework.search import Search
 from stowplan_scheduler.framework.selection import Rng
 from stowplan_scheduler.framework.status import SKIP, SUCCESS, Code, Status, error, unresolvable
 from stowplan_scheduler.names import is_dra_extended_resource
-from stowplan_scheduler.objects import Pod, Volume
+from stowplan_scheduler.objects import Pod
 from stowplan_scheduler.resources import Resource as Amounts
+
+from .volumes.binding import VolumeBinding
+from .volumes.limits import NodeVolumeLimits
+from .volumes.restrictions import VolumeRestrictions
+from .volumes.zone import VolumeZone
+
+__all__ = [
+    "DEVICE_CLASS_RESOURCE",
+    "RESOURCE_CLAIMS",
+    "VOLUMES",
+    "DynamicResources",
+    "NodeVolumeLimits",
+    "VolumeBinding",
+    "VolumeRestrictions",
+    "VolumeZone",
+    "needs_allocator",
+    "served_requests",
+    "unsupported_feature",
+]
 
 VOLUMES: Final = "volumes"
 RESOURCE_CLAIMS: Final = "resource claims"
@@ -53,15 +70,8 @@ DEVICE_CLASS_RESOURCE: Final = "extended resource served by a device class"
 
 
 def unsupported_feature(pod: Pod) -> str | None:
-    """What the pod uses that Stowplan never decides: VOLUMES, RESOURCE_CLAIMS or None.
-
-    Config maps, secrets, empty directories, image volumes and inline CSI volumes matter to no scheduling rule.
-    """
-    if any(_has_claim(v) or _has_disk(v) or _is_migratable(v) for v in pod.spec.volumes):
-        return VOLUMES
-    if pod.spec.resource_claims:
-        return RESOURCE_CLAIMS
-    return None
+    """What the pod uses that Stowplan never decides: RESOURCE_CLAIMS or None."""
+    return RESOURCE_CLAIMS if pod.spec.resource_claims else None
 
 
 def served_requests(request: Amounts, served: Container[str]) -> tuple[str, ...]:
@@ -88,115 +98,6 @@ _MAX_DEVICES = 32
 
 def _refusal(feature: str) -> Status:
     return unresolvable(f"the pod uses {feature}, which Stowplan does not decide yet")
-
-
-def _has_claim(volume: Volume) -> bool:
-    return volume.persistent_volume_claim is not None or volume.ephemeral is not None
-
-
-def _has_disk(volume: Volume) -> bool:
-    """A disk that several pods of a node may fight about (volumerestrictions, needsRestrictionsCheck)."""
-    return (
-        volume.gce_persistent_disk is not None
-        or volume.aws_elastic_block_store is not None
-        or volume.rbd is not None
-        or volume.iscsi is not None
-    )
-
-
-def _is_migratable(volume: Volume) -> bool:
-    """An in-tree volume that CSI drivers have taken over (csi-translation-lib, IsInlineMigratable)."""
-    return (
-        volume.gce_persistent_disk is not None
-        or volume.aws_elastic_block_store is not None
-        or volume.cinder is not None
-        or volume.azure_disk is not None
-        or volume.azure_file is not None
-        or volume.vsphere_volume is not None
-        or volume.portworx_volume is not None
-    )
-
-
-class _VolumeRule(FilterPlugin):
-    """PreFilter that skips pods without volumes of its concern and refuses the others."""
-
-    filter_inputs = Inputs.NODE
-    filter_reads_requests = False
-
-    @staticmethod
-    def concerns(volume: Volume) -> bool:
-        """Whether the plugin has to do with such a volume."""
-        return volume.persistent_volume_claim is not None
-
-    def filter_key(self, pod: PodInfo) -> bool:
-        return any(map(self.concerns, pod.pod.spec.volumes))
-
-    def pre_filter(self, pod: PodInfo, cluster: Cluster) -> PreFilterResult:
-        return PreFilterResult(_refusal(VOLUMES) if self.filter_key(pod) else SKIP)
-
-    def filter(self, state: object, view: NodeView) -> ReasonIds:
-        return np.zeros(view.size, np.int16)
-
-    def events(self) -> tuple[EventRegistration, ...]:
-        """Volumes of a pod never change, so no event can help."""
-        return ()
-
-
-class VolumeRestrictions(_VolumeRule):
-    """Disks that exclude each other, and claims for one pod only."""
-
-    name = "VolumeRestrictions"
-
-    @staticmethod
-    def concerns(volume: Volume) -> bool:
-        return volume.persistent_volume_claim is not None or _has_disk(volume)
-
-
-class NodeVolumeLimits(_VolumeRule):
-    """How many volumes of a driver a node takes."""
-
-    name = "NodeVolumeLimits"
-
-    @staticmethod
-    def concerns(volume: Volume) -> bool:
-        return _has_claim(volume) or _is_migratable(volume)
-
-
-class VolumeZone(_VolumeRule):
-    """Bound volumes and the zones of nodes."""
-
-    name = "VolumeZone"
-
-
-class VolumeBinding(_VolumeRule, ScorePlugin, ReservePlugin, PreBindPlugin):
-    """Claims and the volumes for them. Since v1.37 it takes part in scoring for every pod: without claims with 0."""
-
-    name = "VolumeBinding"
-    score_inputs = Inputs.NODE
-    score_reads_requests = False
-
-    @staticmethod
-    def concerns(volume: Volume) -> bool:
-        return _has_claim(volume)
-
-    def score_key(self, pod: PodInfo) -> Hashable:
-        return None
-
-    def pre_score(self, pod: PodInfo, cluster: Cluster, feasible: NodeView) -> PreScoreResult:
-        """Never Skip, unlike up to v1.36: with storage capacity scoring the plugin always takes part."""
-        return PreScoreResult()
-
-    def score(self, state: object, view: NodeView) -> Scores:
-        return np.zeros(view.size, np.int64)
-
-    def reserve(self, state: CycleState, pod: PodInfo, node_name: str) -> Status:
-        return SUCCESS
-
-    def unreserve(self, state: CycleState, pod: PodInfo, node_name: str) -> None:
-        """Nothing was reserved: only pods without claims come this far."""
-
-    def pre_bind(self, state: CycleState, pod: PodInfo, node_name: str) -> Status:
-        return SKIP
 
 
 class DynamicResources(FilterPlugin, PostFilterPlugin, ScorePlugin, PreEnqueuePlugin, ReservePlugin, PreBindPlugin):
@@ -254,8 +155,7 @@ class DynamicResources(FilterPlugin, PostFilterPlugin, ScorePlugin, PreEnqueuePl
         Where an earlier PreFilter ended the loop, upstream misses the state that its own PreFilter would have written
         and fails; preemption then does not run. It does not run after a refusal of ours either: no victim would help.
         """
-        spec = pod.pod.spec
-        if (spec.volumes or spec.resource_claims) and unsupported_feature(pod.pod) is not None:
+        if pod.pod.spec.resource_claims:
             return PostFilterResult(unresolvable())
         if self.name in search.state.not_asked:
             return PostFilterResult(error("not found"))

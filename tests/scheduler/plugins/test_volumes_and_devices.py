@@ -1,4 +1,4 @@
-"""Tests of the five plugins for volumes and devices: what upstream does for pods without any, and refusals."""
+"""Tests of the five plugins for volumes and devices: what upstream does for pods without any, and refused devices."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ from msgspec.structs import replace
 
 from stowplan_scheduler.framework.cycle_state import CycleState
 from stowplan_scheduler.framework.interface import FilterPlugin
-from stowplan_scheduler.framework.status import Code
 from stowplan_scheduler.objects import (
     ImageVolumeSource,
     OpaqueSource,
@@ -18,7 +17,6 @@ from stowplan_scheduler.objects import (
 )
 from stowplan_scheduler.plugins.volumes_and_devices import (
     RESOURCE_CLAIMS,
-    VOLUMES,
     DynamicResources,
     NodeVolumeLimits,
     VolumeBinding,
@@ -52,7 +50,7 @@ def claiming() -> Pod:
 
 
 @pytest.mark.parametrize(
-    ("volume", "refusing"),
+    ("volume", "concerned"),
     [
         (CLAIM, {"VolumeRestrictions", "NodeVolumeLimits", "VolumeBinding", "VolumeZone"}),
         (EPHEMERAL, {"NodeVolumeLimits", "VolumeBinding"}),
@@ -64,20 +62,13 @@ def claiming() -> Pod:
         (EMPTY_DIRECTORY, set()),
     ],
 )
-def test_each_plugin_refuses_the_volumes_that_upstream_has_it_look_at(volume: Volume, refusing: set[str]) -> None:
-    """All others are Skip; every refused pod is named unsupported, so that nobody has to ask the plugins."""
-    world = World([node("n").build()])
+def test_each_plugin_looks_at_the_volumes_that_upstream_has_it_look_at(volume: Volume, concerned: set[str]) -> None:
+    """For all others it is Skip, once per template and not in every cycle."""
+    world, info = World([node("n").build()]), info_of(using(volume))
     plugins: list[FilterPlugin] = [VolumeRestrictions(), NodeVolumeLimits(), VolumeBinding(), VolumeZone()]
-    results = {p.name: p.pre_filter(info_of(using(volume)), world.cluster).status for p in plugins}
-    assert {name for name, status in results.items() if not status.is_skip} == refusing
-    assert all(results[name].code is Code.UNSCHEDULABLE_AND_UNRESOLVABLE for name in refusing)
-    assert unsupported_feature(using(volume)) == (VOLUMES if refusing else None)
-
-
-def test_refusal_says_that_stowplan_does_not_decide() -> None:
-    """The reader must not take it for a verdict of the real scheduler."""
-    status = VolumeBinding().pre_filter(info_of(using(CLAIM)), World().cluster).status
-    assert status.message == "the pod uses volumes, which Stowplan does not decide yet"
+    assert {p.name for p in plugins if p.reads_cluster(info)} == concerned
+    assert {p.name for p in plugins if not p.pre_filter(info, world.cluster).status.is_skip} == concerned
+    assert unsupported_feature(using(volume)) is None
 
 
 def test_volume_binding_takes_part_in_scoring_with_zero() -> None:
@@ -103,14 +94,9 @@ def test_resource_claims_are_refused_in_the_cycle_and_not_at_the_door() -> None:
 
 
 def test_nothing_is_reserved_or_prepared() -> None:
-    """Pods that need something come no further than PreFilter or Filter."""
+    """For a pod without claims."""
     info, state = info_of(pod("p").build()), CycleState()
     for plugin in (VolumeBinding(), DynamicResources()):
         assert plugin.reserve(state, info, "n").is_success
         assert plugin.pre_bind(state, info, "n").is_skip
         plugin.unreserve(state, info, "n")
-
-
-def test_refused_volumes_are_not_tried_again_and_again() -> None:
-    """Volumes of a pod never change."""
-    assert [p().events() for p in (VolumeRestrictions, NodeVolumeLimits, VolumeBinding, VolumeZone)] == [()] * 4

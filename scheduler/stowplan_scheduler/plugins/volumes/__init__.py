@@ -1,0 +1,1 @@
+"""The volume plugins: VolumeRestrictions, NodeVolumeLimits, VolumeBinding and VolumeZone."""
