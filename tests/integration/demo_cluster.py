@@ -150,6 +150,26 @@ class Bookshop:
         return "\n".join(line for line in lines if line.startswith(EXCERPT) and not line.endswith(" 0.0"))
 
 
+def compare_snapshot(plane: ControlPlane, folder: Path) -> None:
+    """Takes a snapshot, and compares the cluster as it is with one that packs all pods. Raises DemoError."""
+    print("\n== A snapshot of this cluster, and what packing everything would change ==")
+    shutil.copy(BOOKSHOP / "from-snapshot.yaml", folder)
+    for command in ("snapshot cluster.json.gz", "compare -f from-snapshot.yaml --results comparison --no-report"):
+        print(f"$ stowplan {command}")
+        done = subprocess.run(
+            [sys.executable, "-m", "stowplan_operator", *command.split()],
+            cwd=folder,
+            env={**os.environ, "KUBECONFIG": str(plane.kubeconfig)},
+            capture_output=True,
+            text=True,
+            timeout=120,
+            check=False,
+        )
+        if done.returncode:
+            raise DemoError(f"stowplan {command}: {done.stderr}")
+        print((done.stderr + done.stdout).rstrip())
+
+
 def missing_programs(folder: Path) -> list[str]:
     """What has to be built first."""
     return [name for name in ("rig", KWOK) if not os.access(folder / name, os.X_OK)]
@@ -168,6 +188,7 @@ def play(programs: Path, folder: Path, *, keep: bool) -> None:
         with OperatorProcess(plane, folder, kubeconfig=kubeconfig, options=("--work-dir", str(work))) as operator:
             operator.wait_acting()
             Bookshop(kubectl, work).run()
+            compare_snapshot(plane, folder)
             if keep:
                 print(f"\nIt runs until Ctrl-C: export KUBECONFIG={plane.kubeconfig}", flush=True)
                 with contextlib.suppress(KeyboardInterrupt):

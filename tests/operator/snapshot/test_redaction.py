@@ -1,0 +1,106 @@
+"""A snapshot holds no secret, and an anonymized one no name."""
+
+import copy
+import json
+
+import pytest
+
+from stowplan_autoscaling.loading.autoscaler_groups import group_limits
+from stowplan_operator.snapshot.anonymizer import Anonymizer
+from stowplan_operator.snapshot.redaction import redact
+
+SECRET = "hunter2"
+META = {
+    "name": "x",
+    "managedFields": [{"manager": SECRET}],
+    "annotations": {
+        "kubectl.kubernetes.io/last-applied-configuration": SECRET,
+        "ad.datadoghq.com/db.instances": SECRET,
+        "karpenter.sh/do-not-disrupt": "true",
+    },
+}
+CONTAINER = {
+    "name": "main",
+    "image": "app:1",
+    "command": ["run", SECRET],
+    "args": [f"--password={SECRET}"],
+    "env": [{"name": "PASSWORD", "value": SECRET}],
+    "readinessProbe": {
+        "httpGet": {"path": f"/?token={SECRET}", "httpHeaders": [{"value": SECRET}]},
+        "periodSeconds": 3,
+    },
+    "lifecycle": {"preStop": {"exec": {"command": [SECRET]}}},
+}
+POD = {
+    "containers": [CONTAINER],
+    "initContainers": [CONTAINER],
+    "ephemeralContainers": [CONTAINER],
+    "volumes": [{"name": "v", "csi": {"driver": "d", "volumeAttributes": {"key": SECRET}}}],
+}
+TEMPLATE = {"template": {"metadata": META, "spec": POD}}
+TRIGGERS = [
+    {"type": "rabbitmq", "metadata": {"host": f"amqp://user:{SECRET}@mq:5672/", "value": "20"}},
+    {"type": "postgresql", "metadata": {"connection": f"password={SECRET}", "url": f"https://h/?key={SECRET}"}},
+]
+
+
+@pytest.mark.parametrize(
+    ("kind", "rest"),
+    [
+        ("Pod", {"spec": POD, "status": {"containerStatuses": [{"lastState": {"terminated": {"message": SECRET}}}]}}),
+        ("Deployment", {"spec": TEMPLATE}),
+        ("CronJob", {"spec": {"jobTemplate": {"metadata": META, "spec": TEMPLATE}}}),
+        ("ScaledJob", {"spec": {"jobTargetRef": TEMPLATE, "triggers": TRIGGERS}}),
+        ("Rollout", {"spec": {**TEMPLATE, "strategy": {"canary": {"analysis": {"args": [{"value": SECRET}]}}}}}),
+        ("EC2NodeClass", {"spec": {"userData": SECRET, "kubelet": {"maxPods": 20}}}),
+        ("StorageClass", {"parameters": {"restuserkey": SECRET}, "mountOptions": [SECRET]}),
+        ("PersistentVolume", {"spec": {"csi": {"volumeAttributes": {"key": SECRET}}, "mountOptions": [SECRET]}}),
+    ],
+)
+def test_no_secret_is_left(kind, rest):
+    value = redact(json.loads(json.dumps({"kind": kind, "metadata": META, **rest})))
+    assert SECRET not in json.dumps(value)
+    assert value["metadata"] == {"name": "x", "annotations": {"karpenter.sh/do-not-disrupt": "true"}}
+
+
+def test_what_a_run_reads_stays():
+    autoscaler = {"image": "r/cluster-autoscaler:v1", "command": ["ca", f"--cloud-config={SECRET}", "--expander=price"]}
+    spec = {"template": {"spec": {"containers": [CONTAINER, autoscaler]}}, "triggers": TRIGGERS}
+    spec = redact(copy.deepcopy({"kind": "Any", "spec": spec}))["spec"]
+    main, ca = spec["template"]["spec"]["containers"]
+    assert (main["readinessProbe"]["periodSeconds"], ca["args"]) == (3, ["--expander=price"])
+    assert spec["triggers"][0]["metadata"] == {"host": "amqp://mq:5672/", "value": "20"}
+
+
+def test_a_name_is_replaced_alike_everywhere_and_what_describes_an_instance_stays():
+    zone, team = "topology.kubernetes.io/zone", "acme.com/team"
+    expressions = [{"key": team, "operator": "In", "values": ["Payments"]}, {"key": zone, "values": ["us-east-1a"]}]
+    pod = {
+        "kind": "Pod",
+        "metadata": {"name": "ledger-0", "namespace": "kube-system", "labels": {team: "Payments"}},
+        "spec": {
+            "nodeName": "ip-10-20-30-40.ec2.internal",
+            "affinity": {"matchExpressions": expressions},
+            "containers": [
+                {"image": "123456789012.dkr.ecr.amazonaws.com/ledger", "resources": {"limits": {"cpu": "1"}}}
+            ],
+            "volumes": [{"persistentVolumeClaim": {"claimName": "data-ledger-0"}}],
+        },
+    }
+    found = Anonymizer().object(pod)
+    text, meta, spec = json.dumps(found), found["metadata"], found["spec"]
+    assert [word for word in ("ledger", "acme", "Payments", "10-20-30", "123456789012") if word in text] == []
+    assert meta["namespace"] == "kube-system"
+    assert meta["name"].endswith("-0")
+    assert spec["volumes"][0]["persistentVolumeClaim"]["claimName"].endswith(f"-{meta['name']}")
+    mine, other = spec["affinity"]["matchExpressions"]
+    assert (meta["labels"], mine["operator"], other) == ({mine["key"]: mine["values"][0]}, "In", expressions[1])
+
+
+def test_the_autoscaler_s_status_names_the_replaced_groups():
+    anonymizer = Anonymizer()
+    status = "nodeGroups:\n- name: https://h/projects/acme/instanceGroups/gke-shop-1-grp\n  health: {maxSize: 4}\n"
+    value = {"kind": "ConfigMap", "metadata": {"name": "cluster-autoscaler-status"}, "data": {"status": status}}
+    found = anonymizer.object(value)
+    assert found["metadata"] == value["metadata"]
+    assert group_limits(found["data"]["status"]) == {f"gke-{anonymizer.name('shop')}-1-grp": (0, 4)}
