@@ -2982,10 +2982,10 @@ spec:
                   - metric
                   properties:
                     metric:
-                      description: 'What is looked at, as in cost, costPerMonth, waiting.p95, sloMisses, slo.NAME, stranded.cpu:
-                        docs/compare.md.'
+                      description: 'The metric, as in cost, downtime, slo.NAME, waiting.p95, or waiting.p95.NAMESPACE/NAME
+                        for one workload: docs/compare.md.'
                       type: string
-                      maxLength: 200
+                      maxLength: 400
                     limit:
                       description: 'The budget: a duration (60s) for times, a share (0.99 or 99%) for shares, else a number.'
                       anyOf:

@@ -1,4 +1,4 @@
-"""Candidates x seeds, with the same luck for each candidate: runs them, and says which one is better at what.
+"""Candidates x seeds, with the same random draws for each candidate: runs them, and says which one is better at what.
 
 plan = plan_of("simulation.yaml", seeds=5)
 report = compare(plan, "results/", LocalExecutor(jobs=2))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import csv
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from io import StringIO
 from itertools import permutations
 from pathlib import Path
@@ -11,15 +11,25 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.results.folder import replace_file
 from stowplan_autoscaling.results.recorder import KUBERNETES
 from stowplan_autoscaling.results.records import shown
 from stowplan_autoscaling.results.report import report_bytes
 from stowplan_autoscaling.spec.candidates import Goal
-from stowplan_autoscaling.spec.measures import CURRENCY, MEASURES, SECONDS, Measure, measure_of
+from stowplan_autoscaling.spec.measures import (
+    CURRENCY,
+    MEASURES,
+    PER_WORKLOAD,
+    SECONDS,
+    Measure,
+    measure_of,
+    split_metric,
+)
 from stowplan_scheduler import __version__
 from stowplan_scheduler.timestamps import format_time
 
+from .assumptions import assumptions_of
 from .cell import Cell
 from .comparison import (
     COMPARISON_FILE,
@@ -30,37 +40,47 @@ from .comparison import (
     ComparisonReport,
     CurveReport,
     Difference,
+    Finding,
     MetricReport,
     OriginReport,
     RunEntry,
 )
 from .findings import findings_of
+from .goals import goal_report
 from .measuring import Measures
+from .outcomes import is_rare, with_workloads
+from .placeholders import placeholders_of
 from .plan import Plan
 from .settings import Settings, changes, effects_of, settings_of, settings_report
-from .statistics import BOOTSTRAP_SEED, RESAMPLES, band, paired
-from .verdict import goal_report, verdict
+from .statistics import BOOTSTRAP_SEED, RESAMPLES, band, paired, quantile
+from .verdict import verdict
 
 _USUAL_TOLERANCE: Final = "1%"
 _LEAST_SECONDS: Final = 0.001
 _LEAST_SHARE: Final = 0.0001
 _ROUNDING: Final = 1e-9
+_ONLY_FOR_GOALS: Final = ("waiting.p95", "pending.p95", "evictions")
 _NOT_RUN: Final = "has not run"
 Found = Mapping[Cell, Measures]
 
 
-def report_of(plan: Plan, found: Found, stopped: Mapping[Cell, str] | None = None) -> ComparisonReport:
+def report_of(
+    plan: Plan, found: Found, stopped: Mapping[Cell, str] | None = None, backtest: Backtest | None = None
+) -> ComparisonReport:
     """What the runs come to that are there. `stopped`: why others are not."""
     names = [candidate.name for candidate in plan.candidates]
-    # A run knows nothing of the pools of other candidates.
-    no_hours = {f"nodeHours.{pool}": 0.0 for pool in plan.pools}
-    found = {cell: replace(each, values=no_hours | each.values) for cell, each in found.items()}
+    found = _aligned(plan, found)
     bands = {name: _bands(plan, name, found) for name in names}
     metrics = _metrics(plan, bands, found)
-    differences = _differences(plan, names, metrics, found)
+    medians = {metric: each.median for metric, each in bands[plan.baseline].items()}
+    defaults = with_workloads(plan.outcomes, medians)
+    own = plan.goals if plan.first.spec.goals else ()
+    differences = _differences(plan, metrics, found, own or defaults, defaults, backtest)
+    outcomes = tuple(goal_report(goal, names, plan.baseline, bands, differences) for goal in defaults)
+    goals = tuple(goal_report(goal, names, plan.baseline, bands, differences) for goal in own) or outcomes
     settings = {name: settings_of(plan.loaded[name]) for name in names}
-    goals = tuple(goal_report(goal, names, plan.baseline, bands, differences) for goal in plan.goals)
-    effects = effects_of(settings, tuple(differences.values()), [goal.metric for goal in plan.goals])
+    effects = effects_of(settings, tuple(differences.values()), [goal.metric for goal in goals])
+    is_estimate = any(measures.is_estimate for measures in found.values())
     spec = plan.first.spec
     return ComparisonReport(
         schema=SCHEMA,
@@ -78,6 +98,9 @@ def report_of(plan: Plan, found: Found, stopped: Mapping[Cell, str] | None = Non
             {metric.name: metric for metric in metrics},
             differences,
             has_results=bool(found),
+            outcomes=outcomes,
+            monthly=medians.get("costPerMonth"),
+            is_estimate=is_estimate,
         ),
         goals=goals,
         metrics=metrics,
@@ -94,7 +117,32 @@ def report_of(plan: Plan, found: Found, stopped: Mapping[Cell, str] | None = Non
             resamples=RESAMPLES,
             bootstrap_seed=BOOTSTRAP_SEED,
         ),
+        backtest=backtest,
+        is_estimate=is_estimate,
+        assumptions=tuple(assumptions_of(plan, bands, is_estimate=is_estimate)),
     )
+
+
+def _aligned(plan: Plan, found: Found) -> Found:
+    """All runs with the same pools and workloads: a run leaves out those that it does not have, or has 0 for.
+
+    A workload's share of a mechanism, and a wait for capacity of less than a second, are kept only for a goal.
+    """
+    kept = {goal.metric for goal in plan.goals if split_metric(goal.metric)[1]}
+    dropped = set()
+    for measures in found.values():
+        for name, value in measures.values.items():
+            family, member = split_metric(name)
+            if member and family in PER_WORKLOAD:
+                is_minor = family in _ONLY_FOR_GOALS or (family == "capacityWait" and value < 1)
+                (dropped if is_minor else kept).add(name)
+    zeros = {name: 0.0 for name in kept if split_metric(name)[0] in PER_WORKLOAD}
+    zeros |= {f"nodeHours.{pool}": 0.0 for pool in plan.pools}
+    dropped -= kept
+    return {
+        cell: replace(each, values=zeros | {name: value for name, value in each.values.items() if name not in dropped})
+        for cell, each in found.items()
+    }
 
 
 def _currency(found: Found) -> str:
@@ -124,7 +172,7 @@ def _metrics(plan: Plan, bands: Mapping[str, Mapping[str, Band]], found: Found) 
     known = [measure for name in names if (measure := measure_of(name)) is not None]
 
     def place(measure: Measure) -> tuple[int, str]:
-        family = f"{measure.name.partition('.')[0]}.*"
+        family = f"{split_metric(measure.name)[0]}.*"
         return (order.get(measure.name, order.get(family, len(order))), measure.name)
 
     currency = _currency(found) or "currency"
@@ -142,42 +190,52 @@ def _metrics(plan: Plan, bands: Mapping[str, Mapping[str, Band]], found: Found) 
 
 
 def _differences(
-    plan: Plan, names: Sequence[str], metrics: Sequence[MetricReport], found: Found
+    plan: Plan,
+    metrics: Sequence[MetricReport],
+    found: Found,
+    goals: Sequence[Goal],
+    outcomes: Sequence[Goal],
+    backtest: Backtest | None,
 ) -> dict[tuple[str, str, str], Difference]:
     """Of each candidate to each other one for goals, to the baseline for all that has a better direction."""
-    goals = {goal.metric: goal for goal in plan.goals}
+    chosen = {goal.metric for goal in goals}
+    rules = {goal.metric: goal for goal in (*outcomes, *goals)}
+    runs = {candidate.name: _of(plan, candidate.name, found) for candidate in plan.candidates}
     result: dict[tuple[str, str, str], Difference] = {}
-    pairs = sorted(permutations(names, 2), key=lambda pair: pair[1] != plan.baseline)
-    for name, against in pairs:
+    for name, against in sorted(permutations(runs, 2), key=lambda pair: pair[1] != plan.baseline):
+        seeds = [(mine, theirs) for mine, theirs in zip(runs[name], runs[against], strict=True) if mine and theirs]
         for metric in metrics:
-            if not metric.better or (against != plan.baseline and metric.name not in goals):
+            key = metric.name
+            if not metric.better or (against != plan.baseline and key not in chosen):
                 continue
-            each = _difference(plan, name, against, metric, goals.get(metric.name), found)
-            if each is not None:
-                result[name, against, metric.name] = each
+            pairs = [(a.values[key], b.values[key]) for a, b in seeds if key in a.values and key in b.values]
+            if each := _difference(name, against, metric, pairs, rules.get(key)):
+                result[name, against, key] = _beside_backtest(each, backtest)
     return result
 
 
 def _difference(
-    plan: Plan, name: str, against: str, metric: MetricReport, goal: Goal | None, found: Found
+    name: str, against: str, metric: MetricReport, pairs: Sequence[tuple[float, float]], goal: Goal | None
 ) -> Difference | None:
-    pairs = [
-        (mine.values[metric.name], theirs.values[metric.name])
-        for mine, theirs in zip(_of(plan, name, found), _of(plan, against, found), strict=True)
-        if mine is not None and theirs is not None and metric.name in mine.values and metric.name in theirs.values
-    ]
-    reference = band([before for _, before in pairs])
-    if reference is None:
+    if not pairs:
         return None
+    reference = quantile([before for _, before in pairs], 0.5)
     goal = goal or Goal(metric=metric.name, tolerance=_USUAL_TOLERANCE)
-    return paired(
-        name,
-        against,
-        metric.name,
-        pairs,
-        better=metric.better,
-        tolerance=max(goal.tolerance_of(reference.median), _least(metric, reference.median)),
-    )
+    tolerance = max(goal.tolerance_of(reference), _least(metric, reference))
+    return paired(name, against, metric.name, pairs, better=metric.better, tolerance=tolerance, is_rare=is_rare(goal))
+
+
+def _beside_backtest(difference: Difference, backtest: Backtest | None) -> Difference:
+    """A difference that is smaller than the error with which the unchanged cluster was reproduced is inconclusive."""
+    if backtest is None or difference.outcome == "no difference" or difference.share is None:
+        return difference
+    error = backtest.error_of(difference.metric)
+    if error is None and difference.metric.startswith("cost"):
+        # Without recorded prices, cost is as uncertain as the nodes are.
+        error = backtest.error_of("nodeHours")
+    if error is None or abs(difference.share) >= error:
+        return difference
+    return replace(difference, outcome="no difference", is_indicative=True, backtest_error=error)
 
 
 def _least(metric: MetricReport, reference: float) -> float:
@@ -198,6 +256,8 @@ def _candidate(
     candidate = plan.candidates[index]
     cells = [cell for cell in plan.cells if cell.candidate == candidate.name]
     runs = {cell: found[cell] for cell in cells if cell in found}
+    placeholders = placeholders_of(plan.loaded[candidate.name])
+    findings = findings_of({cell.seed: measures for cell, measures in runs.items()})
     return CandidateReport(
         name=candidate.name,
         description=candidate.description,
@@ -215,9 +275,15 @@ def _candidate(
         ),
         metrics=bands,
         curves=tuple(_curves(list(runs.values()))),
-        findings=findings_of({cell.seed: measures for cell, measures in runs.items()}),
+        # A placeholder is meant to be preempted and to wait; only the nodes that it holds are worth a finding.
+        findings=tuple(each for each in findings if each.cost.monthly or not _is_about(each, placeholders)),
         warnings=plan.loaded[candidate.name].warnings,
+        placeholders=tuple(sorted(placeholders)),
     )
+
+
+def _is_about(finding: Finding, workloads: Collection[str]) -> bool:
+    return bool(finding.objects) and all(name in workloads for name in finding.objects)
 
 
 def _curves(runs: Sequence[Measures]) -> Iterator[CurveReport]:

@@ -91,6 +91,9 @@ def finished(folder: str, loaded: LoadedSimulation) -> Measures | None:
     if not _is_of(report, loaded):
         return None
     found = read_measures(folder)
+    if found is not None and found.finding_details is None:
+        # The version that stored it did not record downtime, which would read as none.
+        return None
     try:
         check_headers(folder)
         if found is None or (found.digest, found.seed, found.version) != (loaded.digest, loaded.spec.seed, __version__):

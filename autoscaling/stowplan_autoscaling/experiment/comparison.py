@@ -10,6 +10,7 @@ from typing import Final, Literal
 
 import msgspec
 
+from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.results.report import Finding as RunFinding
 from stowplan_autoscaling.results.report import ReportPart
 
@@ -25,6 +26,20 @@ CURVE_POINTS: Final = 120
 
 Better = Literal["lower", "higher", ""]
 Outcome = Literal["better", "worse", "no difference"]
+Status = Literal[
+    "recommended",
+    "better",
+    "baseline",
+    "inconclusive",
+    "no difference",
+    "trade-off",
+    "unknown",
+    "worse",
+    "misses a limit",
+    "pods missing",
+    "no results",
+]
+"""How a candidate stands against the baseline, from best to worst."""
 
 
 class MetricReport(ReportPart, frozen=True, kw_only=True):
@@ -101,7 +116,10 @@ class Finding(RunFinding, frozen=True, kw_only=True):
 
 
 class CandidateReport(ReportPart, frozen=True, kw_only=True):
-    """A candidate. `metrics`: by the name of the metric; a metric that it has no number for is left out."""
+    """A candidate. `metrics`: by the name of the metric; a metric that it has no number for is left out.
+
+    placeholders: its workloads that only hold room for others; they count neither as waiting nor as down.
+    """
 
     name: str
     description: str
@@ -112,6 +130,7 @@ class CandidateReport(ReportPart, frozen=True, kw_only=True):
     curves: tuple[CurveReport, ...]
     findings: tuple[Finding, ...]
     warnings: tuple[str, ...]
+    placeholders: tuple[str, ...] = ()
 
 
 class Difference(ReportPart, frozen=True, kw_only=True):
@@ -121,6 +140,7 @@ class Difference(ReportPart, frozen=True, kw_only=True):
     median by bootstrap over the seeds. better, worse, equal: the number of seeds. chance: probability of signs as
     one-sided as these if there is no difference (two-sided sign test). is_indicative: there are too few seeds to be
     sure, although all that there is points one way. tolerance: what counts as no difference, in the metric's unit.
+    backtest_error: set, as a share, where a difference is inconclusive because the backtest is off by more.
     """
 
     candidate: str
@@ -138,6 +158,7 @@ class Difference(ReportPart, frozen=True, kw_only=True):
     tolerance: float
     outcome: Outcome
     is_indicative: bool
+    backtest_error: float | None = None
 
 
 class GoalOutcome(ReportPart, frozen=True, kw_only=True):
@@ -163,18 +184,26 @@ class GoalReport(ReportPart, frozen=True, kw_only=True):
     best: tuple[str, ...]
 
 
+class Rank(ReportPart, frozen=True, kw_only=True):
+    """A row of the ranking."""
+
+    candidate: str
+    status: Status
+
+
 class VerdictReport(ReportPart, frozen=True, kw_only=True):
     """What the comparison comes to.
 
-    recommended: a candidate that keeps all limits, is better than the baseline on a goal and worse on none; else the
-    baseline, if it keeps the limits; else "". passes: whether there is a candidate that keeps all limits; None without
-    limits. summary: one sentence; lines: one sentence for each candidate.
+    recommended: the best candidate that meets all limits and is better than the baseline (docs/compare.md); else the
+    baseline, if it meets the limits; else "". passes: whether there is a candidate that meets all limits; None without
+    limits. summary: one sentence; lines: one sentence for each candidate. ranking: all candidates, the best first.
     """
 
     recommended: str
     passes: bool | None
     summary: str
     lines: tuple[str, ...]
+    ranking: tuple[Rank, ...] = ()
 
 
 class SettingEffect(ReportPart, frozen=True, kw_only=True):
@@ -213,7 +242,8 @@ class ComparisonReport(ReportPart, frozen=True, kw_only=True):
     """Candidates against a baseline. `is_complete` is false if runs are missing; all else is about those there are.
 
     differences: of each candidate against the baseline, for each metric. effects: the settings that mattered, largest
-    first within each metric. duration in seconds; start: the virtual clock at the start.
+    first within each metric. duration in seconds; start: the virtual clock at the start. backtest: the baseline against
+    spec.recording. is_estimate: costs rest on estimated prices. assumptions: what can change the verdict, each once.
     """
 
     schema: str
@@ -232,6 +262,9 @@ class ComparisonReport(ReportPart, frozen=True, kw_only=True):
     settings: tuple[SettingReport, ...]
     effects: tuple[SettingEffect, ...]
     origin: OriginReport
+    backtest: Backtest | None = None
+    is_estimate: bool = False
+    assumptions: tuple[str, ...] = ()
 
 
 def read_comparison(data: bytes) -> ComparisonReport:

@@ -5,7 +5,7 @@ Measuring is part of a run and happens where it ran, so that a comparison need n
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -18,9 +18,12 @@ from stowplan_autoscaling.results.records import MEASURES_FILE
 from stowplan_autoscaling.results.report import Finding, ReportPart, RunReport, report_bytes
 
 from .elasticity import elasticity_of_run, node_flapping, node_lives, replica_flapping
-from .pending import wait_quantile
-from .pods import Pods, read_pods
+from .pending import Wait, wait_quantile
+from .placeholders import LONG_RUNNING, placeholders_of
+from .pods import PARTS, Pods, read_pods
 from .run_tables import Held, number, read_rows
+from .shortfalls import Grid, read_shortages
+from .workload_metrics import never_created, workload_metrics
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -35,7 +38,6 @@ _CLUSTER: Final = "series/cluster.csv"
 _HOUR: Final = 3600.0
 _MONTH: Final = 730 * _HOUR
 _QUANTILES: Final = {"p50": 0.5, "p95": 0.95, "p99": 0.99}
-_ENDLESS: Final = ("Deployment", "StatefulSet", "ReplicaSet", "ReplicationController")
 
 
 class RunCurve(ReportPart, frozen=True, kw_only=True):
@@ -64,12 +66,22 @@ class Measures(ReportPart, frozen=True, kw_only=True):
     finding_details: tuple[Finding, ...] | None = None
     """None in a run stored by a version that had only the sentences."""
     warnings: tuple[str, ...]
+    is_estimate: bool = False
+    """Whether the cost rests on an estimated price."""
 
 
 def measure(folder: str, report: RunReport, loaded: LoadedSimulation) -> Measures:
     """Of a complete run in a folder."""
-    targets, pods = scaled_by(loaded), read_pods(Path(folder))
-    values = {name: rounded(value) for name, value in _values(folder, report, targets, pods) if value is not None}
+    targets, placeholders = scaled_by(loaded), placeholders_of(loaded)
+    pods = read_pods(Path(folder), placeholders)
+    shortages = read_shortages(folder, targets, Grid(report.reached))
+    unborn = never_created(each for name, own in shortages.items() if name not in placeholders for each in own)
+    found = (
+        *_values(folder, report, targets),
+        *_waiting(pods, report, unborn, placeholders),
+        *workload_metrics(Path(folder), report, loaded, shortages, placeholders).items(),
+    )
+    values = {name: rounded(value) for name, value in found if value is not None}
     return Measures(
         schema=SCHEMA,
         version=report.inputs.version,
@@ -82,6 +94,7 @@ def measure(folder: str, report: RunReport, loaded: LoadedSimulation) -> Measure
         findings=report.findings,
         finding_details=report.finding_details,
         warnings=report.warnings,
+        is_estimate=bool(loaded.estimated_prices),
     )
 
 
@@ -115,15 +128,12 @@ def scaled_by(loaded: LoadedSimulation) -> dict[str, str]:
 # ---- numbers ---------------------------------------------------------------------------------------------------------
 
 
-def _values(
-    folder: str, report: RunReport, targets: Mapping[str, str], pods: Pods
-) -> Iterator[tuple[str, float | None]]:
-    """(name, number) of all measures."""
+def _values(folder: str, report: RunReport, targets: Mapping[str, str]) -> Iterator[tuple[str, float | None]]:
+    """(name, number) of the measures of the whole cluster, but for waiting."""
     yield from _costs(report)
     yield from _nodes(report)
     if report.pools:
         yield from stranded(folder, report.reached)
-    yield from _waiting(pods, report)
     yield from _service(report)
     contention = report.contention
     yield "evictions", contention.evictions
@@ -188,21 +198,24 @@ def stranded(folder: str, end: float) -> Iterator[tuple[str, float | None]]:
             yield f"stranded.{resource}", lost / whole
 
 
-def _waiting(pods: Pods, report: RunReport) -> Iterator[tuple[str, float | None]]:
-    """Where no pod had to be made, nobody has waited."""
+def _waiting(
+    pods: Pods, report: RunReport, unborn: list[Wait], placeholders: Collection[str]
+) -> Iterator[tuple[str, float | None]]:
+    """`unborn`: pods that autoscalers held back. Where no pod was needed, nobody has waited."""
     until_ready = pods.until_ready(report.reached).each()
     for name, share in _QUANTILES.items():
-        yield f"waiting.{name}", wait_quantile(until_ready, share) or 0.0
-    if any(wait.is_over for wait in until_ready):
-        for part, seconds in report.waiting.split.items():
-            yield f"waiting.{part}", seconds
+        yield f"waiting.{name}", wait_quantile(until_ready + unborn, share) or 0.0
+    means, ready = pods.split()
+    if ready:
+        yield from zip((f"waiting.{part}" for part in PARTS), means.tolist(), strict=True)
     until_placed = pods.until_placed(report.reached).each()
     for name, share in _QUANTILES.items():
         yield f"pending.{name}", wait_quantile(until_placed, share) or 0.0
+    workloads = [each for each in report.workloads if each.workload not in placeholders]
     yield "neverScheduled", sum(not wait.is_over for wait in until_placed)
-    yield "stuck", pods.stuck(report.reached) + sum(each.never_made for each in report.workloads)
-    yield "unavailable", sum(each.unavailable_seconds for each in report.workloads) / _HOUR
-    yield "neverReady", report.waiting.never_ready
+    yield "stuck", pods.stuck(report.reached) + sum(each.never_made for each in workloads)
+    yield "unavailable", sum(each.unavailable_seconds for each in workloads) / _HOUR
+    yield "neverReady", len(until_ready) - ready
 
 
 def _service(report: RunReport) -> Iterator[tuple[str, float | None]]:
@@ -273,7 +286,7 @@ def _replicas(folder: str, report: RunReport, targets: Mapping[str, str]) -> Ite
     scaled = set(targets.values())
 
     def counts(workload: str) -> bool:
-        return workload in scaled if scaled else workload.partition(" ")[0] in _ENDLESS
+        return workload in scaled if scaled else workload.partition(" ")[0] in LONG_RUNNING
 
     wanted: dict[float, float] = {}
     ready: dict[float, float] = {}
@@ -291,6 +304,6 @@ def _cluster(folder: str, report: RunReport) -> Iterator[RunCurve]:
     columns = ("seconds", "nodes", "cpu_requested", "cpu_used", "cpu_allocatable")
     rows = [[number(cell) for cell in row] for row in read_rows(folder, _CLUSTER, *columns)]
     yield _curve("nodes", "nodes", "nodes", Held.of((row[0], row[1]) for row in rows), report.duration)
-    for name, title, index in (("cpuRequested", "cpu requested", 2), ("cpuUsed", "cpu used", 3)):
+    for name, title, index in (("cpuRequested", "CPU requested", 2), ("cpuUsed", "CPU used", 3)):
         share = Held.of((row[0], row[index] / row[4] if row[4] else 0.0) for row in rows)
         yield _curve(name, title, "share", share, report.duration)

@@ -11,13 +11,16 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
 from stowplan_autoscaling.spec.candidates import Candidate, Goal
 from stowplan_autoscaling.spec.errors import near, some_of
-from stowplan_autoscaling.spec.measures import CURRENCY
+from stowplan_autoscaling.spec.measures import CURRENCY, PER_WORKLOAD, split_metric
 from stowplan_autoscaling.spec.simulation import MAX_SEED
 
 from .cell import Cell
-from .usual_goals import usual_goals
+from .outcomes import outcome_goals
+from .placeholders import LONG_RUNNING
+from .workload_metrics import member_names
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.manifests import Manifest
     from stowplan_scheduler.framework.handle import PluginFactory
 
 
@@ -44,6 +47,11 @@ class Plan:
     def name(self) -> str:
         """metadata.name."""
         return self.first.name
+
+    @property
+    def outcomes(self) -> tuple[Goal, ...]:
+        """The default goals. They are measured, and named in the verdict, beside the user's own too."""
+        return outcome_goals(self.first, self.loaded.values())
 
     @property
     def pools(self) -> set[str]:
@@ -98,10 +106,10 @@ def plan_of(
         )
         for candidate in spec.candidates
     }
-    _check_goals(source, spec.goals, loaded)
+    own = tuple(_checked(source, index, goal, loaded) for index, goal in enumerate(spec.goals))
     _check_currencies(source, loaded)
     baseline = spec.baseline or spec.candidates[0].name
-    goals = spec.goals or usual_goals(loaded[baseline], loaded.values())
+    goals = own or outcome_goals(loaded[baseline], loaded.values())
     if any(goal.measure.unit == CURRENCY for goal in goals):
         _check_free_nodes(source, loaded)
     # Seed by seed, so that what is finished when a run is interrupted can be compared.
@@ -145,14 +153,48 @@ def _free_nodes(loaded: LoadedSimulation) -> dict[str, object]:
     return {node.name: (node.value.get("status") or {}).get("capacity") or {} for node in nodes}
 
 
-def _check_goals(source: str, goals: tuple[Goal, ...], loaded: Mapping[str, LoadedSimulation]) -> None:
-    """A goal about one demand, objective or pool needs a candidate that has it."""
-    for index, goal in enumerate(goals):
-        family, _, member = goal.metric.partition(".")
-        known = _members(family, loaded)
-        if member and known is not None and member not in known:
-            message = f"{goal.metric}: no candidate has {member!r}{near(member, sorted(known))}"
-            raise InputError(source, "", f"spec.goals[{index}].metric", message)
+def _checked(source: str, index: int, goal: Goal, loaded: Mapping[str, LoadedSimulation]) -> Goal:
+    """A goal about one demand, SLO, pool or workload needs a candidate that has it; a workload gets its full name."""
+    family, member = split_metric(goal.metric)
+    if not member:
+        return goal
+    if family in PER_WORKLOAD:
+        workloads = _workloads(family, loaded)
+        known = set(workloads.values())
+        # Also as the tables name it, with its kind, or without its namespace.
+        matches = {
+            full
+            for name, full in workloads.items()
+            if member in {name, name.replace(" ", "/", 1), name.partition(" ")[2], name.rpartition("/")[2]}
+        }
+    else:
+        known = _members(family, loaded) or set()
+        matches = known & {member}
+    if len(matches) == 1:
+        return goal.model_copy(update={"metric": f"{family}.{matches.pop()}"})
+    message = f"no candidate has {member!r}{near(member, sorted(known))}"
+    if matches:
+        message = f"{member!r} is ambiguous: write one of {some_of(sorted(matches))}"
+    raise InputError(source, "", f"spec.goals[{index}].metric", f"{goal.metric}: {message}")
+
+
+def _workloads(family: str, loaded: Mapping[str, LoadedSimulation]) -> dict[str, str]:
+    """The workloads that a family of metrics can be about: their names in it, by their names in the tables."""
+    found: dict[str, str] = {}
+    for each in loaded.values():
+        objects = each.of(*LONG_RUNNING, "DaemonSet", "Job", "CronJob")
+        names = [one.described for one in objects if not _has_workload_owner(one)]
+        names += [f"Job {entry.jobs.namespace}/{entry.name}" for entry in each.spec.demand if entry.jobs is not None]
+        found |= member_names(names)
+    if family in {"replicaHours", "downtime", "autoscalerFailing"}:
+        return {name: full for name, full in found.items() if name.partition(" ")[0] in LONG_RUNNING}
+    return found
+
+
+def _has_workload_owner(manifest: Manifest) -> bool:
+    """The pods of such a ReplicaSet or Job count for its owner."""
+    owners = manifest.value["metadata"].get("ownerReferences") or ()
+    return any(owner.get("kind") in {"Deployment", "CronJob"} for owner in owners)
 
 
 def _members(family: str, loaded: Mapping[str, LoadedSimulation]) -> set[str] | None:

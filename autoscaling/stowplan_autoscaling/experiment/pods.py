@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from array import array
+from collections import defaultdict
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from math import isnan
 from pathlib import Path
@@ -82,13 +84,36 @@ def _until(came: Floats, ended: Floats, since: Floats, end: float) -> Waits:
     return Waits(np.maximum(seconds, 0.0), is_over)
 
 
-def read_pods(folder: Path) -> Pods:
-    """The pods that waited in a run; none if the table is not there. Raises DamagedTableError."""
+def read_pods(folder: Path, without: Collection[str] = ()) -> Pods:
+    """The pods that waited in a run, but for those of some workloads; none if the table is not there.
+
+    Raises DamagedTableError.
+    """
     cells = array("d")
-    rows = read_rows(str(folder), TABLES[PodRecord], "workload", "ready", "ended", *_COLUMNS)
-    for workload, ready, ended, *row in rows:
-        if has_waited(workload, float(ready or ended) if ready or ended else None):
-            cells.extend(float(cell or "nan") for cell in row)
+    for workload, over, row in _rows(folder):
+        if has_waited(workload, over) and workload not in without:
+            cells.extend(row)
+    return _pods(cells)
+
+
+def read_pods_by_workload(folder: Path) -> dict[str, Pods]:
+    """The same for each workload, DaemonSets too; "" has the pods without a controller."""
+    cells: dict[str, array[float]] = defaultdict(lambda: array("d"))
+    for workload, over, row in _rows(folder):
+        if has_waited(workload, over, among=workload):
+            cells[workload].extend(row)
+    return {workload: _pods(own) for workload, own in cells.items()}
+
+
+def _rows(folder: Path) -> Iterator[tuple[str, float | None, list[float]]]:
+    """Of each pod: its workload, when it was ready or else gone, and its _COLUMNS."""
+    for workload, ready, ended, *row in read_rows(
+        str(folder), TABLES[PodRecord], "workload", "ready", "ended", *_COLUMNS
+    ):
+        yield workload, float(ready or ended) if ready or ended else None, [float(cell or "nan") for cell in row]
+
+
+def _pods(cells: array[float]) -> Pods:
     table = np.array(cells, dtype=np.float64).reshape(-1, len(_COLUMNS))
     return Pods(table[:, 0], table[:, 1], table[:, 2], table[:, 3], np.nan_to_num(table[:, len(_TIMES) :]))
 

@@ -9,6 +9,7 @@ from pathlib import Path
 from stowplan_autoscaling.inputs.errors import InputError
 
 from .assembling import report_of, write_comparison
+from .backtest import backtest_of
 from .cell import COMPLETE, FAILED, Cell, finished, folder_of
 from .comparison import COMPARISON_FILE, RUNS_FOLDER, ComparisonReport
 from .executor import Executor, Listener
@@ -55,11 +56,15 @@ def compare(
                 if result.state == FAILED:
                     failures.append(f"{cell}: {result.message}")
     finally:
-        report = report_of(plan, found, stopped)
+        report = report_of(plan, found, stopped, backtest_of(plan.first, _baseline_runs(plan, root, found)))
         write_comparison(report, root)
     if failures:
         raise Failures(failures, report)
     return report
+
+
+def _baseline_runs(plan: Plan, root: str, found: dict[Cell, Measures]) -> list[str]:
+    return [folder_of(cell, root) for cell in plan.cells if cell.candidate == plan.baseline and cell in found]
 
 
 class _Silent:

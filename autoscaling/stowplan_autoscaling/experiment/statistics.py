@@ -1,7 +1,7 @@
 """Numbers over seeds: bands, paired differences with a bootstrap interval, and what they say.
 
-Candidates meet the same luck in a run of the same seed, so differences are taken seed by seed. Quantiles are by linear
-interpolation (type 7).
+Candidates get the same random draws in runs of the same seed, so differences are taken seed by seed. Quantiles
+are by linear interpolation (type 7).
 """
 
 from __future__ import annotations
@@ -24,6 +24,8 @@ FEW: Final = 20
 """With fewer seeds than this a band is from the smallest to the largest."""
 
 _SIGNIFICANT: Final = 0.05
+_LOPSIDED: Final = 0.6
+"""The mean is this share of the mean size where one side adds up to four times the other."""
 _MEDIAN_DEVIATION: Final = 1.25
 """The standard deviation of a median is about this times that of a mean (of a normal distribution: sqrt(pi/2))."""
 
@@ -61,6 +63,8 @@ class Interval(NamedTuple):
 
 def bootstrap_interval(values: Sequence[float]) -> Interval:
     """95 % interval of the median of the values: the quantiles of the medians of resamples, always the same ones."""
+    if min(values) == max(values):
+        return Interval(values[0], values[0])
     sample = np.asarray(values, dtype=np.float64)
     rng = np.random.default_rng(BOOTSTRAP_SEED)
     picks = rng.integers(0, len(sample), size=(RESAMPLES, len(sample)))
@@ -86,11 +90,14 @@ def paired(
     *,
     better: Better,
     tolerance: float,
+    is_rare: bool = False,
 ) -> Difference | None:
     """The difference of a candidate to a baseline; `pairs`: (candidate, baseline) by seed. None without pairs.
 
     It is a difference if the median is beyond the tolerance, its interval leaves out zero, and either all seeds are on
     the same side or the median is at least twice the standard deviation of a median over so many seeds.
+    `is_rare`: the metric counts events such as outages, which most seeds may miss. Then a mean beyond the tolerance
+    is a difference too, if the seeds that point the other way add up to little.
     """
     if not pairs:
         return None
@@ -102,6 +109,8 @@ def paired(
     downs = sum(step < 0 for step in steps)
     chance = sign_chance(ups, downs)
     outcome = _outcome(steps, middle, interval, tolerance, better)
+    if is_rare and outcome == "no difference" and _is_lopsided(steps, tolerance):
+        outcome = "better" if (fmean(steps) > 0) == (better == "higher") else "worse"
     unsure = chance > _SIGNIFICANT if outcome != "no difference" else _reaches_beyond(steps, interval, tolerance)
     return Difference(
         candidate=candidate,
@@ -130,6 +139,10 @@ def _outcome(steps: Sequence[float], middle: float, interval: Interval, toleranc
     if not agree and abs(middle) < 2 * _MEDIAN_DEVIATION * stdev(steps) / sqrt(len(steps)):
         return "no difference"
     return "better" if (middle > 0) == (better == "higher") else "worse"
+
+
+def _is_lopsided(steps: Sequence[float], tolerance: float) -> bool:
+    return abs(fmean(steps)) > max(tolerance, _LOPSIDED * fmean(map(abs, steps)))
 
 
 def _reaches_beyond(steps: Sequence[float], interval: Interval, tolerance: float) -> bool:

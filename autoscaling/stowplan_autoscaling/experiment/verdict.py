@@ -1,85 +1,26 @@
-"""From numbers to a verdict: which candidate is better on which goal, which limits are kept, and which one to take."""
+"""The verdict in words: one sentence with the saving and its price, and one line of evidence per candidate."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Final, Literal
+from typing import Final
 
-from stowplan_autoscaling.spec.candidates import Goal
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.measures import family_of
 
-from .comparison import Band, Difference, GoalOutcome, GoalReport, MetricReport, VerdictReport
-from .wording import against, amount
+from .comparison import Difference, GoalReport, MetricReport, Rank, VerdictReport
+from .goals import Differences, outcome_of
+from .judging import Evidence, Judgement, inconclusive, meets_limits, ranked
+from .outcomes import FOOTPRINT
+from .wording import against, amount, money, share_of
 
-Bands = Mapping[str, Mapping[str, Band]]
-"""By candidate, by metric."""
-
-Differences = Mapping[tuple[str, str, str], Difference]
-"""By candidate, the one it is compared with, and metric."""
-
-_PRICED: Final = ("cost", "costPerMonth", "spotShare")
-_PER_DEMAND: Final = "costPerThousand."
-"""What only runs with prices have numbers for."""
+_BILLS: Final = ("cost", "costPerMonth")
+_PRICED: Final = (*_BILLS, "spotShare", "costPerThousand")
+"""What only runs with prices have values for."""
 
 _MOST_SAME: Final = 10
 _MOST_TOLD: Final = 4
 """So many goals are named in a line, and so many differences each way told: there may be hundreds of services."""
-
-Standing = Literal["better", "worse", "no difference", "baseline", "unknown"]
-
-
-def goal_report(goal: Goal, names: Sequence[str], baseline: str, bands: Bands, differences: Differences) -> GoalReport:
-    """All candidates on one goal."""
-    limit = goal.limit_value
-    outcomes = []
-    for name in names:
-        found = bands[name].get(goal.metric)
-        values = [] if found is None else [value for value in found.values if value is not None]
-        outcomes.append(
-            GoalOutcome(
-                candidate=name,
-                value=None if found is None else found.median,
-                passes=None if limit is None or found is None else _keeps(found.median, limit, goal),
-                seeds_passing=0 if limit is None else sum(_keeps(value, limit, goal) for value in values),
-                against=_standing(name, baseline, goal.metric, differences),
-            )
-        )
-    return GoalReport(
-        metric=goal.metric,
-        limit=limit,
-        tolerance=goal.tolerance,
-        outcomes=tuple(outcomes),
-        best=_best(goal.metric, names, bands, differences),
-    )
-
-
-def _keeps(value: float, limit: float, goal: Goal) -> bool:
-    return value >= limit if goal.measure.better == "higher" else value <= limit
-
-
-def _standing(name: str, baseline: str, metric: str, differences: Differences) -> Standing:
-    if name == baseline:
-        return "baseline"
-    found = differences.get((name, baseline, metric))
-    return "unknown" if found is None else found.outcome
-
-
-def _best(metric: str, names: Sequence[str], bands: Bands, differences: Differences) -> tuple[str, ...]:
-    """Those that no other candidate beats."""
-    with_numbers = [name for name in names if metric in bands[name]]
-    return tuple(
-        name
-        for name in with_numbers
-        if not any(_beats(other, name, metric, differences) for other in with_numbers if other != name)
-    )
-
-
-def _beats(name: str, other: str, metric: str, differences: Differences) -> bool:
-    found = differences.get((name, other, metric))
-    return found is not None and found.outcome == "better"
-
-
-# ---- the verdict -----------------------------------------------------------------------------------------------------
 
 
 def verdict(
@@ -90,180 +31,226 @@ def verdict(
     differences: Differences,
     *,
     has_results: bool,
+    outcomes: Sequence[GoalReport] = (),
+    monthly: float | None = None,
+    is_estimate: bool = False,
 ) -> VerdictReport:
-    """What the goals come to. `has_results`: whether any run is finished."""
-    others = [name for name in names if name != baseline]
-    limited = [goal for goal in goals if goal.limit is not None]
+    """`has_results`: whether any run is finished. For the other arguments see `Evidence`."""
+    has_limits = any(goal.limit is not None for goal in goals)
     if all(outcome.value is None for goal in goals for outcome in goal.outcomes):
         if not has_results:
             return VerdictReport(recommended="", passes=None, summary="There are no results yet.", lines=())
-        return VerdictReport(
-            recommended="", passes=False if limited else None, summary=_unknown(goals, metrics), lines=()
-        )
-    empty = [name for name in names if all(_outcome(goal, name).value is None for goal in goals)]
-    keeping = [name for name in names if all(_outcome(goal, name).passes for goal in limited)]
-    recommended = _recommended(baseline, others, goals, keeping, differences)
-    if empty and recommended in {"", baseline}:
-        return VerdictReport(
-            recommended="",
-            passes=bool(keeping) or None if limited else None,
-            summary=f"No verdict: {', '.join(empty)} {_have(empty)} no results.",
-            lines=tuple(_line(name, baseline, goals, metrics, differences) for name in others if name not in empty),
-        )
+        summary = _unmeasured(goals, metrics)
+        return VerdictReport(recommended="", passes=False if has_limits else None, summary=summary, lines=())
+    evidence = Evidence(
+        names=names,
+        baseline=baseline,
+        goals=goals,
+        outcomes=outcomes,
+        metrics=metrics,
+        differences=differences,
+        monthly=monthly,
+        is_estimate=is_estimate,
+    )
+    ranking = ranked(evidence)
+    empty = [each.name for each in ranking if each.status == "no results"]
+    meeting = [each.name for each in ranking if each.status != "pods missing" and meets_limits(each.name, goals)]
+    if ranking[0].status == "recommended":
+        recommended, summary = ranking[0].name, _use(ranking[0], evidence)
+    elif empty:
+        recommended, summary = "", f"No verdict: {some_of(empty)} {'has' if len(empty) == 1 else 'have'} no results."
+    elif baseline in meeting:
+        recommended, summary = baseline, _keep([each for each in ranking if each.name != baseline], evidence)
+    elif meeting:
+        recommended, summary = "", f"No verdict: {baseline} has no value for a goal with a limit."
+    else:
+        recommended, summary = "", _missed(ranking, evidence)
     return VerdictReport(
         recommended=recommended,
-        passes=bool(keeping) if limited else None,
-        summary=_summary(recommended, baseline, others, goals, keeping, metrics, differences),
-        lines=tuple(_line(name, baseline, goals, metrics, differences) for name in others),
+        passes=None if not has_limits or (empty and not meeting) else bool(meeting),
+        summary=summary,
+        lines=tuple(_line(name, evidence) for name in names if name != baseline and name not in empty),
+        ranking=tuple(Rank(candidate=each.name, status=each.status) for each in ranking),
     )
 
 
-def _unknown(goals: Sequence[GoalReport], metrics: Mapping[str, MetricReport]) -> str:
+def _unmeasured(goals: Sequence[GoalReport], metrics: Mapping[str, MetricReport]) -> str:
     """Why there is nothing to judge although runs are finished."""
     names = ", ".join(metrics[goal.metric].title for goal in goals)
-    if all(goal.metric in _PRICED or goal.metric.startswith(_PER_DEMAND) for goal in goals):
-        return (
-            f"No verdict: {names} cannot be told, as no node has a price (spec.prices.file, or price of a node group)."
-        )
-    return f"No verdict: no run has a number for {names}."
+    if all(family_of(goal.metric) in _PRICED for goal in goals):
+        return f"No verdict: {names} is unknown, as no node has a price (spec.prices.file, or price of a node group)."
+    return f"No verdict: no run has a value for {names}."
 
 
-def _outcome(goal: GoalReport, name: str) -> GoalOutcome:
-    return next(outcome for outcome in goal.outcomes if outcome.candidate == name)
+# ---- the sentence ----------------------------------------------------------------------------------------------------
 
 
-def _be(names: Sequence[str]) -> str:
-    return "is" if len(names) == 1 else "are"
+def _use(best: Judgement, evidence: Evidence) -> str:
+    name, baseline = best.name, evidence.baseline
+    gains = _gains(best, evidence)
+    if not meets_limits(baseline, evidence.goals):
+        gains = f"meets all limits, which {baseline} does not" + f", and {gains}" * bool(gains)
+    price = _losses(name, [*best.losses, *best.price], evidence)
+    if price:
+        return f"Use {name}: it {gains}, but {price}."
+    evictions = evidence.against_baseline(name, "evictions")
+    aside = ""
+    if evictions is not None and evictions.outcome == "worse":
+        aside = f" despite {amount(evictions.median, 'pods')} more eviction{'s' * (evictions.median != 1)}"
+    return f"Use {name}: it {gains}, and no {_what(evidence)} gets worse{aside}."
 
 
-def _have(names: Sequence[str]) -> str:
-    return "has" if len(names) == 1 else "have"
-
-
-def _standings(name: str, goals: Sequence[GoalReport]) -> list[Standing]:
-    """On each goal for which anybody has a number: what nobody has one for tells nothing of nobody."""
-    return [
-        _outcome(goal, name).against for goal in goals if any(outcome.value is not None for outcome in goal.outcomes)
-    ]
-
-
-def _recommended(
-    baseline: str,
-    others: Sequence[str],
-    goals: Sequence[GoalReport],
-    keeping: Sequence[str],
-    differences: Differences,
-) -> str:
-    """The one that is better on a goal and no worse on any, as is known; of several, the one the first goal prefers."""
-    # Where the baseline misses a limit, keeping all of them is what counts.
-    rescues = any(_outcome(goal, baseline).passes is False for goal in goals)
-    found = ""
-    for name in others:
-        standings = _standings(name, goals)
-        improves = "better" in standings and not {"worse", "unknown"} & set(standings)
-        if name in keeping and (improves or rescues) and (not found or _prefers(name, found, goals, differences)):
-            found = name
-    return found or (baseline if baseline in keeping else "")
-
-
-def _prefers(name: str, other: str, goals: Sequence[GoalReport], differences: Differences) -> bool:
-    for goal in goals:
-        if _beats(name, other, goal.metric, differences):
-            return True
-        if _beats(other, name, goal.metric, differences):
-            return False
-    return False
-
-
-def _summary(
-    recommended: str,
-    baseline: str,
-    others: Sequence[str],
-    goals: Sequence[GoalReport],
-    keeping: Sequence[str],
-    metrics: Mapping[str, MetricReport],
-    differences: Differences,
-) -> str:
-    if not recommended and keeping:
-        return f"No verdict: {baseline} has no number for a goal with a limit."
-    if not recommended:
-        return f"No candidate keeps all limits: {_missed([baseline, *others], goals, metrics)}."
+def _keep(others: Sequence[Judgement], evidence: Evidence) -> str:
+    """About the candidate that comes closest; one with a gain says more than one without a difference."""
+    baseline = evidence.baseline
     if not others:
-        return f"{baseline} is the only candidate: there is nothing to compare it with."
-    if recommended != baseline:
-        better = [goal for goal in goals if _outcome(goal, recommended).against == "better"]
-        gains = "; ".join(_told([differences[recommended, baseline, goal.metric] for goal in better], metrics))
-        if baseline not in keeping:
-            gains = f"it keeps all limits, {baseline} does not" + (f"; {gains}" if gains else "")
-        return f"{recommended} is better than {baseline}: {gains}."
-    if all(standing == "no difference" for name in others for standing in _standings(name, goals)):
-        found = [differences.get((name, baseline, goal.metric)) for goal in goals for name in others]
-        unsure = dict.fromkeys(metrics[each.metric].title for each in found if each is not None and each.is_indicative)
-        if unsure:
-            named = some_of(list(unsure), _MOST_SAME)
-            return f"No difference shown: the seeds do not rule one out in {named}; more of them may tell."
-        return f"No difference: no candidate is better or worse than {baseline} on any goal."
-    traded = [name for name in others if {"better", "worse"} <= set(_standings(name, goals))]
-    if traded:
-        text = f"{', '.join(traded)} {_be(traded)} better on one goal and worse on another"
-        return f"Keep {baseline}, or weigh up: {text}."
-    half = [name for name in others if {"better", "unknown"} <= set(_standings(name, goals))]
-    if half:
-        text = f"{', '.join(half)} {_be(half)} better on one goal, and {_have(half)} no number for another"
-        return f"Keep {baseline}: {text}."
-    return f"Keep {baseline}: no candidate that keeps the limits is better on a goal."
+        return f"{baseline} is the only candidate{_monthly(evidence)}."
+    told = [each for each in others if each.status != "no difference"]
+    if not told:
+        return _no_difference(others, evidence)
+    first = next((each for each in told if each.status == "trade-off"), told[0])
+    name, gains = first.name, _gains(first, evidence)
+    if first.status == "inconclusive":
+        found = inconclusive(name, evidence)[0]
+        metric = "cost" if found.metric in _BILLS else evidence.metrics[found.metric].title
+        size, error = share_of(found.share or 0.0), share_of(found.backtest_error or 0.0)
+        change = _bill(name, evidence) if found.metric in _BILLS else ""
+        change = change or f"{'raises' if found.median > 0 else 'cuts'} {metric} by {size}"
+        return f"Inconclusive: {name} {change}, which is within the backtest error of {error}; keep {baseline}."
+    if first.status == "trade-off":
+        losses = _losses(name, first.losses, evidence)
+        return f"Trade-off: {name} {gains}, but {losses}; {baseline} remains the recommendation."
+    objection = _objection(first, evidence)
+    if gains and first.status != "pods missing":
+        return f"Keep {baseline}: {name} {gains}, but {objection}."
+    return f"Keep {baseline}: {name} {objection}."
 
 
-def _missed(names: Sequence[str], goals: Sequence[GoalReport], metrics: Mapping[str, MetricReport]) -> str:
-    texts = []
-    for name in names:
-        for goal in goals:
-            outcome = _outcome(goal, name)
-            if outcome.passes is False and goal.limit is not None and outcome.value is not None:
-                metric = metrics[goal.metric]
-                value, limit = amount(outcome.value, metric.unit), amount(goal.limit, metric.unit)
-                texts.append(f"{name} has {metric.title} {value} (limit {limit})")
-                break
-    return "; ".join(texts) or "there are no numbers for some goals"
+def _objection(found: Judgement, evidence: Evidence) -> str:
+    name = found.name
+    if found.status == "pods missing":
+        return f"leaves pods unable to run, which is no saving: it {_changes(name, found.losses, evidence)}"
+    for goal in evidence.goals:
+        outcome, metric = outcome_of(goal, name), evidence.metrics[goal.metric]
+        if outcome.passes is False:
+            value, limit = (amount(each or 0.0, metric.unit) for each in (outcome.value, goal.limit))
+            return f"has {metric.title} {value} (limit {limit})"
+    if found.losses:
+        return _losses(name, found.losses, evidence)
+    unknown = [goal for goal in evidence.goals if outcome_of(goal, name).against in {"unknown", "baseline"}]
+    return f"cannot be compared on {some_of([evidence.metrics[goal.metric].title for goal in unknown])}"
 
 
-def _line(
-    name: str,
-    baseline: str,
-    goals: Sequence[GoalReport],
-    metrics: Mapping[str, MetricReport],
-    differences: Differences,
-) -> str:
+def _missed(ranking: Sequence[Judgement], evidence: Evidence) -> str:
+    texts = [f"{each.name} {_objection(each, evidence)}" for each in ranking[:2]]
+    more = len(ranking) - len(texts)
+    return f"No candidate meets all limits: {'; '.join(texts)}{f'; and {more} more' * bool(more)}."
+
+
+def _no_difference(others: Sequence[Judgement], evidence: Evidence) -> str:
+    found = (evidence.against_baseline(each.name, goal.metric) for goal in evidence.goals for each in others)
+    unsure = dict.fromkeys(evidence.metrics[each.metric].title for each in found if each and each.is_indicative)
+    if unsure:
+        return f"No difference shown: the seeds do not rule one out in {some_of(list(unsure))}; run more of them."
+    return f"No difference: no candidate is better or worse than {evidence.baseline} on any {_what(evidence)}."
+
+
+def _what(evidence: Evidence) -> str:
+    return "outcome" if evidence.by_outcomes else "goal"
+
+
+def _monthly(evidence: Evidence) -> str:
+    if evidence.monthly is None:
+        return ": there is nothing to compare it with"
+    cost = money(evidence.monthly, evidence.metrics["costPerMonth"].unit)
+    return f": it costs {'an estimated ' * evidence.is_estimate}{cost}/month"
+
+
+def _gains(found: Judgement, evidence: Evidence) -> str:
+    """The saving first; replica-hours only where there is nothing else."""
+    saving = _bill(found.name, evidence, "better")
+    goals = [goal for goal in (*found.repairs, *found.gains) if not (saving and goal.metric in _BILLS)]
+    if evidence.by_outcomes and (saving or len(goals) > 1):
+        goals = [goal for goal in goals if goal.metric != FOOTPRINT]
+    return " and ".join(filter(None, (saving, _changes(found.name, goals, evidence))))
+
+
+def _losses(name: str, goals: Sequence[GoalReport], evidence: Evidence) -> str:
+    cost = _bill(name, evidence, "worse")
+    others = [goal for goal in goals if not (cost and goal.metric in (*_BILLS, FOOTPRINT))]
+    return " and ".join(filter(None, (cost, _changes(name, others, evidence))))
+
+
+def _bill(name: str, evidence: Evidence, outcome: str = "") -> str:
+    """As in "saves 81 USD/month (9.2%)", if the cost has that outcome. A goal on cost sets the tolerance."""
+    monthly = evidence.against_baseline(name, "costPerMonth")
+    metric = next((goal.metric for goal in evidence.goals if goal.metric in _BILLS), "costPerMonth")
+    judged = evidence.against_baseline(name, metric)
+    if monthly is None or judged is None or outcome not in {"", judged.outcome}:
+        return ""
+    size = "an estimated " * evidence.is_estimate + money(abs(monthly.median), evidence.metrics["costPerMonth"].unit)
+    share = "" if monthly.share is None else f" ({share_of(monthly.share)})"
+    return f"saves {size}/month{share}" if monthly.median < 0 else f"costs {size}/month more{share}"
+
+
+def _changes(name: str, goals: Sequence[GoalReport], evidence: Evidence) -> str:
+    """The first family in full, by its largest member; of the others, how many they are."""
+    if not goals:
+        return ""
+    families = list(dict.fromkeys(family_of(goal.metric) for goal in goals))
+    own = [goal for goal in goals if family_of(goal.metric) == families[0]]
+    members = [goal for goal in own if goal.metric != families[0]] or own
+    goal = max(members, key=lambda each: abs(evidence.differences[name, evidence.baseline, each.metric].median))
+    more = len(families) - 1 + len({each.metric for each in members}) - 1
+    return _change(name, goal, evidence) + f" (and {more} more {_what(evidence)}{'s' * (more > 1)})" * bool(more)
+
+
+def _change(name: str, goal: GoalReport, evidence: Evidence) -> str:
+    found, metric = evidence.differences[name, evidence.baseline, goal.metric], evidence.metrics[goal.metric]
+    verb = "raises" if (found.outcome == "better") == (metric.better == "higher") else "cuts"
+    if abs(found.median) <= found.tolerance:
+        return f"{verb} {metric.title} in {max(found.better, found.worse)} of {found.seeds} seeds"
+    if family_of(goal.metric) in {FOOTPRINT, "nodeHours", *_BILLS} and found.share is not None:
+        return f"{verb} {metric.title} by {share_of(found.share)}"
+    before, after = (amount(outcome_of(goal, who).value or 0.0, metric.unit) for who in (evidence.baseline, name))
+    return f"{verb} {metric.title} from {before} to {after}"
+
+
+# ---- the evidence ----------------------------------------------------------------------------------------------------
+
+
+def _line(name: str, evidence: Evidence) -> str:
     """What it is better at, then what it is worse at, then the rest."""
-    found = {goal.metric: differences.get((name, baseline, goal.metric)) for goal in goals}
+    goals, metrics = evidence.goals, evidence.metrics
+    found = {goal.metric: evidence.against_baseline(name, goal.metric) for goal in goals}
+    known = [each for each in found.values() if each is not None]
     texts = []
     for outcome in ("better", "worse"):
-        differing = [each for each in found.values() if each is not None and each.outcome == outcome]
-        texts += _told(differing, metrics, f" {outcome},")
-    for word, is_open in (("no difference in", False), ("no difference shown in", True)):
-        same = [
-            metrics[metric].title
-            for metric, each in found.items()
-            if each is not None and each.outcome == "no difference" and each.is_indicative == is_open
-        ]
-        texts += [f"{word} {some_of(same, _MOST_SAME)}"] if same else []
+        texts += _told([each for each in known if each.outcome == outcome], metrics)
+    same = [each for each in known if each.outcome == "no difference"]
+    tested = [each for each in same if each.backtest_error is None]
+    for words, these in (
+        ("inconclusive (within the backtest error) in", [each for each in same if each not in tested]),
+        ("no difference in", [each for each in tested if not each.is_indicative]),
+        ("no difference shown in", [each for each in tested if each.is_indicative]),
+    ):
+        texts += [f"{words} {some_of([metrics[each.metric].title for each in these], _MOST_SAME)}"] if these else []
     unknown = [metrics[metric].title for metric, each in found.items() if each is None]
     texts += [f"{some_of(unknown, _MOST_SAME)} unknown"] if unknown else []
-    missed = [metrics[goal.metric].title for goal in goals if _outcome(goal, name).passes is False]
-    texts += [f"misses the limit of {', '.join(missed)}"] if missed else []
     for goal in goals:
-        kept, each = _outcome(goal, name), found[goal.metric]
-        if kept.passes and each is not None and kept.seeds_passing < each.seeds:
-            title = metrics[goal.metric].title
-            texts.append(f"keeps the limit of {title} in only {kept.seeds_passing} of {each.seeds} seeds")
+        own, each, title = outcome_of(goal, name), found[goal.metric], metrics[goal.metric].title
+        if own.passes is False:
+            texts.append(f"misses the limit on {title}")
+        elif own.passes and each is not None and own.seeds_passing < each.seeds:
+            texts.append(f"meets the limit on {title} in only {own.seeds_passing} of {each.seeds} seeds")
     return f"{name}: {'; '.join(texts)}."
 
 
-def _told(differences: Sequence[Difference], metrics: Mapping[str, MetricReport], word: str = "") -> list[str]:
-    """Differences of one outcome: the first ones with their figures, after `word`; then the names of the others."""
+def _told(differences: Sequence[Difference], metrics: Mapping[str, MetricReport]) -> list[str]:
+    """Differences of one outcome: the first ones with their figures, then the names of the others."""
     texts = [
-        f"{metrics[each.metric].title}{word} {against(each, metrics[each.metric])}"
-        + " (indicative: too few seeds)" * each.is_indicative
+        f"{metrics[each.metric].title} {against(each, metrics[each.metric])}"
+        + " (too few seeds to be conclusive)" * each.is_indicative
         for each in differences[:_MOST_TOLD]
     ]
     others = [metrics[each.metric].title for each in differences[_MOST_TOLD:]]

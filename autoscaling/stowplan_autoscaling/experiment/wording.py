@@ -11,22 +11,23 @@ _MINUTE: Final = 60
 _HOUR: Final = 3600
 _NINES: Final = 0.99
 """Beyond this share, objectives differ in places that others do not need."""
+_SMALL: Final = 0.01
 _TENFOLD: Final = 10
 _MOST_PLACES: Final = 6
 """As many as numbers of a comparison have."""
 
 
 def amount(value: float, unit: str) -> str:
-    """A value with its unit: "1.3 s", "12.4 %", "USD 51.20", "6"."""
+    """A value with its unit: "1.3 s", "12.4%", "51.20 USD", "6"."""
     match unit:
         case "s":
             return seconds(value)
         case "share" if _NINES < value < 1:
-            return f"{round(100 * value, 3)} %"
+            return f"{round(100 * value, 3)}%"
         case "share":
-            return f"{100 * value:,.1f} %"
+            return f"{100 * value:,.{2 if 0 < value < _SMALL else 1}f}%"
         case "h":
-            return f"{value:,.1f} h"
+            return f"{value:,.{2 if 0 < value < 1 else 1}f} h"
         case "core s":
             return f"{value:,.0f} core s"
         case "/h":
@@ -34,7 +35,18 @@ def amount(value: float, unit: str) -> str:
         case "count" | "pods" | "nodes" | "":
             return _plain(value)
         case _:
-            return f"{unit} {value:,.{_places(value)}f}"
+            return f"{value:,.{_places(value)}f} {unit}"
+
+
+def money(value: float, currency: str) -> str:
+    """An amount for a month, where cents are noise: "1,240 USD", "8.88 USD"."""
+    return f"{value:,.0f} {currency}" if abs(value) >= _TENFOLD else amount(value, currency)
+
+
+def share_of(share: float) -> str:
+    """The size of a relative difference: "9.2%", "85%"."""
+    size = 100 * abs(share)
+    return f"{size:,.{0 if size >= _TENFOLD else 1}f}%"
 
 
 def _places(value: float) -> int:
@@ -65,8 +77,8 @@ def step(value: float, unit: str) -> str:
 
 
 def percent(share: float) -> str:
-    """A relative difference: "-19.6 %"."""
-    return f"{100 * share:+,.1f} %"
+    """A relative difference: "-19.6%"."""
+    return f"{100 * share:+,.1f}%"
 
 
 def is_relative(difference: Difference, unit: str) -> bool:
@@ -75,23 +87,22 @@ def is_relative(difference: Difference, unit: str) -> bool:
 
 
 def change(difference: Difference, unit: str) -> str:
-    """As short as it can be: "-19.6 %", "+4.6 pp", "+25.4 s"."""
+    """As short as it can be: "-19.6%", "+4.6 pp", "+25.4 s"."""
     if is_relative(difference, unit):
         return percent(difference.share or 0.0)
     return step(difference.median, unit)
 
 
 def against(difference: Difference, metric: MetricReport) -> str:
-    """How much, and how sure: "-19.6 % (-USD 10.20, 95 % from -USD 10.50 to -USD 10.00; 3 of 3 seeds better)"."""
+    """How much, and how sure: "-19.6% (-10.20 USD; 95% CI -10.50 USD to -10.00 USD), lower in 3 of 3 seeds"."""
     unit = metric.unit
-    text = step(difference.median, unit)
-    if is_relative(difference, unit):
-        text = f"{change(difference, unit)} ({text})"
-    if difference.seeds > 1:
-        low, high = step(difference.low, unit), step(difference.high, unit)
-        text += f", 95 % from {low} to {high}"
+    details = [step(difference.median, unit)] if is_relative(difference, unit) else []
+    if difference.seeds > 1 and difference.low != difference.high:
+        details.append(f"95% CI {step(difference.low, unit)} to {step(difference.high, unit)}")
+    text = change(difference, unit) + f" ({'; '.join(details)})" * bool(details)
     most, word = majority(difference)
-    return f"{text}, {most} of {difference.seeds} seeds {word}" if most else text
+    way = "higher" if (word == "better") == (metric.better == "higher") else "lower"
+    return f"{text}, {way} in {most} of {difference.seeds} seeds" if most else text
 
 
 def majority(difference: Difference) -> tuple[int, str]:
@@ -99,6 +110,11 @@ def majority(difference: Difference) -> tuple[int, str]:
     if difference.better == difference.worse:
         return 0, ""
     return max((difference.better, "better"), (difference.worse, "worse"))
+
+
+def counted(number: int, word: str) -> str:
+    """A number of things: "1 seed", "5 seeds"."""
+    return f"{number:,} {word}{'' if number == 1 else 's'}"
 
 
 def _plain(value: float) -> str:

@@ -7,6 +7,8 @@ from typing import Final
 
 from stowplan_autoscaling.experiment import wording
 
+counted: Final = wording.counted
+
 NOTHING: Final = "–"
 """What stands where there is no number."""
 
@@ -34,8 +36,3 @@ def listed(names: Sequence[str], limit: int = 12) -> str:
     if len(names) <= limit:
         return ", ".join(names)
     return f"{', '.join(names[:limit])} and {len(names) - limit:,} more"
-
-
-def counted(number: int, word: str) -> str:
-    """A number of things: one seed, five seeds."""
-    return f"{number:,} {word}{'' if number == 1 else 's'}"

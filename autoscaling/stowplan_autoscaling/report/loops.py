@@ -21,7 +21,7 @@ def build(runs: Sequence[CandidateRuns]) -> Markup:
     return section(
         "loops",
         "Control loops",
-        "Each loop has a clock of its own. One that acts later than what it reacts to changes cannot keep up.",
+        "What each autoscaler measures, how often it runs, and what blocked it.",
         content,
     )
 
@@ -29,7 +29,7 @@ def build(runs: Sequence[CandidateRuns]) -> Markup:
 def _table(loops: Sequence[LoopReport]) -> Child:
     if not loops:
         return tag("p", "No autoscaler of pods or nodes.", class_="empty")
-    head: list[Child] = [
+    head = [
         "loop",
         "looks at",
         "aims at",
@@ -39,7 +39,7 @@ def _table(loops: Sequence[LoopReport]) -> Child:
         "maximum",
         "looked",
         "acted",
-        "stopped by",
+        "blocked by",
     ]
     rows: list[list[Child]] = [
         [

@@ -55,9 +55,9 @@ def json_script(identity: str, json: str) -> Markup:
 
 
 def table(
-    head: Sequence[Child], rows: Sequence[Sequence[Child]], *, label: str, numbers: bool = True, words: int = 1
+    head: Sequence[str], rows: Sequence[Sequence[Child]], *, label: str, numbers: bool = True, words: int = 1
 ) -> Markup:
-    """A table that scrolls by itself where the page is too narrow; the first cell of each row is its heading.
+    """A table whose rows become labelled blocks on a phone; the first cell of each row is its heading.
 
     numbers: cells are short and stand to the right, but for the first `words` columns.
     """
@@ -69,7 +69,10 @@ def table(
         tag(
             "tr",
             tag("th", row[0], scope="row"),
-            [tag("td", cell, class_=side) for cell, side in zip(row[1:], sides[1:], strict=True)],
+            [
+                tag("td", cell, class_=side, data_label=title)
+                for cell, side, title in zip(row[1:], sides[1:], head[1:], strict=True)
+            ],
         )
         for row in rows
     ]

@@ -1,48 +1,51 @@
-"""The section "All metrics": every number with its band over the seeds, and what became better or worse."""
+"""The section "All metrics": every number with its range over the seeds, and what became better or worse."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from stowplan_autoscaling.experiment.comparison import Band, ComparisonReport, Difference, MetricReport
+from stowplan_autoscaling.experiment.answer import listed_metrics
+from stowplan_autoscaling.experiment.comparison import Band, CandidateReport, ComparisonReport, Difference, MetricReport
 from stowplan_autoscaling.experiment.wording import is_relative, percent, step
 
 from .amounts import amount, counted
-from .markup import Child, Markup, chip, scrolling, tag
-from .sections import section
+from .markup import Child, Markup, scrolling, tag
+from .sections import section, side_by_side
 
 
 def build(comparison: ComparisonReport) -> Markup:
     """The section."""
-    against = {
-        (one.candidate, one.metric): one for one in comparison.differences if one.baseline == comparison.baseline
-    }
-    head = tag(
-        "tr", tag("th", "metric", scope="col"), [tag("th", one.name, scope="col") for one in comparison.candidates]
+    kinds = {band.kind for one in comparison.candidates for band in one.metrics.values()}
+    spread = "p5 to p95" if "5-95 %" in kinds else "min to max"
+    return section(
+        "metrics",
+        "All metrics",
+        f"The median over {counted(len(comparison.seeds), 'seed')} ({spread} "
+        f"in brackets); below it the difference to {comparison.baseline}, paired by seed, with its 95% CI. "
+        "Green is better, red is worse, grey is no difference." + " Costs are estimates." * comparison.is_estimate,
+        side_by_side("metrics", comparison, lambda candidates: _table(comparison, candidates)),
     )
+
+
+def _table(comparison: ComparisonReport, candidates: Sequence[CandidateReport]) -> Markup:
+    against = {(one.candidate, one.metric): one for one in comparison.differences}
+    head = tag("tr", tag("th", "metric", scope="col"), [tag("th", one.name, scope="col") for one in candidates])
     body: list[Markup] = []
     group = None
-    width = str(len(comparison.candidates) + 1)
-    for metric in comparison.metrics:
-        bands = [one.metrics.get(metric.name) for one in comparison.candidates]
+    for metric in listed_metrics(comparison):
+        bands = [one.metrics.get(metric.name) for one in candidates]
         if not any(bands):
             continue
         if metric.group != group:
             group = metric.group
-            body.append(tag("tr", tag("th", group, colspan=width, scope="colgroup"), class_="group"))
+            body.append(tag("tr", tag("th", group, colspan=str(len(candidates) + 1), scope="colgroup"), class_="group"))
         cells = [
-            tag("td", _cell(metric, band, against.get((one.name, metric.name))))
-            for one, band in zip(comparison.candidates, bands, strict=True)
+            tag("td", _cell(metric, band, against.get((one.name, metric.name))), data_label=one.name)
+            for one, band in zip(candidates, bands, strict=True)
         ]
         body.append(tag("tr", tag("th", _title(metric), scope="row"), cells))
-    kinds = sorted({band.kind for one in comparison.candidates for band in one.metrics.values()})
-    seeds = counted(len(comparison.seeds), "seed")
-    return section(
-        "metrics",
-        "All metrics",
-        f"The median over {seeds} ({' and '.join(kinds) or 'no band'} in brackets); below it the difference to "
-        f"{comparison.baseline}, paired by seed, with the 95 % interval of its median. No colour: no difference.",
-        scrolling(tag("table", tag("thead", head), tag("tbody", body), class_="numbers metrics"), label="All metrics"),
+    return scrolling(
+        tag("table", tag("thead", head), tag("tbody", body), class_="numbers metrics"), label="All metrics"
     )
 
 
@@ -81,7 +84,9 @@ def difference_words(difference: Difference, unit: str) -> Markup:
         rest, change = [change], percent(difference.share or 0.0)
     low, high = step(difference.low, unit), step(difference.high, unit)
     if low != high:
-        rest.append(f"95 % from {low} to {high}")
+        rest.append(f"95% CI {low} to {high}")
+    if difference.backtest_error is not None:
+        rest.append("inconclusive")
     more = tag("span", f" {', '.join(rest)}", class_="unit") if rest else None
     return tag("span", tag("b", change), more, class_=f"delta {kind_of(difference)}")
 
@@ -89,14 +94,6 @@ def difference_words(difference: Difference, unit: str) -> Markup:
 def kind_of(difference: Difference) -> str:
     """The class of its colour."""
     return {"better": "good", "worse": "bad", "no difference": "same"}[difference.outcome]
-
-
-def outcome_chip(difference: Difference) -> Markup:
-    """The outcome as a word."""
-    words = difference.outcome + (
-        ", indicative" if difference.is_indicative and difference.outcome != "no difference" else ""
-    )
-    return chip(words, kind_of(difference))
 
 
 def metrics_by_name(comparison: ComparisonReport) -> dict[str, MetricReport]:

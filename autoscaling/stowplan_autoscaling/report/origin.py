@@ -14,7 +14,7 @@ from .amounts import listed
 from .markup import Child, Markup, chip, table, tag
 from .sections import section
 
-_INDICATIVE: Final = "“Indicative”: all that there is points one way, but there are too few seeds to be sure."
+_INDICATIVE: Final = "With fewer than six seeds, no difference is conclusive."
 _QUANTILES: Final = (
     "by linear interpolation (type 7); times until something happened by Kaplan–Meier, where pods to which it did "
     "not happen are censored"
@@ -24,22 +24,22 @@ _QUANTILES: Final = (
 def build(comparison: ComparisonReport) -> Markup:
     """The section."""
     origin = comparison.origin
-    same_luck = "the same for all candidates, so that they meet the same luck"
+    same_draws = "the same for all candidates, so that they get the same random draws"
     how = f"{origin.resamples:,} samples, seed {origin.bootstrap_seed}"
     duration = format_duration(round(comparison.duration * 1e9))
     options = f"--seed {comparison.seeds[0]} --seeds {len(comparison.seeds)} --duration {duration}"
     facts: list[tuple[str, Child]] = [
         ("Simulation", comparison.name),
         ("Virtual time", f"{seconds(comparison.duration)} from {comparison.start}"),
-        ("Seeds", f"{listed([str(seed) for seed in comparison.seeds], 40)}: {same_luck}"),
+        ("Seeds", f"{listed([str(seed) for seed in comparison.seeds], 40)}: {same_draws}"),
         ("Stowplan", origin.version),
         ("Behaves as", f"Kubernetes {origin.kubernetes}"),
         ("Drawn with", f"Bokeh {bokeh.__version__}"),
-        ("Made again with", tag("code", f"stowplan compare -f simulation.yaml {options} --results DIR")),
-        ("Bands", _bands(comparison)),
+        ("Reproduce with", tag("code", f"stowplan compare -f simulation.yaml {options} --results DIR")),
+        ("Ranges", _bands(comparison)),
         (
             "Differences",
-            f"candidate minus baseline, paired by seed; intervals of the median by bootstrap ({how}). {_INDICATIVE}",
+            f"candidate minus baseline, paired by seed; 95% CI of the median by bootstrap ({how}). {_INDICATIVE}",
         ),
         ("Quantiles", _QUANTILES),
         ("Not modelled", "network, disks, kernels, and API latency beyond the stated delays"),
@@ -50,11 +50,11 @@ def build(comparison: ComparisonReport) -> Markup:
         for run in one.runs:
             state: Child = chip("complete", "good") if run.is_complete else chip(run.stopped or "missing", "bad")
             rows.append([one.name, str(run.seed), tag("code", run.folder), tag("code", run.digest[:16]), state])
-    head: list[Child] = ["candidate", "seed", "folder", "digest of the inputs", "run"]
+    head = ["candidate", "seed", "directory", "digest of the inputs", "run"]
     return section(
         "origin",
         "How this was made",
-        "The same simulation, seeds and versions give the same bytes, this page included.",
+        "The same simulation, seeds and versions give byte-identical results, this page included.",
         tag("dl", pairs),
         tag("details", tag("summary", f"All {len(rows):,} runs"), table(head, rows, label="Runs", numbers=False)),
     )
@@ -62,5 +62,5 @@ def build(comparison: ComparisonReport) -> Markup:
 
 def _bands(comparison: ComparisonReport) -> str:
     if len(comparison.seeds) >= 20:
-        return "the median over seeds, with the 5 % and the 95 % quantile"
-    return "the median over seeds, with the smallest and the largest (fewer than 20 seeds)"
+        return "the median over seeds, with p5 and p95"
+    return "the median over seeds, with min and max (fewer than 20 seeds)"

@@ -12,14 +12,14 @@ from stowplan_autoscaling.experiment.comparison import ComparisonReport, CurveRe
 from stowplan_autoscaling.experiment.run_tables import Floats
 
 from . import palette
-from .amounts import short
+from .amounts import listed, short
 from .embedding import Documents
 from .figures import Choice, TimeAxis, hover, source, step_area, step_line
 from .markup import Child, key, legend, tag
-from .sections import panel, picker
+from .sections import candidate_keys, panel, picker
 
 _OVERVIEW: Final = ("ready", "pending", "nodes", "cost", "cpuRequested", "cpuUsed")
-_TITLES: Final = {"cpuRequested": "CPU requested, of what nodes have", "cpuUsed": "CPU used, of what nodes have"}
+_TITLES: Final = {"cpuRequested": "CPU requested, share of allocatable", "cpuUsed": "CPU used, share of allocatable"}
 _SHARES: Final = {"cpuRequested": "requested.cpu", "cpuUsed": "used.cpu"}
 """The metric of each curve that is a share."""
 
@@ -46,13 +46,14 @@ def overview(comparison: ComparisonReport, services: Sequence[str], documents: D
         figures.append(_overlay(comparison, axis, [(curves, {})], ""))
         first = next(iter(curves.values()))
         unit = "" if first.unit == "share" else first.unit
+        unit += ", estimated" * (name == "cost" and comparison.is_estimate)
         caption = _share_words(comparison, _SHARES[name]) if name in _SHARES else _overlay_words(curves)
         titles.append((_TITLES.get(name) or first.title.capitalize(), unit, caption))
         controls.append(None)
     if not figures:
         return tag("p", "There are no curves: no run has come to its end.", class_="empty")
     places = documents.add(figures, [f"{title}: {words}" for title, _, words in titles])
-    entries = [key(palette.of(index), one.name, "line") for index, one in enumerate(comparison.candidates)]
+    entries = candidate_keys(comparison)
     if served:
         entries.append(key(palette.OFFERED, "offered", "dashes"))
     panels = [
@@ -73,6 +74,7 @@ def _overlay(
 ) -> figure:
     """A figure of curves, and of others behind them that are drawn once. options: of which the picker shows one."""
     order = [one.name for one in comparison.candidates]
+    colours = palette.of_candidates(comparison)
     every = [curve for pair in options for curves in pair for curve in curves.values()]
     points = max(len(curve.median) for curve in every)
     columns: dict[str, Floats] = {
@@ -95,17 +97,18 @@ def _overlay(
     form = "{0.0%}" if share else "{0,0.[00]}"
     for number, (curves, behind) in enumerate(options):
         choice = Choice(chosen_by, number) if chosen_by else None
-        for name in curves:
+        named = [name for name in curves if colours[name] != palette.OTHERS]
+        for name in named:
             low, high = (f"{part}{number}_{order.index(name)}" for part in ("low", "high"))
-            step_area(made, data, low, high, palette.of(order.index(name)), style="pale", choice=choice)
+            step_area(made, data, low, high, colours[name], style="pale", choice=choice)
         if behind:
             step_line(made, data, f"behind{number}", palette.OFFERED, dash="dashed", choice=choice)
         lines = [
-            step_line(made, data, f"median{number}_{at}", palette.of(at), choice=choice)
-            for at in map(order.index, curves)
+            step_line(made, data, f"median{number}_{order.index(name)}", colours[name], choice=choice)
+            for name in sorted(curves, key=lambda name: name in named)
         ]
         rows = [("offered", f"@behind{number}{form}")] if behind else []
-        for name in curves:
+        for name in named:
             at = f"{number}_{order.index(name)}"
             rows.append((name, f"@median{at}{form} (@low{at}{form} to @high{at}{form})"))
         if lines:
@@ -128,7 +131,7 @@ def _overlay_words(curves: dict[str, CurveReport]) -> str:
     for name, curve in curves.items():
         mean = sum(curve.median) / len(curve.median)
         parts.append(f"{name} {short(mean, curve.unit)}")
-    return "mean over time: " + "; ".join(parts) + "."
+    return f"mean over time: {listed(parts, len(palette.CANDIDATES))}."
 
 
 def _share_words(comparison: ComparisonReport, metric: str) -> str:
@@ -138,4 +141,4 @@ def _share_words(comparison: ComparisonReport, metric: str) -> str:
         for one in comparison.candidates
         if metric in one.metrics
     ]
-    return f"added up over the run: {'; '.join(parts)}."
+    return f"added up over the run: {listed(parts, len(palette.CANDIDATES))}."

@@ -69,12 +69,17 @@ def build(comparison: ComparisonReport, runs: Sequence[CandidateRuns], documents
             tabs("packing", shown, group="candidate"),
         ]
     if len(sizes) > POOLS:
-        content.append(tag("p", f"Of {len(sizes):,} node pools the {POOLS} with most cpu are shown.", class_="note"))
-    content += [_scatter(runs, pools, documents), _pool_table(runs, comparison.currency)]
+        content.append(
+            tag("p", f"Of {len(sizes):,} node pools the {POOLS} with the most CPU are shown.", class_="note")
+        )
+    content += [
+        _scatter(runs, pools, documents),
+        _pool_table(runs, comparison.currency, is_estimate=comparison.is_estimate),
+    ]
     return section(
         "packing",
         "Packing",
-        "What pods request and use of what the nodes have to give. Stranded is what is free on nodes that no typical "
+        "What pods request and use, as a share of allocatable. Stranded is what is free on nodes that no typical "
         "pod fits, because another resource is short.",
         *content,
     )
@@ -117,8 +122,8 @@ def _over_time(comparison: ComparisonReport, these: Series, choices: Sequence[st
             f"{pool_name(choices[0])}: on average {amount(means['requested'], 'share')} requested, "
             f"{amount(means['used'], 'share')} used, {amount(means['stranded'], 'share')} stranded."
         )
-    titles = [f"{resource.capitalize()} of what ready nodes have to give" for resource in ("CPU", "memory")]
-    titles[0] = "CPU of what ready nodes have to give"
+    titles = [f"{resource.capitalize()} as a share of allocatable" for resource in ("CPU", "memory")]
+    titles[0] = "CPU as a share of allocatable"
     places = documents.add(figures, [f"{title}: {said}" for title, said in zip(titles, words, strict=True)])
     entries = legend(
         key(palette.REQUESTED, "requested"),
@@ -158,7 +163,7 @@ def _scatter(runs: Sequence[CandidateRuns], pools: Sequence[str], documents: Doc
             continue
         made = plain(x_range=x_range, y_range=y_range, height=280)
         made.xaxis.formatter = made.yaxis.formatter = NumeralTickFormatter(format="0%")
-        made.xaxis.axis_label, made.yaxis.axis_label = "cpu requested", "memory requested"
+        made.xaxis.axis_label, made.yaxis.axis_label = "CPU requested", "memory requested"
         data = source(
             {
                 "cpu": np.array([dot.cpu for dot in these]),
@@ -168,7 +173,9 @@ def _scatter(runs: Sequence[CandidateRuns], pools: Sequence[str], documents: Doc
                 "hours": np.array([dot.hours for dot in these]),
                 "node": [dot.node for dot in these],
                 "pool": [pool_name(dot.pool) for dot in these],
-                "colour": [palette.of(pools.index(dot.pool)) if dot.pool in pools else palette.GREY for dot in these],
+                "colour": [
+                    palette.of_pool(pools.index(dot.pool)) if dot.pool in pools else palette.GREY for dot in these
+                ],
             }
         )
         dot = made.scatter(
@@ -185,13 +192,16 @@ def _scatter(runs: Sequence[CandidateRuns], pools: Sequence[str], documents: Doc
         return None
     places = documents.add(figures, [f"Nodes of {name}: {said}" for name, said in zip(names, words, strict=True)])
     grid = [panel(name, "", place, said) for name, place, said in zip(names, places, words, strict=True)]
-    entries = [key(palette.of(index), pool_name(pool)) for index, pool in enumerate(pools)]
+    entries = [key(palette.of_pool(index), pool_name(pool)) for index, pool in enumerate(pools)]
     if any(dot.pool not in pools for these in dots.values() for dot in these):
         entries.append(key(palette.GREY, "no pool, or another"))
     limits = f" Of more than {NODES:,} nodes, those that were there longest." if _is_cut(dots, runs) else ""
     return (
         tag("h3", "Each node: mean requests while it was there"),
-        tag("p", f"The larger the dot, the dearer the node; the nearer to the upper right, the fuller it was.{limits}"),
+        tag(
+            "p",
+            f"The larger the dot, the more expensive the node; the nearer the upper right, the fuller it was.{limits}",
+        ),
         legend(*entries),
         tag("div", grid, class_="grid"),
     )
@@ -227,7 +237,7 @@ def _dot(node: NodeReport, life: dict[str, str], end: float) -> _Dot:
 # ---- pools ---------------------------------------------------------------------------------------------------------
 
 
-def _pool_table(runs: Sequence[CandidateRuns], currency: str) -> Child:
+def _pool_table(runs: Sequence[CandidateRuns], currency: str, *, is_estimate: bool) -> Child:
     rows: list[list[Child]] = []
     for one in runs:
         if one.shown is None:
@@ -236,9 +246,9 @@ def _pool_table(runs: Sequence[CandidateRuns], currency: str) -> Child:
             rows.append([f"{one.name}: {pool_name(pool.pool)}", *_pool_cells(pool, currency)])
     if not rows:
         return None
-    head: list[Child] = ["candidate: pool", "nodes: mean (most)", "node hours", "cost"]
+    head = ["candidate: pool", "nodes: mean (max)", "node-hours", "estimated cost" if is_estimate else "cost"]
     head += [f"{resource} {part}" for resource in _RESOURCES for part in ("requested", "used", "stranded")]
-    head.append("came, went")
+    head.append("added, removed")
     return (tag("h3", "Each pool"), table(head, rows, label="Node pools"))
 
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from stowplan_autoscaling.experiment.comparison import ComparisonReport
+
 BLUE: Final = "#2f7fd6"
 ORANGE: Final = "#d2691e"
 GREEN: Final = "#2e9e6b"
@@ -19,19 +21,23 @@ LIGHT_PAGE: Final = "#ffffff"
 DARK_PAGE: Final = "#171b22"
 """The grounds that figures stand on; assets/page.css has the same."""
 
-SERIES: Final = (BLUE, ORANGE, GREEN, PURPLE, TEAL, PINK, OLIVE, BROWN, RED, GREY)
-"""Of candidates and pools, in their order; they repeat after the tenth."""
+CANDIDATES: Final = (BLUE, ORANGE, PURPLE, TEAL, PINK)
+"""Of the baseline and the best candidates. More lines could not be told apart, so the others are all OTHERS."""
+OTHERS: Final = GREY
+POOLS: Final = ("#5b7f95", "#b0802a", "#6f74d8", "#a8628a", "#3f8f8a", "#8a7568", "#78852f", "#84789e")
 
+# Grey is what was asked for, green what was delivered, red what was lost.
 OFFERED: Final = GREY
-SERVED: Final = BLUE
-WANTED: Final = PURPLE
+WANTED: Final = GREY
+REQUESTED: Final = GREY
+RECORDED: Final = GREY
+SERVED: Final = GREEN
 READY: Final = GREEN
-STARTING: Final = TEAL
-PENDING: Final = RED
-COST: Final = BROWN
-REQUESTED: Final = BLUE
 USED: Final = GREEN
+STARTING: Final = OLIVE
+PENDING: Final = RED
 STRANDED: Final = RED
+COST: Final = BROWN
 
 END_REASONS: Final = {
     "Running": BLUE,
@@ -61,6 +67,13 @@ WAITING: Final = {
 """The parts of waiting (results.records.Waiting)."""
 
 
-def of(index: int) -> str:
-    """The colour of the so manieth candidate or pool."""
-    return SERIES[index % len(SERIES)]
+def of_pool(index: int) -> str:
+    """The colour of a pool, by its place."""
+    return POOLS[index % len(POOLS)]
+
+
+def of_candidates(comparison: ComparisonReport) -> dict[str, str]:
+    """By name, the baseline first, then by rank."""
+    ranked = (each.candidate for each in comparison.verdict.ranking)
+    names = dict.fromkeys((comparison.baseline, *ranked, *(one.name for one in comparison.candidates)))
+    return {name: CANDIDATES[place] if place < len(CANDIDATES) else OTHERS for place, name in enumerate(names)}

@@ -26,7 +26,7 @@ from .figures import hover_lines, plain, seconds_axis, source
 from .markup import Child, Markup, key, legend, table, tag
 from .metric_table import band_words, metrics_by_name
 from .runs import CandidateRuns
-from .sections import panel, section
+from .sections import candidate_keys, panel, section
 
 POINTS: Final = 240
 """Of a curve, at equal distances on the logarithmic axis."""
@@ -90,25 +90,25 @@ def build(
         is_read = any(one.runs for one in runs)
         return section("pending", "Pending", "No pod had to wait during the run." if is_read else "No run can be read.")
     places = documents.add(figures, [f"{question.title}: {words}" for question, words in shown])
-    entries = [key(palette.of(index), one.name, "line") for index, one in enumerate(comparison.candidates)]
+    entries = candidate_keys(comparison)
     if limits:
         entries.append(key(palette.GREY, ("limit: ", "; ".join(str(limit) for limit in limits)), "dashes"))
     panels = [
         panel(question.title, question.start, place, words)
         for (question, words), place in zip(shown, places, strict=True)
     ]
-    band = "5 % to 95 % quantile" if len(comparison.seeds) >= FEW else "smallest to largest"
+    band = "p5 to p95" if len(comparison.seeds) >= FEW else "min to max"
     return section(
         "pending",
         "Pending",
-        "How long pods waited, as the share that was through within so long. The further left and up, the better.",
+        "The share of pods that waited at most a given time. Further left and up is better.",
         legend(*entries),
         tag("div", panels, class_="grid wide"),
         _table(comparison),
         tag(
             "p",
             f"Kaplan–Meier: a pod that was removed, or still waits at the end, counts as one that waited longer. "
-            f"Lines are the median over the seeds at each time, bands the {band}.",
+            f"Lines are the median over the seeds at each time, shaded areas span {band}.",
             class_="note",
         ),
     )
@@ -166,19 +166,20 @@ def _figure(
     seconds_axis(made)
     made.yaxis.formatter = NumeralTickFormatter(format="0%")
     lines = []
-    for name in found:
-        index = order.index(name)
-        colour = palette.of(index)
-        made.varea_step(
-            "seconds", f"low{index}", f"high{index}", source=data, step_mode="after", fill_color=colour, fill_alpha=0.18
-        )
+    colours = palette.of_candidates(comparison)
+    named = [name for name in found if colours[name] != palette.OTHERS]
+    for name in sorted(found, key=lambda name: name in named):
+        index, colour = order.index(name), colours[name]
+        if name in named:
+            low, high = f"low{index}", f"high{index}"
+            made.varea_step("seconds", low, high, source=data, step_mode="after", fill_color=colour, fill_alpha=0.18)
         lines.append(made.step("seconds", f"median{index}", source=data, mode="after", line_color=colour, line_width=2))
     for _, limit in goals:
         made.add_layout(
             Span(location=limit, dimension="height", line_color=palette.GREY, line_dash="dashed", line_width=1.5)
         )
     rows = [("within", "@seconds{0.[00]} s")]
-    rows += [(name, f"@median{order.index(name)}{{0.0%}}") for name in found]
+    rows += [(name, f"@median{order.index(name)}{{0.0%}}") for name in named]
     hover_lines(made, lines[0], rows)
     return made
 

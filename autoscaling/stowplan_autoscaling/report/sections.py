@@ -2,10 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import NamedTuple
+from collections.abc import Callable, Sequence
+from typing import Final, NamedTuple
 
-from .markup import Child, Markup, tag
+from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport
+
+from . import palette
+from .markup import Child, Markup, key, tag
+
+BESIDE: Final = 4
+"""So many candidates fit into one table as its columns."""
 
 
 class Tab(NamedTuple):
@@ -62,6 +68,25 @@ def tabs(identity: str, shown: Sequence[Tab], *, group: str) -> Markup:
         )
     strip = tag("div", buttons, role="tablist", aria_label=identity)
     return tag("div", strip, panels, class_="tabs", data_group=group)
+
+
+def side_by_side(
+    identity: str, comparison: ComparisonReport, make: Callable[[Sequence[CandidateReport]], Child]
+) -> Child:
+    """A table with a column for each candidate; of many, a tab for each, with the baseline beside it."""
+    if len(comparison.candidates) <= BESIDE:
+        return make(comparison.candidates)
+    baseline = [one for one in comparison.candidates if one.is_baseline]
+    shown = [Tab(one.name, make([*baseline, one])) for one in comparison.candidates if not one.is_baseline]
+    return tabs(identity, shown, group="candidate")
+
+
+def candidate_keys(comparison: ComparisonReport) -> list[Markup]:
+    """The entries of a legend of candidates."""
+    colours = palette.of_candidates(comparison)
+    named = [key(colour, name, "line") for name, colour in colours.items() if colour != palette.OTHERS]
+    others = len(colours) - len(named)
+    return named + [key(palette.OTHERS, f"{others} ranked lower", "line")] * bool(others)
 
 
 def picker(name: str, title: str, options: Sequence[str]) -> Markup | None:

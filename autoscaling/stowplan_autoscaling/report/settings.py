@@ -7,7 +7,7 @@ from stowplan_autoscaling.experiment.comparison import ComparisonReport, Setting
 from .amounts import listed
 from .markup import Child, Markup, scrolling, table, tag
 from .metric_table import difference_words, kind_of, metrics_by_name, names_of
-from .sections import section
+from .sections import section, side_by_side
 
 
 def build(comparison: ComparisonReport) -> Markup:
@@ -16,18 +16,21 @@ def build(comparison: ComparisonReport) -> Markup:
         "settings",
         "Settings compared",
         "Every setting in which candidates differ; all others are the same.",
-        _settings(comparison),
+        side_by_side(
+            "settings", comparison, lambda candidates: _settings(comparison, [one.name for one in candidates])
+        ),
         _effects(comparison),
     )
 
 
-def _settings(comparison: ComparisonReport) -> Child:
+def _settings(comparison: ComparisonReport, names: list[str]) -> Child:
     if not comparison.settings:
         return tag("p", "The candidates differ in no setting.", class_="empty")
-    names = [one.name for one in comparison.candidates]
-    head: list[Child] = ["setting", *names, "moved"]
+    head = ["setting", *names, "affects"]
     rows: list[list[Child]] = []
     for setting in comparison.settings:
+        if len({setting.values.get(name, "") for name in names}) == 1:
+            continue
         base = setting.values.get(comparison.baseline, "")
         cells: list[Child] = [tag("code", setting.path)]
         for name in names:

@@ -42,27 +42,27 @@ def build(comparison: ComparisonReport, runs: Sequence[CandidateRuns], documents
     """The section."""
     lives = {one.name: _life(comparison, one.shown, documents) for one in runs if one.shown is not None}
     if not any(lives.values()):
-        return section("supply", "Supply of nodes", "No node of a pool came or went.")
-    nothing = tag("p", "No node of a pool came or went.", class_="empty")
+        return section("supply", "Node autoscaling", "No node of a pool was added or removed.")
+    nothing = tag("p", "No node of a pool was added or removed.", class_="empty")
     shown = [Tab(name, life or nothing) for name, life in lives.items()]
     phases = [
-        key(palette.GREY, "asked for", "line"),
-        key(palette.GREY, "launched, boots", "pale"),
+        key(palette.GREY, "requested", "line"),
+        key(palette.GREY, "booting", "pale"),
         key(palette.GREY, "registered, not ready", "hatch"),
-        key(palette.GREY, "takes pods"),
-        key(palette.GREY, "is being emptied", "dots"),
+        key(palette.GREY, "ready"),
+        key(palette.GREY, "draining", "dots"),
     ]
     return section(
         "supply",
-        "Supply of nodes",
-        "A line for each node: from the decision that asked for it to its end. The colour says why it ended.",
+        "Node autoscaling",
+        "A line for each node: from the scale-up decision to its termination. The colour says why it ended.",
         legend(*phases),
         tabs("supply", shown, group="candidate"),
     )
 
 
 _END_WORDS: Final = {
-    "Running": "still there",
+    "Running": "running",
     "Unneeded": "unneeded",
     "Empty": "empty",
     "Underutilized": "underutilized",
@@ -85,14 +85,14 @@ def _life(comparison: ComparisonReport, run: RunFolder, documents: Documents) ->
     began = Counter(row["began"] for row in nodes)
     words = (
         f"{len(nodes):,} nodes ({_counts(began)}); {_counts(ends)}."
-        f" In the order in which they were asked for, {PAGE} on a page."
+        f" In the order in which they were requested, {PAGE} on a page."
         + (f" Shown are the first {NODES:,}." if len(nodes) > NODES else "")
     )
-    (place,) = documents.add([made], [f"Life of nodes: {words}"])
+    (place,) = documents.add([made], [f"Node lifetimes: {words}"])
     colours = [key(colour, _END_WORDS[reason]) for reason, colour in palette.END_REASONS.items() if reason in ends]
     if not ends.keys() <= palette.END_REASONS.keys():
         colours.append(key(palette.GREY, "for another reason"))
-    return (_pager(cut), panel("Life of nodes", "", place, words, legend(*colours)), decisions)
+    return (_pager(cut), panel("Node lifetimes", "", place, words, legend(*colours)), decisions)
 
 
 def _counts(these: Counter[str]) -> str:
@@ -254,5 +254,5 @@ def _decisions(run: RunFolder) -> Child:
         ]
         for loop, pool, reason, stopped in sorted(counts)
     ]
-    head: list[Child] = ["loop", "pool", "reason", "outcome", "times", "nodes", "pods"]
-    return (tag("h3", "Decisions"), table(head, rows, label="Decisions of the supply loop", words=4))
+    head = ["loop", "pool", "reason", "outcome", "times", "nodes", "pods"]
+    return (tag("h3", "Decisions"), table(head, rows, label="Decisions of the node autoscaler", words=4))

@@ -81,7 +81,7 @@ def build(comparison: ComparisonReport, runs: Sequence[CandidateRuns], documents
     seed = next((one.candidate.shown.seed for one in series if one.candidate.shown), None)
     notes = [
         "Drag across a figure to zoom in, double-click to go back; all figures of this page that show time follow.",
-        f"“All candidates” shows the median over the seeds, and a band from {_band_words(comparison)}. "
+        f"“All candidates” shows the median over the seeds, and their range from {_band_words(comparison)}. "
         + ("No run can be read." if seed is None else f"The tab of a candidate shows its run with seed {seed}."),
         _THINNED,
         *choices.notes,
@@ -89,7 +89,7 @@ def build(comparison: ComparisonReport, runs: Sequence[CandidateRuns], documents
     return section(
         "time",
         "Over time",
-        "One clock for everything: a change of demand, the pods that an autoscaler asks for, the nodes that they wait "
+        "On one time axis: a change of demand, the pods that an autoscaler asks for, the nodes that they wait "
         "for, and what those cost.",
         tag("div", time_buttons(), class_="controls"),
         tabs("time", shown, group="candidate"),
@@ -98,7 +98,7 @@ def build(comparison: ComparisonReport, runs: Sequence[CandidateRuns], documents
 
 
 def _band_words(comparison: ComparisonReport) -> str:
-    return "the 5 % to the 95 % quantile" if len(comparison.seeds) >= 20 else "the smallest to the largest"
+    return "p5 to p95" if len(comparison.seeds) >= 20 else "min to max"
 
 
 # ---- one candidate -------------------------------------------------------------------------------------------------
@@ -126,7 +126,7 @@ def _choose(series: Sequence[RunSeries]) -> Choices:
         for found, limit, what, how in (
             (services, SERVICES, "entries of demand", "by what is offered in all"),
             (workloads, WORKLOADS, "workloads", "by replicas at their peak"),
-            (pools, POOLS, "node pools", f"by node hours; the rest are “{OTHER}”"),
+            (pools, POOLS, "node pools", f"by node-hours; the rest are “{OTHER}”"),
         )
         if len(found) > limit
     ]
@@ -184,7 +184,11 @@ def _details(comparison: ComparisonReport, one: RunSeries, choices: Choices, doc
         _demand(axis, one.services, choices),
         _replicas(axis, one.workloads, choices),
         *([_nodes(axis, one.pools, choices)] if choices.pools else []),
-        *(_costs(axis, one.cluster, choices, currency) if choices.rate_top > 0 else []),
+        *(
+            _costs(axis, one.cluster, choices, currency, is_estimate=comparison.is_estimate)
+            if choices.rate_top > 0
+            else []
+        ),
     ]
     places = documents.add([row.figure for row in rows], [f"{row.title}: {row.words}" for row in rows])
     return [
@@ -281,7 +285,7 @@ def _nodes(axis: TimeAxis, these: Series, choices: Choices) -> _Row:
         for index, pool in enumerate(choices.pools):
             amounts = these.total(column, members[pool])
             columns[f"{column}{index}"] = amounts
-            layers.append((f"{column}{index}", palette.of(index), style))
+            layers.append((f"{column}{index}", palette.of_pool(index), style))
             columns[f"level{len(layers)}"] = columns[f"level{len(layers) - 1}"] + amounts
     data = source(columns)
     made = axis.figure(choices.node_top)
@@ -295,7 +299,7 @@ def _nodes(axis: TimeAxis, these: Series, choices: Choices) -> _Row:
     ]
     hover(made, line, rows)
     entries: list[Child] = [
-        key(palette.of(index), f"{pool_name(pool)} ready") for index, pool in enumerate(choices.pools)
+        key(palette.of_pool(index), f"{pool_name(pool)} ready") for index, pool in enumerate(choices.pools)
     ]
     entries += [key(palette.GREY, "starting", "hatch"), key(palette.GREY, "leaving, still paid for", "pale")]
     ready = these.total("ready")
@@ -309,7 +313,7 @@ def pool_name(pool: str) -> str:
     return pool or "no pool"
 
 
-def _costs(axis: TimeAxis, these: Series, choices: Choices, currency: str) -> list[_Row]:
+def _costs(axis: TimeAxis, these: Series, choices: Choices, currency: str, *, is_estimate: bool) -> list[_Row]:
     rate = these.total("cost")
     total = spent(these.times, rate)
     data = source({"time": axis.moments(these.times), "zero": np.zeros(len(rate)), "rate": rate, "spent": total})
@@ -323,5 +327,5 @@ def _costs(axis: TimeAxis, these: Series, choices: Choices, currency: str) -> li
         line = step_line(on, data, column, palette.COST)
         hover(on, line, [(title.lower(), f"@{column}{{0,0.00}}")])
         end = f"{short(float(values[-1]), unit)} at the end" if len(values) else "no rows"
-        made.append(_Row(on, title, unit, f"at most {short(_top(values), unit)}, {end}."))
+        made.append(_Row(on, title, unit + ", estimated" * is_estimate, f"at most {short(_top(values), unit)}, {end}."))
     return made

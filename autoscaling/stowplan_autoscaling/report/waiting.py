@@ -25,10 +25,10 @@ _NEVER: Final = "never ready"
 WORDS: Final = {
     "metric": "until a metric showed the demand",
     "autoscaler": "until the autoscaler decided",
-    "controller": "until the controller made the pod",
+    "controller": "until the controller created the pod",
     "queue": "in the scheduler's queue",
-    "supply": "until there was room or a node was asked for",
-    "node": "until that node took pods",
+    "supply": "until there was room or a node was requested",
+    "node": "until that node was ready",
     "backoff": "in the scheduler's back-off",
     "image": "pulling images",
     "start": "starting containers",
@@ -43,7 +43,7 @@ def build(runs: Sequence[CandidateRuns], pods: Mapping[str, Sequence[Pods]]) -> 
         if not pods[one.name]:
             continue
         every = joined(list(pods[one.name]))
-        for title, share in (("ready pods", 1.0), ("the slowest 5 %", SLOWEST)):
+        for title, share in (("ready pods", 1.0), ("the slowest 5%", SLOWEST)):
             split, count = every.split(share)
             if count:
                 rows.append((one.name, title, split, count))
@@ -61,7 +61,7 @@ def build(runs: Sequence[CandidateRuns], pods: Mapping[str, Sequence[Pods]]) -> 
     longest = max((float(split.sum()) for _, title, split, _ in rows if title != _NEVER), default=0.0)
     entries = legend(*(key(palette.WAITING[part], f"{part}: {WORDS[part]}") for part in PARTS))
     bars = [_bar(name, title, split, count, longest) for name, title, split, count in rows]
-    head: list[Child] = ["candidate", *PARTS, "sum", "pods"]
+    head = ["candidate", *PARTS, "sum", "pods"]
     cells: list[list[Child]] = [
         [
             f"{name}, {title}",

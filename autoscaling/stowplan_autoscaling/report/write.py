@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from stowplan_autoscaling.experiment.answer import heading
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.experiment.pods import read_pods
-from stowplan_autoscaling.experiment.wording import seconds
 from stowplan_autoscaling.results.folder import replace_file
 
-from . import loops, metric_table, origin, packing, pending, settings, supply, timeline, verdict, waiting
-from .amounts import counted
+from . import backtest, loops, metric_table, origin, packing, pending, settings, supply, timeline, verdict, waiting
 from .embedding import Documents
 from .page import page
 from .runs import load_runs
@@ -27,7 +26,7 @@ def write_report(comparison: ComparisonReport, folder: str, path: str) -> None:
 def render(comparison: ComparisonReport, folder: Path) -> str:
     """The page as text."""
     runs = load_runs(comparison, folder)
-    pods = {one.name: [read_pods(run.folder) for run in one.runs] for one in runs}
+    pods = {one.name: [read_pods(run.folder, one.candidate.placeholders) for run in one.runs] for one in runs}
     documents = Documents()
     sections = [
         ("verdict", "Verdict", verdict.build(comparison)),
@@ -35,13 +34,12 @@ def render(comparison: ComparisonReport, folder: Path) -> str:
         ("pending", "Pending", pending.build(comparison, runs, pods, documents)),
         ("waiting", "Why pods waited", waiting.build(runs, pods)),
         ("packing", "Packing", packing.build(comparison, runs, documents)),
-        ("supply", "Supply", supply.build(comparison, runs, documents)),
+        ("supply", "Nodes", supply.build(comparison, runs, documents)),
         ("loops", "Loops", loops.build(runs)),
         ("metrics", "Metrics", metric_table.build(comparison)),
         ("settings", "Settings", settings.build(comparison)),
         ("origin", "Origin", origin.build(comparison)),
     ]
-    names = [one.name for one in comparison.candidates]
-    seeds = counted(len(comparison.seeds), "seed")
-    subtitle = f"{' · '.join(names)} — {seconds(comparison.duration)} of virtual time, {seeds}"
-    return page(f"{comparison.name}: candidates compared", subtitle, sections, documents)
+    if comparison.backtest is not None:
+        sections.insert(1, ("backtest", "Backtest", backtest.build(comparison, comparison.backtest, documents)))
+    return page(f"{comparison.name}: candidates compared", heading(comparison), sections, documents)

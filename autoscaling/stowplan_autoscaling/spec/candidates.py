@@ -104,8 +104,9 @@ class Goal(Part):
     """What counts. The first goal is the most important one."""
 
     metric: str = needed(
-        "What is looked at, as in cost, costPerMonth, waiting.p95, sloMisses, slo.NAME, stranded.cpu: docs/compare.md.",
-        max_length=200,
+        "The metric, as in cost, downtime, slo.NAME, waiting.p95, or waiting.p95.NAMESPACE/NAME for one workload: "
+        "docs/compare.md.",
+        max_length=400,
     )
     limit: AmountText | None = option(
         None, "The budget: a duration (60s) for times, a share (0.99 or 99%) for shares, else a number."

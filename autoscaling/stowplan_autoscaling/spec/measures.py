@@ -1,10 +1,11 @@
 """What runs are compared by: the names that goals can have, their units, and which way is good.
 
-A family (slo.*) has one measure for each objective, demand or pool of the simulation.
+A family (slo.*) has one measure for each SLO, demand, pool or workload of the simulation.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Final, Literal, NamedTuple
 
 from stowplan_autoscaling.inputs.errors import shown
@@ -21,6 +22,19 @@ HIGHER: Final = "higher"
 
 Better = Literal["lower", "higher", ""]
 
+PER_WORKLOAD: Final = (
+    "replicaHours",
+    "downtime",
+    "notRunning",
+    "autoscalerFailing",
+    "capacityWait",
+    "waiting.p95",
+    "pending.p95",
+    "evictions",
+    "oomKills",
+)
+"""Metrics that also exist for each workload, as in downtime.shop/web."""
+
 
 class Measure(NamedTuple):
     """A measure of a run. A name that ends with .* is a family; then {} in the title stands for the member's name."""
@@ -35,7 +49,8 @@ class Measure(NamedTuple):
     @property
     def member_word(self) -> str:
         """What the members of a family are."""
-        return {"slo": "OBJECTIVE", "nodeHours": "POOL"}.get(self.name.partition(".")[0], "DEMAND")
+        family = self.name.removesuffix(".*")
+        return "WORKLOAD" if family in PER_WORKLOAD else {"slo": "SLO", "nodeHours": "POOL"}.get(family, "DEMAND")
 
     def member(self, name: str) -> Measure:
         """The measure of a family for one name."""
@@ -65,38 +80,64 @@ _PARTS: Final = {
     "readiness": "from started to ready",
 }
 
-MEASURES: Final[tuple[Measure, ...]] = (
+_LISTED: Final[tuple[Measure, ...]] = (
     Measure("cost", "cost", _COST, CURRENCY, LOWER, "What the nodes cost over the run, commitments included."),
     Measure("costPerMonth", "cost per month", _COST, CURRENCY, LOWER, "The same for 730 hours."),
     Measure(
         "costPerThousand.*", "cost per 1,000 of {}", _COST, CURRENCY, LOWER, "The cost by what was served of a demand."
     ),
-    Measure("spotShare", "spot share", _COST, SHARE, "", "Share of the cost that went to spot machines."),
+    Measure("spotShare", "spot share", _COST, SHARE, "", "Share of the cost that went to spot instances."),
     Measure("nodeHours", "node-hours", _NODES, "h", LOWER, "Hours of nodes as they are billed, added up."),
     Measure("nodeHours.*", "node-hours of {}", _NODES, "h", LOWER, "The same for one node pool."),
+    Measure(
+        "replicaHours",
+        "replica-hours",
+        _NODES,
+        "h",
+        LOWER,
+        "spec.replicas of Deployments, StatefulSets and ReplicaSets, added up over time.",
+    ),
     Measure("nodes.mean", "nodes, mean", _NODES, "nodes", LOWER, "Mean number of nodes over time."),
     Measure("nodes.peak", "nodes, peak", _NODES, "nodes", LOWER, "Most nodes at a sample."),
     Measure(
         "requested.cpu",
-        "cpu requested",
+        "CPU requested",
         _USE,
         SHARE,
         HIGHER,
         "Requests of pods on nodes, of what is allocatable; both added up over the run.",
     ),
     Measure("requested.memory", "memory requested", _USE, SHARE, HIGHER, "The same for memory."),
-    Measure("used.cpu", "cpu used", _USE, SHARE, HIGHER, "Cpu used by pods, of what is allocatable, in the same way."),
+    Measure("used.cpu", "CPU used", _USE, SHARE, HIGHER, "CPU used by pods, of what is allocatable, in the same way."),
     Measure("used.memory", "memory used", _USE, SHARE, HIGHER, "The same for memory."),
     Measure(
         "stranded.cpu",
-        "cpu stranded",
+        "CPU stranded",
         _USE,
         SHARE,
         LOWER,
-        "Free cpu on nodes that no typical pod fits because memory or pods are short, in the same way.",
+        "Free CPU on nodes that no typical pod fits because memory or pods are short, in the same way.",
     ),
     Measure(
-        "stranded.memory", "memory stranded", _USE, SHARE, LOWER, "The same for memory, where cpu or pods are short."
+        "stranded.memory", "memory stranded", _USE, SHARE, LOWER, "The same for memory, where CPU or pods are short."
+    ),
+    Measure(
+        "capacityWait",
+        "capacity wait",
+        _WAIT,
+        SECONDS,
+        LOWER,
+        "How long work waited for capacity, in the worst workload. Jobs: p95 of the wait for a node. Queue consumers: "
+        "the mean wait of an item. Other workloads: the time in which the autoscaler failed, or held back replicas "
+        "that its metrics called for, for more than 5 minutes on end.",
+    ),
+    Measure(
+        "notRunning",
+        "missing pod-hours",
+        _WAIT,
+        "h",
+        LOWER,
+        "Hours of replicas that were still not ready after 5 minutes, and of Job pods that never got a node.",
     ),
     Measure(
         "waiting.p50",
@@ -105,10 +146,11 @@ MEASURES: Final[tuple[Measure, ...]] = (
         SECONDS,
         LOWER,
         "Half of the pods were ready sooner: from the change of demand, or from their creation without an autoscaler "
-        "(Kaplan-Meier; pods that were never ready count; those of DaemonSets and those ready at the start do not).",
+        "(Kaplan-Meier). Pods that were never ready count, and so do those that an autoscaler held back for more than "
+        "5 minutes; placeholders, DaemonSet pods and pods that were ready at the start do not.",
     ),
-    Measure("waiting.p95", "waiting p95", _WAIT, SECONDS, LOWER, "95 % of the pods were ready sooner."),
-    Measure("waiting.p99", "waiting p99", _WAIT, SECONDS, LOWER, "99 % of the pods were ready sooner."),
+    Measure("waiting.p95", "waiting p95", _WAIT, SECONDS, LOWER, "95% of the pods were ready sooner."),
+    Measure("waiting.p99", "waiting p99", _WAIT, SECONDS, LOWER, "99% of the pods were ready sooner."),
     *(
         Measure(f"waiting.{part}", f"  {part}", _WAIT, SECONDS, LOWER, f"Of that, {text}; mean over ready pods.")
         for part, text in _PARTS.items()
@@ -121,8 +163,8 @@ MEASURES: Final[tuple[Measure, ...]] = (
         LOWER,
         "Half of the pods had a node sooner after their creation (Kaplan-Meier; pods that still wait count).",
     ),
-    Measure("pending.p95", "pending p95", _WAIT, SECONDS, LOWER, "95 % of the pods had a node sooner."),
-    Measure("pending.p99", "pending p99", _WAIT, SECONDS, LOWER, "99 % of the pods had a node sooner."),
+    Measure("pending.p95", "pending p95", _WAIT, SECONDS, LOWER, "95% of the pods had a node sooner."),
+    Measure("pending.p99", "pending p99", _WAIT, SECONDS, LOWER, "99% of the pods had a node sooner."),
     Measure("neverScheduled", "never scheduled", _WAIT, "pods", LOWER, "Pods that had no node by their end."),
     Measure(
         "stuck",
@@ -142,11 +184,19 @@ MEASURES: Final[tuple[Measure, ...]] = (
         "Hours of replicas, daemons among them, that were wanted and not ready for 10 minutes on end or longer.",
     ),
     Measure("neverReady", "never ready", _WAIT, "pods", LOWER, "Pods that were not ready by their end."),
-    Measure("sloMisses", "objectives missed", _SERVICE, "count", LOWER, "Entries of spec.slo that were not met."),
     Measure(
-        "sloMissedTime", "missed for", _SERVICE, SECONDS, LOWER, "How long objectives were missed, added up over all."
+        "downtime",
+        "downtime",
+        _SERVICE,
+        SECONDS,
+        LOWER,
+        "Time in which a workload wanted replicas and none was ready, however short; added up over workloads.",
     ),
-    Measure("slo.*", "{} held", _SERVICE, SHARE, HIGHER, "Share for which an objective held."),
+    Measure("sloMisses", "SLOs missed", _SERVICE, "count", LOWER, "Entries of spec.slo that were not met."),
+    Measure(
+        "sloMissedTime", "time out of SLO", _SERVICE, SECONDS, LOWER, "How long SLOs were missed, added up over all."
+    ),
+    Measure("slo.*", "SLO {}", _SERVICE, SHARE, HIGHER, "Attainment: the share that met the SLO."),
     Measure("unserved", "not served", _SERVICE, SHARE, LOWER, "The largest share of a demand that was not served."),
     Measure(
         "unserved.*",
@@ -161,7 +211,7 @@ MEASURES: Final[tuple[Measure, ...]] = (
         "evictions", "evictions", _RISK, "pods", LOWER, "Pods that were evicted; not daemons of a node that is drained."
     ),
     Measure("preempted", "preempted", _RISK, "pods", LOWER, "Pods that were removed for others of higher priority."),
-    Measure("oomKills", "OOM kills", _RISK, "count", LOWER, "Containers that were killed for memory."),
+    Measure("oomKills", "OOM kills", _RISK, "count", LOWER, "Containers that were OOM-killed."),
     Measure(
         "throttled",
         "throttled",
@@ -187,8 +237,16 @@ MEASURES: Final[tuple[Measure, ...]] = (
         HIGHER,
         "Jobs that were completed in the run; those that arrive as a demand count as served instead.",
     ),
-    Measure("nodesLost", "nodes lost", _RISK, "nodes", LOWER, "Nodes that fell silent."),
-    Measure("interrupted", "spot interruptions", _RISK, "nodes", LOWER, "Nodes that the provider took back."),
+    Measure("nodesLost", "nodes lost", _RISK, "nodes", LOWER, "Nodes that became NotReady."),
+    Measure("interrupted", "spot interruptions", _RISK, "nodes", LOWER, "Spot nodes that the provider reclaimed."),
+    Measure(
+        "autoscalerFailing",
+        "autoscaler failure",
+        _SUPPLY,
+        SECONDS,
+        LOWER,
+        "Time in which an autoscaler could not read its metrics for more than 5 minutes on end; added up over them.",
+    ),
     Measure(
         "underProvisioned",
         "under-provisioned",
@@ -225,26 +283,36 @@ MEASURES: Final[tuple[Measure, ...]] = (
     ),
     Measure(
         "flapping.nodes",
-        "nodes flapping",
+        "node churn",
         _SUPPLY,
         "nodes",
         LOWER,
         "Nodes asked for within 10 minutes after another one of their pool had begun to go.",
     ),
-    Measure("nodesStarted", "nodes started", _SUPPLY, "nodes", "", "Nodes of pools that came during the run."),
-    Measure("nodesEnded", "nodes ended", _SUPPLY, "nodes", "", "Nodes of pools that went."),
+    Measure("nodesStarted", "nodes started", _SUPPLY, "nodes", "", "Nodes of pools that were launched during the run."),
+    Measure("nodesEnded", "nodes ended", _SUPPLY, "nodes", "", "Nodes of pools that were removed."),
     Measure(
         "nodesFailed", "nodes failed", _SUPPLY, "nodes", LOWER, "Nodes of pools that were asked for and never came."
     ),
     Measure("attempts", "attempts", _WORK, "count", "", "Attempts to place a pod."),
-    Measure("unschedulable", "without a node", _WORK, "count", LOWER, "Attempts that found no node."),
+    Measure("unschedulable", "unschedulable", _WORK, "count", LOWER, "Attempts that found no node."),
     Measure("preemptions", "preemptions", _WORK, "count", LOWER, "Attempts that made room by removing pods."),
     Measure("evaluated.mean", "nodes filtered (M)", _WORK, "nodes", "", "Nodes whose filters ran, per attempt."),
-    Measure("evaluated.total", "  in all", _WORK, "nodes", "", "The same over all attempts."),
+    Measure("evaluated.total", "  total", _WORK, "nodes", "", "The same over all attempts."),
     Measure("scored.mean", "nodes scored (K)", _WORK, "nodes", "", "Nodes that were scored, per pod that was placed."),
-    Measure("scored.total", "  in all", _WORK, "nodes", "", "The same over all pods."),
+    Measure("scored.total", "  total", _WORK, "nodes", "", "The same over all pods."),
 )
 
+
+def _with_families() -> Iterator[Measure]:
+    for each in _LISTED:
+        yield each
+        if each.name in PER_WORKLOAD:
+            definition = "The same for one workload, named NAMESPACE/NAME."
+            yield each._replace(name=f"{each.name}.*", title=f"{each.title} of {{}}", definition=definition)
+
+
+MEASURES: Final = tuple(_with_families())
 _BY_NAME: Final = {measure.name: measure for measure in MEASURES}
 
 
@@ -253,9 +321,23 @@ def measure_of(name: str) -> Measure | None:
     found = _BY_NAME.get(name)
     if found is not None:
         return None if name.endswith("*") else found
-    family, dot, member = name.partition(".")
-    found = _BY_NAME.get(f"{family}.*") if dot and member else None
-    return None if found is None else found.member(member)
+    family, member = split_metric(name)
+    return _BY_NAME[f"{family}.*"].member(member) if member else None
+
+
+def split_metric(name: str) -> tuple[str, str]:
+    """The family and the member: "waiting.p95" and "shop/web". The member is "" for a metric of the whole cluster."""
+    parts = name.split(".")
+    for length in (1, 2):
+        family = ".".join(parts[:length])
+        if f"{family}.*" in _BY_NAME:
+            return family, ".".join(parts[length:])
+    return name, ""
+
+
+def family_of(name: str) -> str:
+    """The metric without its member."""
+    return split_metric(name)[0]
 
 
 def measures_text() -> str:

@@ -7,15 +7,17 @@ import click
 from .options import duration as duration_option
 from .options import folder as folder_option
 
+OUTPUTS = ("table", "json", "yaml", "markdown")
 
-@click.command(short_help="which of several settings is better: cost, waiting, risk")
+
+@click.command(short_help="what each candidate saves, and at what price")
 @click.option(
     "-f", "--file", metavar="FILE", required=True,
     help="A Simulation (stowplan.io/v1alpha1) with spec.candidates.",
 )  # fmt: skip
 @click.option(
     "--results", callback=folder_option, metavar="DIR",
-    help="Folder for the results of all runs. Runs that are finished there are not run again. Default: "
+    help="Directory for the results of all runs. Runs that are finished there are not run again. Default: "
     "NAME-comparison, after the simulation.",
 )  # fmt: skip
 @click.option("--seeds", type=click.IntRange(1, 1000), metavar="NUMBER", help="Runs per candidate, not spec.seeds.")
@@ -32,13 +34,17 @@ from .options import folder as folder_option
     "--executor", metavar="ADDRESS",
     help="Run on a Dask cluster, as in dask://host:8786; its workers need Stowplan, and no shared disk.",
 )  # fmt: skip
-@click.option("-o", "--output", type=click.Choice(["table", "json", "yaml"]), default="table", show_default=True)
+@click.option(
+    "-o", "--output", type=click.Choice(OUTPUTS), default="table", show_default=True,
+    help="table: the answer on one screen. markdown: a pull-request comment. json, yaml: the whole comparison.",
+)  # fmt: skip
+@click.option("--details", is_flag=True, help="Print all metrics, curves, settings and findings before the answer.")
 @click.option("--report", metavar="FILE", help="Where the HTML report goes. Default: report.html in the results.")
 @click.option("--no-report", is_flag=True, help="No HTML report.")
 @click.option("--parquet", is_flag=True, help="All tables as Parquet, too (needs pyarrow).")
 @click.option(
     "--require-limits", is_flag=True,
-    help="Exit with 3 if no candidate keeps the limits of all goals: for pipelines.",
+    help="Exit with 3 if no candidate meets the limits of all goals: for pipelines.",
 )  # fmt: skip
 @click.option("-q", "--quiet", is_flag=True, help="No progress and no warnings.")
 @click.pass_context
@@ -52,25 +58,26 @@ def compare(
     jobs: int | None,
     executor: str | None,
     output: str,
+    details: bool,
     report: str | None,
     no_report: bool,
     parquet: bool,
     require_limits: bool,
     quiet: bool,
 ) -> None:
-    """Run each candidate of a Simulation with the same seeds, and say which one is better at what.
+    """Run each candidate of a Simulation with the same seeds, and recommend one.
 
     A candidate changes settings of the simulation: scheduler profile, autoscalers, node pools, requests. All candidates
-    meet the same demand and the same luck, seed by seed, so that differences are theirs. docs/compare.md says how
-    candidates and goals are written.
+    get the same load and the same random draws. The verdict rests on outcomes: cost, work not served, downtime, latency
+    and SLOs, and the wait for capacity. docs/compare.md describes candidates and goals.
 
-    Ctrl-C ends it; what is finished stays, and the same command goes on from there.
+    Ctrl-C stops it; finished runs are kept, and the same command resumes.
 
     \b
     Examples:
       stowplan compare -f examples/bookshop/simulation.yaml
       stowplan compare -f simulation.yaml --seeds 11 --jobs 4 --results out/
-      stowplan compare -f simulation.yaml --duration 2h --no-report -o json
+      stowplan compare -f simulation.yaml --duration 2h --no-report -o markdown
       stowplan compare -f simulation.yaml --executor dask://scheduler:8786
 
     \b
@@ -78,7 +85,7 @@ def compare(
       0  it ran, whatever the verdict
       1  it could not be finished: a run did not settle, a worker died; finished runs are kept
       2  the input or the arguments cannot be used
-      3  with --require-limits: no candidate keeps the limits of all goals
+      3  with --require-limits: no candidate meets the limits of all goals
     """  # noqa: D301 - click looks for the character \b
     from .comparison_run import CompareArguments, run_comparison
 
@@ -97,6 +104,7 @@ def compare(
                 jobs=jobs,
                 executor=executor,
                 output=output,
+                details=details,
                 report=report,
                 with_report=not no_report,
                 parquet=parquet,

@@ -1,4 +1,4 @@
-"""A comparison as tables for a terminal: verdict, goals, all metrics with their bands, curves, settings."""
+"""The details of a comparison for a terminal (--details): evidence, all metrics, curves, settings, all findings."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
+from stowplan_autoscaling.experiment import answer
 from stowplan_autoscaling.experiment.comparison import (
     Band,
     CandidateReport,
@@ -19,9 +20,10 @@ from stowplan_autoscaling.experiment.comparison import (
     MetricReport,
 )
 from stowplan_autoscaling.experiment.wording import amount, change
+from stowplan_autoscaling.one_line import one_line
 
+from .compare_answer import print_answer
 from .console import console_of
-from .run_progress import clock
 from .run_tables import PLAIN_SPARKS, SPARKS, can_print, sparkline
 
 MOST_SETTINGS: Final = 24
@@ -36,48 +38,40 @@ _SHOWN_CURVES: Final = ("replicas", "ready", "pending", "nodes", "cost", "cpuReq
 
 
 def print_comparison(report: ComparisonReport, file: IO[str], root: str, page: str = "") -> None:
-    """The verdict first. `root`: where the results are, `page`: the HTML report, "" for none. NO_COLOR is honoured."""
+    """The details, then the answer. `root`: where the results are, `page`: the HTML report, "" for none."""
     console = console_of(file)
-    console.print(Text(_title(report), style="bold"))
+    console.print(_text(f"{report.name}: {answer.heading(report)}", "bold"))
     for candidate in report.candidates:
         if candidate.description:
-            console.print(Text(f"  {candidate.name}: {candidate.description}", style="dim"))
+            console.print(_text(f"  {candidate.name}: {candidate.description}", "dim"))
     console.print()
-    _print_verdict(report, console)
+    _print_evidence(report, console)
     for chunk in _chunks(report, console.width):
         console.print(_metrics(report, chunk))
     _print_curves(report, console, SPARKS if can_print(file, SPARKS) else PLAIN_SPARKS)
     _print_settings(report, console)
     for line in _notes(report):
-        console.print(Text(line))
-    # Paths stay whole, to be copied.
-    console.print(Text(f"results: {root}"), soft_wrap=True)
-    if page:
-        console.print(Text(f"report:  {page}"), soft_wrap=True)
+        console.print(_text(line))
+    console.print()
+    print_answer(report, file, root, page)
 
 
-def _title(report: ComparisonReport) -> str:
-    seeds = report.seeds
-    shown = f"seed {seeds[0]}" if len(seeds) == 1 else f"seeds {seeds[0]} to {seeds[-1]}"
-    candidates = f"{len(report.candidates)} candidate{'s' * (len(report.candidates) > 1)}"
-    title = f"{report.name}: {candidates}, {shown}, {clock(report.duration)} each from {report.start}"
-    return title if report.is_complete else f"{title}, not complete"
+def _text(text: str, style: str = "") -> Text:
+    """Anybody's text, with control characters made visible."""
+    return Text(one_line(text), style=style)
 
 
-# ---- the verdict -----------------------------------------------------------------------------------------------------
+# ---- the evidence ----------------------------------------------------------------------------------------------------
 
 
-def _print_verdict(report: ComparisonReport, console: Console) -> None:
-    verdict = report.verdict
-    style = "bold red" if verdict.passes is False else "bold green" if verdict.recommended else "bold"
-    console.print(Text(verdict.summary, style=style))
-    for line in verdict.lines:
-        console.print(Text(f"  {line}"))
+def _print_evidence(report: ComparisonReport, console: Console) -> None:
+    for line in report.verdict.lines:
+        console.print(_text(line))
     limited = [goal for goal in report.goals if goal.limit is not None]
     metrics = {metric.name: metric for metric in report.metrics}
     for goal in limited:
         metric = metrics[goal.metric]
-        text = Text(f"  limit of {metric.title}, {amount(goal.limit or 0.0, metric.unit)}: ")
+        text = _text(f"limit on {metric.title}, {amount(goal.limit or 0.0, metric.unit)}: ")
         parts = [(passes, _limit_text(goal.outcomes, len(report.seeds), passes)) for passes in (True, False, None)]
         for index, (passes, part) in enumerate(part for part in parts if part[1]):
             text.append("; " if index else "")
@@ -86,13 +80,13 @@ def _print_verdict(report: ComparisonReport, console: Console) -> None:
 
 
 def _limit_text(outcomes: Sequence[GoalOutcome], seeds: int, passes: bool | None) -> str:
-    """Who keeps it, and in how many seeds where that is not the same in all of them."""
+    """Who meets it, and in how many seeds where that is not the same in all of them."""
     names = []
     for outcome in outcomes:
         if outcome.passes is passes:
             mixed = passes is not None and outcome.seeds_passing not in {0, seeds}
-            names.append(outcome.candidate + (f" (kept in {outcome.seeds_passing} of {seeds} seeds)" if mixed else ""))
-    word = "kept by" if passes else "missed by" if passes is False else "unknown for"
+            names.append(outcome.candidate + (f" (met in {outcome.seeds_passing} of {seeds} seeds)" if mixed else ""))
+    word = "met by" if passes else "missed by" if passes is False else "unknown for"
     return f"{word} {', '.join(names)}" if names else ""
 
 
@@ -120,7 +114,7 @@ def _metrics(report: ComparisonReport, candidates: Sequence[CandidateReport]) ->
     goals = {goal.metric for goal in report.goals}
     group = ""
     silent = 0
-    for metric in report.metrics:
+    for metric in answer.listed_metrics(report):
         bands = [candidate.metrics.get(metric.name) for candidate in candidates]
         if all(band is None or band.low == band.high == 0 for band in bands) and metric.name not in goals:
             silent += 1
@@ -133,7 +127,7 @@ def _metrics(report: ComparisonReport, candidates: Sequence[CandidateReport]) ->
             for band, candidate in zip(bands, candidates, strict=True)
         ]
         title = f"  {metric.title}"
-        table.add_row(Text(title, style="underline" if metric.name in goals else ""), *cells)
+        table.add_row(_text(title, "underline" if metric.name in goals else ""), *cells)
     if silent:
         table.add_row(Text(f"{silent} more are 0", style="dim"))
     return table
@@ -142,7 +136,7 @@ def _metrics(report: ComparisonReport, candidates: Sequence[CandidateReport]) ->
 def _cell(band: Band | None, metric: MetricReport, difference: Difference | None) -> Text:
     if band is None:
         return Text("-")
-    text = Text(amount(band.median, metric.unit))
+    text = _text(amount(band.median, metric.unit))
     if band.low != band.high:
         text.append(f" [{_bare(band.low, metric.unit)} to {_bare(band.high, metric.unit)}]", style="dim")
     if difference is not None and difference.outcome != "no difference":
@@ -151,9 +145,9 @@ def _cell(band: Band | None, metric: MetricReport, difference: Difference | None
 
 
 def _bare(value: float, unit: str) -> str:
-    """Within a band a unit that is always the same need not be said again."""
-    text = amount(value, unit).removeprefix(f"{unit} ")
-    return text if unit == "s" else text.removesuffix(" %").removesuffix(f" {unit}")
+    """Within a range, a unit that is always the same is not repeated."""
+    text = amount(value, unit)
+    return text if unit == "s" else text.removesuffix("%").removesuffix(f" {unit}")
 
 
 def _change(difference: Difference, metric: MetricReport) -> str:
@@ -166,7 +160,7 @@ def _change(difference: Difference, metric: MetricReport) -> str:
 
 def _print_curves(report: ComparisonReport, console: Console, sparks: str) -> None:
     table = Table(box=SIMPLE_HEAD, pad_edge=False, padding=(0, 1))
-    for name, side in (("over time", "left"), ("", "left"), ("", "left"), ("least", "right"), ("most", "right")):
+    for name, side in (("over time", "left"), ("", "left"), ("", "left"), ("min", "right"), ("max", "right")):
         table.add_column(name, justify="right" if side == "right" else "left", no_wrap=True)
     columns = min(_SPARK_COLUMNS, max(8, console.width - 60))
     baseline = next(candidate for candidate in report.candidates if candidate.is_baseline)
@@ -209,7 +203,7 @@ def _settings(report: ComparisonReport, candidates: Sequence[CandidateReport]) -
     table.add_column("setting", overflow="fold", ratio=3)
     for candidate in candidates:
         table.add_column(candidate.name, overflow="fold", ratio=1)
-    table.add_column("moved", overflow="fold", ratio=1)
+    table.add_column("affects", overflow="fold", ratio=1)
     titles = {metric.name: metric.title for metric in report.metrics}
     for setting in report.settings[:MOST_SETTINGS]:
         moved = ", ".join(titles.get(name, name) for name in setting.mattered)
@@ -217,7 +211,7 @@ def _settings(report: ComparisonReport, candidates: Sequence[CandidateReport]) -
             moved += " (with others)"
         values = [setting.values.get(candidate.name, "") or "-" for candidate in candidates]
         if len(set(values)) > 1:
-            table.add_row(setting.path, *values, moved or "nothing")
+            table.add_row(*map(_text, (setting.path, *values, moved or "nothing")))
     return table
 
 
@@ -226,10 +220,11 @@ def _notes(report: ComparisonReport) -> Iterator[str]:
         for finding in candidate.findings:
             numbers = ", ".join(map(str, finding.seeds))
             yield f"{candidate.name}: {finding.text} (seed{'s' * (len(finding.seeds) > 1)} {numbers})"
+    yield from (f"Assumption: {text}" for text in report.assumptions)
     if len(report.seeds) > 1:
         kinds = {band.kind for candidate in report.candidates for band in candidate.metrics.values()}
-        band = "smallest and largest" if "min-max" in kinds else "5 % and 95 %"
+        band = "min to max" if "min-max" in kinds else "p5 to p95"
         yield (
-            f"Medians over {len(report.seeds)} seeds, in brackets {band}. Below, the difference to {report.baseline}, "
-            "seed by seed, where there is one; ? is not sure with so few seeds."
+            f"Medians over {len(report.seeds)} seeds, in brackets {band}. Below each, the difference to "
+            f"{report.baseline}, paired by seed; ? marks too few seeds to be conclusive."
         )

@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from stowplan_autoscaling.one_line import one_line
+
 from .application import BadInput, Failure, reader_may_leave
 from .documents import print_document
 from .options import check_parquet
@@ -29,22 +31,26 @@ class CompareArguments:
     """What the command line says; None leaves it to the file. `duration` in nanoseconds."""
 
     file: str
-    results: str | None
-    seeds: int | None
-    seed: int | None
-    duration: int | None
-    jobs: int | None
-    executor: str | None
-    output: str
-    report: str | None
-    with_report: bool
-    parquet: bool
-    require_limits: bool
-    quiet: bool
+    results: str | None = None
+    seeds: int | None = None
+    seed: int | None = None
+    duration: int | None = None
+    jobs: int | None = None
+    executor: str | None = None
+    output: str = "table"
+    details: bool = False
+    report: str | None = None
+    with_report: bool = True
+    parquet: bool = False
+    require_limits: bool = False
+    quiet: bool = False
 
 
 def run_comparison(arguments: CompareArguments) -> int:
-    """All of it. Returns the exit code: 0, 3 without a candidate within the limits, or that of a signal."""
+    """Runs what is missing, writes comparison and report, and prints the answer last. Raises BadInput, Failure.
+
+    Returns the exit code: 0, 3 without a candidate within the limits, or that of a signal.
+    """
     from .compare_progress import compare_progress
     from .stopping import stop_on_signals
 
@@ -63,7 +69,7 @@ def run_comparison(arguments: CompareArguments) -> int:
     if failures or not report.is_complete:
         if any(candidate.metrics for candidate in report.candidates) or arguments.output != "table":
             with reader_may_leave():
-                _show(report, arguments.output, root, "")
+                _show(report, arguments, root, "")
         _warn_of_old_page(arguments, root)
         if failures:
             raise Failure(*failures)
@@ -72,9 +78,9 @@ def run_comparison(arguments: CompareArguments) -> int:
     if arguments.parquet:
         _write_parquet(report, root)
     page = _write_report(report, arguments, root)
-    with reader_may_leave():
-        _show(report, arguments.output, root, page)
     _warn_of_old_page(arguments, root)
+    with reader_may_leave():
+        _show(report, arguments, root, page)
     return BELOW_LIMITS if arguments.require_limits and report.verdict.passes is False else 0
 
 
@@ -131,7 +137,7 @@ def _warn(plan: Plan) -> None:
             about.setdefault(warning, []).append(name)
     for warning, names in about.items():
         whose = "" if len(names) == len(plan.loaded) else f"candidate{'s' * (len(names) > 1)} {', '.join(names)}: "
-        click.echo(f"stowplan: warning: {plan.source}: {whose}{warning}", err=True)
+        click.echo(one_line(f"stowplan: warning: {plan.source}: {whose}{warning}"), err=True)
 
 
 def _compared(
@@ -148,7 +154,7 @@ def _compared(
     except Failures as failures:
         return failures.report, failures.lines
     except WorkerLostError as error:
-        raise Failure(f"{error}; finished runs are kept in {root}, the same command goes on from there") from None
+        raise Failure(f"{error}; finished runs are kept in {root}, the same command resumes") from None
     except ExecutorError as error:
         raise Failure(f"--executor: {error}") from None
     except OSError as error:
@@ -158,7 +164,7 @@ def _compared(
 def _kept(report: ComparisonReport, root: str) -> str:
     runs = [run for candidate in report.candidates for run in candidate.runs]
     there = sum(run.is_complete for run in runs)
-    return f"{there} of {len(runs)} runs are finished and kept in {root}; the same command goes on from there"
+    return f"{there} of {len(runs)} runs are finished and kept in {root}; the same command resumes"
 
 
 def _write_parquet(report: ComparisonReport, root: str) -> None:
@@ -208,10 +214,15 @@ def _damage(report: ComparisonReport, root: str) -> str:
     return ""
 
 
-def _show(report: ComparisonReport, output: str, root: str, page: str) -> None:
-    if output == "table":
+def _show(report: ComparisonReport, arguments: CompareArguments, root: str, page: str) -> None:
+    if arguments.output == "table":
+        from .compare_answer import print_answer
         from .compare_tables import print_comparison
 
-        print_comparison(report, sys.stdout, root, page)
-        return
-    print_document(report, output)
+        (print_comparison if arguments.details else print_answer)(report, sys.stdout, root, page)
+    elif arguments.output == "markdown":
+        from stowplan_autoscaling.experiment.markdown import markdown
+
+        click.echo(markdown(report).encode(), nl=False)
+    else:
+        print_document(report, arguments.output)

@@ -1,0 +1,201 @@
+"""The short answer of a comparison, as the terminal, the pull-request comment and the top of the report all show it.
+
+Texts hold users' names as they are: whoever shows them escapes them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from stowplan_autoscaling.results.backtest import Backtest
+from stowplan_autoscaling.results.findings import identity, rank, top
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.measures import split_metric
+
+from .comparison import CandidateReport, ComparisonReport, Difference, Finding, MetricReport
+from .outcomes import HARMS
+from .wording import amount, change, counted, money, percent, seconds
+
+MONTHLY: Final = "costPerMonth"
+CONCLUSIVE_SEEDS: Final = 6
+"""With fewer, even seeds that all agree do so by chance more than one time in twenty."""
+
+_USUAL: Final = ("downtime", "unserved", "slo", "latency", "capacityWait", "replicaHours")
+"""Columns that are shown, as far as there is room, even if all candidates are equal in them."""
+_HEADINGS: Final = {"unserved": "not served", "slo": "SLO", "latency": "latency"}
+_WORST: Final = 2
+
+
+class Column(NamedTuple):
+    """A metric of the ranked table. `member`: the workload, demand or SLO that it is about; for cost, the currency."""
+
+    metric: MetricReport
+    title: str
+    member: str
+
+
+class Figure(NamedTuple):
+    """A cell. `change`: against the baseline, "" for no difference. `outcome`: "better", "worse" or ""."""
+
+    value: str
+    change: str = ""
+    outcome: str = ""
+
+
+class Row(NamedTuple):
+    """A candidate, with one figure for each column."""
+
+    candidate: str
+    status: str
+    figures: list[Figure]
+
+
+class SharedFinding(NamedTuple):
+    """A finding and the candidates that have it; none are named if all have it."""
+
+    candidates: str
+    finding: Finding
+
+
+def heading(report: ComparisonReport) -> str:
+    """What was run."""
+    text = f"{counted(len(report.candidates), 'candidate')}, {counted(len(report.seeds), 'seed')}"
+    return f"{text}, {seconds(report.duration)} from {report.start}" + ", not complete" * (not report.is_complete)
+
+
+def backtest_sentence(backtest: Backtest) -> str:
+    """How well the unchanged cluster was reproduced: in total, and for the worst workloads."""
+
+    def error(share: float | None) -> str:
+        return "none recorded" if share is None else percent(share)
+
+    totals = ", ".join(f"{each.title} {error(each.error)}" for each in backtest.totals)
+    worst = [each for each in backtest.workloads[:_WORST] if each.predicted != each.recorded]
+    names = ", ".join(f"{each.name.partition(' ')[2]} {error(each.error)}" for each in worst)
+    text = f"Backtest over {seconds(backtest.duration)}, predicted against recorded: {totals or 'nothing recorded'}"
+    return text + f"; furthest off: {names}" * bool(worst) + "."
+
+
+def columns(report: ComparisonReport) -> list[Column]:
+    """One for each family of metrics, the most telling first: cost, what differs, the user's goals, the usual ones."""
+    metrics = {each.name: each for each in report.metrics if any(each.name in one.metrics for one in report.candidates)}
+    goals = [goal.metric for goal in report.goals]
+    differing = [each for each in report.differences if each.outcome != "no difference"]
+    decisive = [each for each in differing if each.metric in goals or split_metric(each.metric)[0] in HARMS]
+    decisive.sort(key=lambda each: (each.metric not in goals, each.outcome != "worse"))
+    wanted = [
+        MONTHLY if MONTHLY in metrics else "nodeHours",
+        *(goal.metric for goal in report.goals if goal.limit is not None),
+        *(each.metric for each in decisive),
+        *(goals if len(goals) < len(_USUAL) else ()),
+        *(name for family in _USUAL for name in metrics if split_metric(name)[0] == family),
+    ]
+    chosen: dict[str, str] = {"cost": "cost"}
+    for name in wanted:
+        family = split_metric(name)[0]
+        if name in metrics:
+            chosen.setdefault(family, name)
+    del chosen["cost"]
+    return [_column(metrics[name], metrics) for name in chosen.values()]
+
+
+def _column(metric: MetricReport, metrics: dict[str, MetricReport]) -> Column:
+    family, member = split_metric(metric.name)
+    if family == MONTHLY:
+        return Column(metric, "cost/month", metric.unit)
+    title = _HEADINGS.get(family) or (metrics[family].title if family in metrics else metric.title)
+    return Column(metric, title.strip(), member)
+
+
+def rows(report: ComparisonReport, shown: Sequence[Column]) -> list[Row]:
+    """The best candidate first."""
+    candidates = {each.name: each for each in report.candidates}
+    differences = {(each.candidate, each.metric): each for each in report.differences}
+    # A goal on cost says what counts as a difference in it.
+    judged = "cost" if any(goal.metric == "cost" for goal in report.goals) else MONTHLY
+    return [
+        Row(
+            name,
+            status,
+            [
+                _figure(
+                    candidates[name], metric, differences.get((name, judged if metric.name == MONTHLY else metric.name))
+                )
+                for metric, _, _ in shown
+            ],
+        )
+        for name, status in _ranking(report)
+    ]
+
+
+def _ranking(report: ComparisonReport) -> list[tuple[str, str]]:
+    verdict = report.verdict
+    if verdict.ranking:
+        return [(each.candidate, each.status) for each in verdict.ranking]
+    # An earlier version stored it, or nothing has run.
+    names = sorted((each.name for each in report.candidates), key=lambda name: name != verdict.recommended)
+    statuses = {verdict.recommended: "recommended", report.baseline: "baseline"}
+    return [(name, statuses.get(name, "")) for name in names]
+
+
+def _figure(candidate: CandidateReport, metric: MetricReport, difference: Difference | None) -> Figure:
+    band = candidate.metrics.get(metric.name)
+    if band is None:
+        return Figure("-")
+    value = amount(band.median, metric.unit)
+    if metric.name == MONTHLY:
+        value = money(band.median, metric.unit).removesuffix(f" {metric.unit}")
+    if difference is None or (difference.outcome == "no difference" and difference.backtest_error is None):
+        return Figure(value)
+    if difference.backtest_error is not None:
+        return Figure(value, change(difference, metric.unit))
+    if abs(difference.median) <= difference.tolerance:
+        seeds = max(difference.better, difference.worse)
+        return Figure(value, f"in {seeds} of {difference.seeds} seeds", difference.outcome)
+    return Figure(value, change(difference, metric.unit), difference.outcome)
+
+
+def table_note(report: ComparisonReport) -> str:
+    """What the figures are."""
+    count = len(report.seeds)
+    seeds = "One seed" if count == 1 else f"Medians of {count} seeds"
+    is_few = count < CONCLUSIVE_SEEDS and len(report.candidates) > 1
+    return seeds + " (too few to be conclusive)" * is_few + "." + " Costs are estimates." * report.is_estimate
+
+
+def findings(report: ComparisonReport, most: int | None = None) -> list[SharedFinding]:
+    """Each once, the costliest first. With `most`: those of the baseline and the recommended candidate come first."""
+    first: dict[tuple[str, ...], Finding] = {}
+    names: dict[tuple[str, ...], list[str]] = {}
+    chosen = (report.verdict.recommended, report.baseline)
+    for candidate in sorted(report.candidates, key=lambda each: (each.name != chosen[0], each.name != chosen[1])):
+        for finding in candidate.findings:
+            key = identity(finding) if finding.code else (finding.text,)
+            first.setdefault(key, finding)
+            names.setdefault(key, []).append(candidate.name)
+    whose = {id(finding): names[key] for key, finding in first.items()}
+    found = sorted(first.values(), key=rank)
+    if most is not None:
+        near = [each for each in found if set(chosen) & set(whose[id(each)])]
+        found = [*top(near, most), *top((each for each in found if each not in near), most)][:most]
+    everyone = len(report.candidates)
+    return [SharedFinding("" if len(whose[id(each)]) == everyone else some_of(whose[id(each)]), each) for each in found]
+
+
+def warnings(report: ComparisonReport) -> list[str]:
+    """Each once, with the candidates that it is about unless that is all of them."""
+    about: dict[str, list[str]] = {}
+    for candidate in report.candidates:
+        for text in candidate.warnings:
+            about.setdefault(text, []).append(candidate.name)
+    return [
+        text if len(names) == len(report.candidates) else f"{some_of(names)}: {text}" for text, names in about.items()
+    ]
+
+
+def listed_metrics(report: ComparisonReport) -> list[MetricReport]:
+    """For a table of all metrics: those of single workloads only where they differ, or have a limit."""
+    telling = {each.metric for each in report.differences if each.outcome != "no difference"}
+    telling |= {goal.metric for goal in report.goals if goal.limit is not None}
+    return [each for each in report.metrics if each.name in telling or "/" not in split_metric(each.name)[1]]

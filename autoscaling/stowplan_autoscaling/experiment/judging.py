@@ -1,0 +1,156 @@
+"""Judges each candidate against the baseline, and ranks them. docs/compare.md states the rules."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from functools import cmp_to_key
+from typing import Final, NamedTuple, get_args
+
+from stowplan_autoscaling.spec.measures import family_of
+
+from .comparison import Difference, GoalReport, MetricReport, Status
+from .goals import Differences, beats, outcome_of
+from .outcomes import COSTS, FOOTPRINT, NOT_RUNNING, is_repair
+
+_ORDER: Final[tuple[Status, ...]] = get_args(Status)
+_OWN_GUARDS: Final = frozenset({NOT_RUNNING, "stuck", "unavailable", "neverScheduled"})
+"""With a goal on one of these, the user has said how many pods may be missing."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Evidence:
+    """What a verdict rests on. `outcomes`: the default goals; they are `goals` itself unless the user named others."""
+
+    names: Sequence[str]
+    baseline: str
+    goals: Sequence[GoalReport]
+    outcomes: Sequence[GoalReport]
+    metrics: Mapping[str, MetricReport]
+    differences: Differences
+    monthly: float | None = None
+    """What the baseline costs."""
+    is_estimate: bool = False
+
+    @property
+    def by_outcomes(self) -> bool:
+        """Whether the goals are the default ones."""
+        return self.goals is self.outcomes
+
+    def against_baseline(self, name: str, metric: str) -> Difference | None:
+        """None if one of the two has no value."""
+        return self.differences.get((name, self.baseline, metric))
+
+
+class Judgement(NamedTuple):
+    """A candidate against the baseline. losses: what speaks against it. price: what is worse and does not."""
+
+    name: str
+    status: Status
+    gains: Sequence[GoalReport] = ()
+    losses: Sequence[GoalReport] = ()
+    price: Sequence[GoalReport] = ()
+    repairs: Sequence[GoalReport] = ()
+
+
+def ranked(evidence: Evidence) -> list[Judgement]:
+    """All candidates, the best first."""
+
+    def order(one: Judgement, other: Judgement) -> int:
+        by_class = _ORDER.index(one.status) - _ORDER.index(other.status) or _repaired(other) - _repaired(one)
+        return by_class or _by_goals(one.name, other.name, evidence)
+
+    found = sorted((_judged(name, evidence) for name in evidence.names), key=cmp_to_key(order))
+    if found[0].status == "better":
+        found[0] = found[0]._replace(status="recommended")
+    return found
+
+
+def meets_limits(name: str, goals: Sequence[GoalReport]) -> bool:
+    """Whether it is known to meet all of them."""
+    return all(outcome_of(goal, name).passes for goal in goals if goal.limit is not None)
+
+
+def _repaired(judgement: Judgement) -> int:
+    return len({family_of(goal.metric) for goal in judgement.repairs})
+
+
+def _by_goals(name: str, other: str, evidence: Evidence) -> int:
+    """The first goal on which they differ decides."""
+    for goal in evidence.goals:
+        if beats(name, other, goal.metric, evidence.differences):
+            return -1
+        if beats(other, name, goal.metric, evidence.differences):
+            return 1
+    return 0
+
+
+def _judged(name: str, evidence: Evidence) -> Judgement:
+    goals = evidence.goals
+    if all(outcome_of(goal, name).value is None for goal in goals):
+        return Judgement(name, "no results")
+    misses = any(outcome_of(goal, name).passes is False for goal in goals)
+    if name == evidence.baseline:
+        return Judgement(name, "misses a limit" if misses else "baseline")
+    found = _on_outcomes(name, evidence) if evidence.by_outcomes else _on_own_goals(name, evidence)
+    stopped = [goal for goal in _where(name, evidence.outcomes, "worse") if family_of(goal.metric) == NOT_RUNNING]
+    if stopped and (evidence.by_outcomes or not any(family_of(goal.metric) in _OWN_GUARDS for goal in goals)):
+        return found._replace(status="pods missing", losses=stopped)
+    return found._replace(status="misses a limit" if misses else _status(found, evidence))
+
+
+def _status(found: Judgement, evidence: Evidence) -> Status:
+    name, goals = found.name, evidence.goals
+    if not meets_limits(name, goals):
+        return "unknown"
+    if any(outcome_of(goal, evidence.baseline).passes is False for goal in goals):
+        # Where the baseline misses a limit, meeting all of them is what counts.
+        return "better"
+    if found.losses:
+        return "trade-off" if found.gains else "worse"
+    if any(_is_unknown(goal, name, evidence) for goal in goals):
+        return "unknown"
+    if found.gains:
+        return "better"
+    return "inconclusive" if inconclusive(name, evidence) else "no difference"
+
+
+def _is_unknown(goal: GoalReport, name: str, evidence: Evidence) -> bool:
+    """A baseline that serves nothing has no latency, which says nothing against its repair."""
+    among = [outcome_of(goal, evidence.baseline)] if evidence.by_outcomes else goal.outcomes
+    return outcome_of(goal, name).against == "unknown" and any(each.value is not None for each in among)
+
+
+def inconclusive(name: str, evidence: Evidence) -> list[Difference]:
+    """Its differences on goals that are smaller than the backtest error."""
+    found = (evidence.against_baseline(name, goal.metric) for goal in evidence.goals)
+    return [each for each in found if each is not None and each.backtest_error is not None]
+
+
+def _where(name: str, goals: Sequence[GoalReport], against: str) -> list[GoalReport]:
+    return [goal for goal in goals if outcome_of(goal, name).against == against]
+
+
+def _on_own_goals(name: str, evidence: Evidence) -> Judgement:
+    """Outcomes that get worse and are no goals are named as its price."""
+    goals = evidence.goals
+    named = {goal.metric for goal in goals} | {*COSTS, FOOTPRINT}
+    others = [goal for goal in _where(name, evidence.outcomes, "worse") if goal.metric not in named]
+    return Judgement(name, "unknown", _where(name, goals, "better"), _where(name, goals, "worse"), others)
+
+
+def _on_outcomes(name: str, evidence: Evidence) -> Judgement:
+    gains, losses = (_where(name, evidence.goals, against) for against in ("better", "worse"))
+    may_cost_more = any(each.metric in COSTS and each.median > 0 for each in inconclusive(name, evidence))
+    if may_cost_more or any(goal.metric in COSTS for goal in losses):
+        gains = [goal for goal in gains if goal.metric != FOOTPRINT]
+    repairs = [goal for goal in gains if _is_repair(goal, name, evidence)]
+    # Requests that used to be dropped take time to answer.
+    accepted = {goal.metric.replace("unserved.", "latency.", 1) for goal in repairs} | set(COSTS if repairs else ())
+    price = [goal for goal in losses if goal.metric in accepted or (gains and goal.metric == FOOTPRINT)]
+    return Judgement(name, "unknown", gains, [goal for goal in losses if goal not in price], price, repairs)
+
+
+def _is_repair(goal: GoalReport, name: str, evidence: Evidence) -> bool:
+    before, after = (outcome_of(goal, who).value or 0.0 for who in (evidence.baseline, name))
+    return is_repair(goal.metric, before, after)

@@ -1,0 +1,98 @@
+"""A comparison as a pull-request comment, in GitHub-flavoured Markdown."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from stowplan_autoscaling.one_line import one_line
+
+from . import answer
+from .comparison import ComparisonReport
+
+_COLUMNS: Final = 7
+_ROWS: Final = 25
+_FINDINGS: Final = 5
+_ITEMS: Final = 15
+_LONGEST: Final = 600
+_LARGEST: Final = 60_000
+"""Characters of one text and of the comment; GitHub refuses more than 65,536."""
+
+_MARKUP: Final = re.compile(r"[\\`*_\[\]|~$!#]|^[-+]|(?<=^\d)[.)]")
+_ENTITIES: Final = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;"})
+_LINKED: Final = re.compile(
+    r"(?<=[@#!])(?=\w)|(?<=:)(?=//|[\w+\\-]+:)(?!\d\d:)|(?<=www)(?=\.)|(?<=GH)(?=-\d)", re.IGNORECASE
+)
+"""Within mentions, issue numbers, addresses and emoji names. Hosts find them in the rendered text, so no backslash
+stops that; a zero-width space does."""
+
+
+def markdown(report: ComparisonReport) -> str:
+    """The comment."""
+    parts = [f"### Stowplan: {escaped(report.name)}"]
+    if report.backtest is not None:
+        parts.append(escaped(answer.backtest_sentence(report.backtest)))
+    parts += [f"**{escaped(report.verdict.summary)}**", "\n".join(_table(report))]
+    parts.append(f"{escaped(answer.heading(report))}. {escaped(answer.table_note(report))}")
+    found = [f"{who}: " * bool(who) + each.text for who, each in answer.findings(report, _FINDINGS)]
+    changes = [
+        f"{one.name}: {each.path}: {each.baseline or 'not set'} → {each.value or 'not set'}"
+        for one in report.candidates
+        for each in one.changes
+    ]
+    optional = [
+        *(
+            f"**{title}**\n\n{_list(items)}"
+            for title, items in (("Findings", found), ("Assumptions", report.assumptions))
+            if items
+        ),
+        *(
+            f"<details><summary>{title}</summary>\n\n{_list(items)}\n\n</details>"
+            for title, items in (
+                ("Evidence", report.verdict.lines),
+                ("Changes", changes),
+                ("Warnings", answer.warnings(report)),
+            )
+            if items
+        ),
+    ]
+    for part in optional:
+        if sum(map(len, parts)) + len(part) < _LARGEST:
+            parts.append(part)
+    return "\n\n".join(parts) + "\n"
+
+
+def escaped(text: str) -> str:
+    """Anybody's text as text: no markup, HTML, link, mention or control character comes of it."""
+    text = one_line(text).strip()
+    text = text if len(text) <= _LONGEST else f"{text[:_LONGEST]}..."
+    return _LINKED.sub("&#8203;", _MARKUP.sub(r"\\\g<0>", text.translate(_ENTITIES)))
+
+
+def _list(items: Sequence[str]) -> str:
+    lines = [f"- {escaped(item)}" for item in items[:_ITEMS]]
+    return "\n".join(lines + [f"- and {len(items) - _ITEMS:,} more"] * (len(items) > _ITEMS))
+
+
+def _table(report: ComparisonReport) -> Iterator[str]:
+    columns = answer.columns(report)[:_COLUMNS]
+    titles = [escaped(each.title + f" ({each.member})" * bool(each.member)) for each in columns]
+    yield _row(["candidate", "verdict", *titles])
+    yield _row([":--", ":--", *["--:"] * len(columns)])
+    rows = answer.rows(report, columns)
+    shown = [row for place, row in enumerate(rows) if place < _ROWS or row.candidate == report.baseline]
+    for row in shown:
+        yield _row([escaped(row.candidate), row.status, *map(_cell, row.figures)])
+    if len(shown) < len(rows):
+        yield _row([f"and {len(rows) - len(shown):,} more", "", *[""] * len(columns)])
+
+
+def _cell(figure: answer.Figure) -> str:
+    words = ", ".join(filter(None, (figure.change, "worse" * (figure.outcome == "worse"))))
+    text = escaped(figure.value + f" ({words})" * bool(words)) if figure.value != "-" else "-"
+    return f"**{text}**" if figure.outcome else text
+
+
+def _row(cells: Sequence[str]) -> str:
+    return f"| {' | '.join(cells)} |"

@@ -1,0 +1,129 @@
+"""The metrics of a run that exist per workload, and their totals."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from .pending import Wait, wait_quantile
+from .placeholders import LONG_RUNNING
+from .pods import Pods, read_pods_by_workload
+from .shortfalls import Grid, Shortage, overdue_seconds, read_replicas
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.results.report import RunReport
+
+_HOUR: Final = 3600.0
+_P95: Final = 0.95
+_TOTALS: Final = ("replicaHours", "downtime", "notRunning", "autoscalerFailing")
+
+Entry = tuple[str, str, float]
+"""A metric, a workload as the tables name it ("" for pods without a controller), and the value."""
+
+
+def member_names(workloads: Iterable[str]) -> dict[str, str]:
+    """In a metric, "Deployment shop/web" is shop/web, or Deployment/shop/web if another kind has that name too."""
+    keys = {name: name.partition(" ")[2] for name in workloads}
+    counts = Counter(keys.values())
+    return {name: key if counts[key] == 1 else name.replace(" ", "/", 1) for name, key in keys.items()}
+
+
+def workload_metrics(
+    folder: Path,
+    report: RunReport,
+    loaded: LoadedSimulation,
+    shortages: Mapping[str, Sequence[Shortage]],
+    placeholders: Collection[str],
+) -> dict[str, float]:
+    """By the name of the metric. A workload's value is left out where it is 0, but for its replica-hours."""
+    pods = read_pods_by_workload(folder)
+    entries = [
+        *_counted(report),
+        *_replicas(folder, report.reached, pods),
+        *_waits(report.reached, pods, shortages),
+        *_capacity(report, loaded, shortages),
+    ]
+    members = member_names({name for _, name, _ in entries if name})
+    found: dict[str, float] = defaultdict(float, dict.fromkeys((*_TOTALS, "capacityWait"), 0.0))
+    for metric, name, value in entries:
+        if name in placeholders and metric != "replicaHours":
+            continue
+        if name and (value or metric == "replicaHours"):
+            found[f"{metric}.{members[name]}"] += value
+        if metric in _TOTALS:
+            found[metric] += value
+        elif metric == "capacityWait":
+            found[metric] = max(found[metric], value)
+    return found
+
+
+def _kind(workload: str) -> str:
+    return workload.partition(" ")[0]
+
+
+def _is_batch(workload: str) -> bool:
+    return _kind(workload) not in {*LONG_RUNNING, "DaemonSet"}
+
+
+def _counted(report: RunReport) -> Iterator[Entry]:
+    for each in report.workloads:
+        yield "downtime", each.workload, each.outage_seconds
+        yield "evictions", each.workload, each.evictions
+        yield "oomKills", each.workload, each.oom_kills
+
+
+def _replicas(folder: Path, end: float, pods: Mapping[str, Pods]) -> Iterator[Entry]:
+    grid = Grid(end)
+    for name, replicas in read_replicas(str(folder)).items():
+        if _kind(name) in LONG_RUNNING:
+            yield "replicaHours", name, replicas.wanted.mean(0.0, end) * end / _HOUR
+        if not _is_batch(name):
+            readied = pods[name].ready if name in pods else np.zeros(0)
+            yield "notRunning", name, overdue_seconds(replicas, readied[~np.isnan(readied)], grid) / _HOUR
+    for name, own in pods.items():
+        if _is_batch(name):
+            # A Job that started late has waited; only one that never started did not run.
+            seconds, is_placed = own.until_placed(end)
+            yield "notRunning", name, float(np.maximum(seconds[~is_placed] - grid.grace, 0).sum()) / _HOUR
+
+
+def _waits(end: float, pods: Mapping[str, Pods], shortages: Mapping[str, Sequence[Shortage]]) -> Iterator[Entry]:
+    for name in dict.fromkeys((*pods, *shortages)):
+        waits = never_created(shortages.get(name, ()))
+        if name in pods:
+            waits += pods[name].until_ready(end).each()
+            pending = wait_quantile(pods[name].until_placed(end).each(), _P95) or 0.0
+            yield "pending.p95", name, pending
+            if _is_batch(name):
+                yield "capacityWait", name, pending
+        yield "waiting.p95", name, wait_quantile(waits, _P95) or 0.0
+
+
+def never_created(shortages: Iterable[Shortage]) -> list[Wait]:
+    """The waits of the pods that autoscalers did not create."""
+    return [wait for shortage in shortages for wait in shortage.waits()]
+
+
+def _capacity(
+    report: RunReport, loaded: LoadedSimulation, shortages: Mapping[str, Sequence[Shortage]]
+) -> Iterator[Entry]:
+    """Of services: a queue tells how long its items waited; of the others, only their autoscaler can."""
+    consumers = {entry.name: str(entry.target) for entry in loaded.spec.demand if entry.worker is not None}
+    for service in report.services:
+        if service.demand in consumers and service.offered:
+            # Little's law.
+            yield (
+                "capacityWait",
+                consumers[service.demand],
+                service.queue_length.mean * report.reached / service.offered,
+            )
+    for name, own in shortages.items():
+        yield "autoscalerFailing", name, sum(each.seconds for each in own if each.is_failure)
+        if name not in consumers.values():
+            yield "capacityWait", name, min(sum(each.seconds for each in own), report.reached)

@@ -1,0 +1,73 @@
+"""The section "Backtest": the unchanged cluster as it was predicted, over what was recorded."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import numpy as np
+from bokeh.plotting import figure
+
+from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.experiment.wording import percent
+from stowplan_autoscaling.results.backtest import Backtest, BacktestCurve, BacktestFigure
+
+from . import palette
+from .amounts import NOTHING, amount
+from .embedding import Documents
+from .figures import TimeAxis, hover, source, step_area, step_line
+from .markup import Child, Markup, key, legend, table, tag
+from .sections import panel, section
+
+WORKLOADS: Final = 10
+
+
+def build(comparison: ComparisonReport, backtest: Backtest, documents: Documents) -> Markup:
+    """The section."""
+    axis = TimeAxis(backtest.start, comparison.duration)
+    colour = palette.of_candidates(comparison)[comparison.baseline]
+    figures = {each.name: each for each in (*backtest.totals, *backtest.workloads)}
+    captions = [_caption(figures[curve.name]) for curve in backtest.curves]
+    places = documents.add(
+        [_overlay(curve, axis, backtest.duration, colour) for curve in backtest.curves],
+        [f"{curve.title}: {words}" for curve, words in zip(backtest.curves, captions, strict=True)],
+    )
+    panels = [
+        panel(curve.title, curve.unit, place, words)
+        for curve, place, words in zip(backtest.curves, places, captions, strict=True)
+    ]
+    rows = [_row(each) for each in (*backtest.totals, *backtest.workloads[:WORKLOADS])]
+    return section(
+        "backtest",
+        "Backtest",
+        f"How well the simulation of {comparison.baseline} reproduces what the cluster did: the totals, then the "
+        "replica-hours of the workloads that are furthest off. Differences below the error are inconclusive.",
+        legend(key(palette.RECORDED, "recorded", "pale"), key(colour, f"predicted ({comparison.baseline})", "line")),
+        tag("div", panels, class_="grid wide"),
+        table(["figure", "recorded", "predicted", "error"], rows, label="Backtest"),
+    )
+
+
+def _overlay(curve: BacktestCurve, axis: TimeAxis, duration: float, colour: str) -> figure:
+    recorded, predicted = (np.array([*each, each[-1]], dtype=np.float64) for each in (curve.recorded, curve.predicted))
+    times = axis.moments(np.linspace(0.0, duration, len(recorded), dtype=np.float64))
+    data = source({"time": times, "zero": np.zeros(len(times)), "recorded": recorded, "predicted": predicted})
+    made = axis.figure(max(*curve.recorded, *curve.predicted))
+    step_area(made, data, "zero", "recorded", palette.RECORDED, style="pale")
+    step_line(made, data, "recorded", palette.RECORDED)
+    line = step_line(made, data, "predicted", colour)
+    hover(made, line, [(name, f"@{name}{{0,0.[00]}}") for name in ("recorded", "predicted")])
+    return made
+
+
+def _error(each: BacktestFigure) -> str:
+    return NOTHING if each.error is None else percent(each.error)
+
+
+def _caption(each: BacktestFigure) -> str:
+    return (
+        f"recorded {amount(each.recorded, each.unit)}, predicted {amount(each.predicted, each.unit)} ({_error(each)})"
+    )
+
+
+def _row(each: BacktestFigure) -> list[Child]:
+    return [each.title, amount(each.recorded, each.unit), amount(each.predicted, each.unit), _error(each)]
