@@ -67,7 +67,7 @@ def check_manifest_node(node: Node) -> None:
     for index, taint in enumerate(node.spec.taints):
         field = f"spec.taints[{index}]"
         _check_present(f"{field}.key", taint.key)
-        _check_one_of(f"{field}.effect", taint.effect, _TAINT_EFFECTS)
+        check_one_of(f"{field}.effect", taint.effect, _TAINT_EFFECTS)
 
 
 def check_pod(pod: Pod) -> None:
@@ -112,7 +112,7 @@ def check_manifest_spec(spec: PodSpec, field: str) -> None:
             _check_limits(f"{field}.{name}[{index}].resources", container.resources)
     if spec.resources is not None:
         _check_limits(f"{field}.resources", spec.resources)
-    _check_one_of(f"{field}.preemptionPolicy", spec.preemption_policy or _PREEMPTION[0], _PREEMPTION)
+    check_one_of(f"{field}.preemptionPolicy", spec.preemption_policy or _PREEMPTION[0], _PREEMPTION)
     check_labels(f"{field}.nodeSelector", spec.node_selector)
     _check_tolerations(f"{field}.tolerations", spec)
     _check_spread(f"{field}.topologySpreadConstraints", spec)
@@ -162,13 +162,13 @@ def _check_tolerations(field: str, spec: PodSpec) -> None:
     for index, toleration in enumerate(spec.tolerations):
         path = f"{field}[{index}]"
         operator = toleration.operator or "Equal"
-        _check_one_of(f"{path}.operator", operator, _TOLERATION_OPERATORS)
+        check_one_of(f"{path}.operator", operator, _TOLERATION_OPERATORS)
         if not toleration.key and operator != "Exists":
             raise FieldError(
                 f"{path}.operator", "must be Exists when `key` is empty, which means any key and any value"
             )
         if toleration.effect:
-            _check_one_of(f"{path}.effect", toleration.effect, _TAINT_EFFECTS)
+            check_one_of(f"{path}.effect", toleration.effect, _TAINT_EFFECTS)
 
 
 def _check_spread(field: str, spec: PodSpec) -> None:
@@ -177,11 +177,11 @@ def _check_spread(field: str, spec: PodSpec) -> None:
         if constraint.max_skew <= 0:
             raise FieldError(f"{path}.maxSkew", f"{constraint.max_skew}: must be greater than zero")
         _check_present(f"{path}.topologyKey", constraint.topology_key)
-        _check_one_of(f"{path}.whenUnsatisfiable", constraint.when_unsatisfiable, _UNSATISFIABLE)
+        check_one_of(f"{path}.whenUnsatisfiable", constraint.when_unsatisfiable, _UNSATISFIABLE)
         if constraint.min_domains is not None and constraint.min_domains <= 0:
             raise FieldError(f"{path}.minDomains", f"{constraint.min_domains}: must be greater than zero")
-        _check_one_of(f"{path}.nodeAffinityPolicy", constraint.node_affinity_policy or "Honor", _POLICIES)
-        _check_one_of(f"{path}.nodeTaintsPolicy", constraint.node_taints_policy or "Honor", _POLICIES)
+        check_one_of(f"{path}.nodeAffinityPolicy", constraint.node_affinity_policy or "Honor", _POLICIES)
+        check_one_of(f"{path}.nodeTaintsPolicy", constraint.node_taints_policy or "Honor", _POLICIES)
         check_selector(f"{path}.labelSelector", constraint.label_selector)
 
 
@@ -234,6 +234,7 @@ def _check_present(field: str, text: str) -> None:
         raise FieldError(field, "must be set")
 
 
-def _check_one_of(field: str, text: str, allowed: Collection[str]) -> None:
+def check_one_of(field: str, text: str, allowed: Collection[str]) -> None:
+    """Raises FieldError for a text that is not among those allowed."""
     if text not in allowed:
         raise FieldError(field, f"{shown(text)}: must be one of {', '.join(allowed)}")

@@ -48,6 +48,7 @@ from . import checks, workloads
 from .decode import KINDS, ClusterObject, Head, decode_object, plain, read_head
 from .errors import FieldError, InputError
 from .json_reader import MAX_DEPTH, malformed
+from .storage_checks import check_storage
 
 MAX_PODS: Final = 2_000_000
 """Pods of one workload object, and of the whole input."""
@@ -67,9 +68,6 @@ _MATTERS: Final[Mapping[str, str]] = {
     "LimitRange": "their defaults are not applied",
     "ResourceQuota": "they limit nothing here",
     "RuntimeClass": "their overhead is not added",
-    "PersistentVolumeClaim": "volumes are not modelled",
-    "PersistentVolume": "volumes are not modelled",
-    "StorageClass": "volumes are not modelled",
     "ResourceClaim": "device claims are not modelled",
     "ResourceClaimTemplate": "device claims are not modelled",
     "ResourceSlice": "device claims are not modelled",
@@ -258,6 +256,7 @@ class Collector:
         raise InputError(str(place), f"{kind} {key}", "metadata.name", message)
 
     def _check(self, obj: ClusterObject, *, dumped: bool) -> None:
+        check_storage(obj)
         match obj:
             case Node():
                 checks.check_node(obj)

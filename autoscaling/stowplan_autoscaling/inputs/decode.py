@@ -14,42 +14,12 @@ from typing import Any, Final
 
 import msgspec
 
-from stowplan_scheduler.objects import (
-    DEFAULT_NAMESPACE,
-    DaemonSet,
-    Deployment,
-    DeviceClass,
-    Job,
-    Namespace,
-    Node,
-    Pod,
-    PodDisruptionBudget,
-    PriorityClass,
-    ReplicaSet,
-    ReplicationController,
-    ResourceSlice,
-    Service,
-    StatefulSet,
-)
+from stowplan_scheduler import kinds as watched
+from stowplan_scheduler.objects import DEFAULT_NAMESPACE, DaemonSet, Deployment, Job, PriorityClass, ReplicaSet
 
 from .errors import FieldError, shown
 
-ClusterObject = (
-    Node
-    | Pod
-    | Namespace
-    | PriorityClass
-    | Service
-    | ReplicationController
-    | ReplicaSet
-    | StatefulSet
-    | PodDisruptionBudget
-    | DeviceClass
-    | ResourceSlice
-    | Deployment
-    | DaemonSet
-    | Job
-)
+ClusterObject = watched.ApiObject | Deployment | DaemonSet | Job
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -74,22 +44,15 @@ class Kind:
 
 
 KINDS: Final[Mapping[str, Kind]] = {
-    "Node": Kind(type=Node, namespaced=False),
-    "Pod": Kind(type=Pod),
-    "Namespace": Kind(type=Namespace, namespaced=False),
+    **{
+        kind.name: Kind(type=kind.type, group=kind.group, versions=kind.versions, namespaced=kind.namespaced)
+        for kind in watched.KINDS
+    },
     "PriorityClass": Kind(type=PriorityClass, group="scheduling.k8s.io", namespaced=False),
-    "Service": Kind(type=Service),
-    "ReplicationController": Kind(type=ReplicationController),
     "ReplicaSet": Kind(type=ReplicaSet, group="apps", legacy_group="extensions"),
-    "StatefulSet": Kind(type=StatefulSet, group="apps"),
     "Deployment": Kind(type=Deployment, group="apps", legacy_group="extensions"),
     "DaemonSet": Kind(type=DaemonSet, group="apps", legacy_group="extensions"),
     "Job": Kind(type=Job, group="batch"),
-    "PodDisruptionBudget": Kind(type=PodDisruptionBudget, group="policy"),
-    "DeviceClass": Kind(type=DeviceClass, group="resource.k8s.io", versions=("v1", "v1beta2"), namespaced=False),
-    "ResourceSlice": Kind(
-        type=ResourceSlice, group="resource.k8s.io", versions=("v1", "v1beta2", "v1beta1"), namespaced=False
-    ),
 }
 
 
