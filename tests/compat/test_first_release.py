@@ -1,0 +1,204 @@
+"""Everything that the first release (commit 22ccad4) offered still exists, and everything that it stored still opens.
+
+The JSON files and stored.tar.gz beside this file were recorded from that commit. Never regenerate them.
+"""
+
+from __future__ import annotations
+
+import ast
+import enum
+import gzip
+import importlib
+import inspect
+import json
+import tarfile
+from pathlib import Path
+
+import click
+import pytest
+import yaml
+from click.testing import CliRunner
+
+from stowplan_autoscaling.experiment import read_comparison
+from stowplan_autoscaling.report import write_report
+from stowplan_autoscaling.results import read_summary
+from stowplan_operator.cli import cli
+
+HERE = Path(__file__).resolve().parent
+CRDS = HERE.parents[1] / "crds"
+
+
+@pytest.fixture
+def stored(tmp_path):
+    with tarfile.open(HERE / "stored.tar.gz") as archive:
+        archive.extractall(tmp_path, filter="data")
+    return tmp_path / "stored"
+
+
+# ---- the command line ------------------------------------------------------------------------------------------------
+
+
+def commands() -> dict[str, dict]:
+    """Every command of the installed program, with its options and arguments."""
+    found: dict[str, dict] = {}
+
+    def walk(path: str, command: click.Command, parent: click.Context | None) -> None:
+        context = click.Context(command, parent, **command.context_settings)
+        options, arguments = {}, []
+        for each in command.get_params(context):
+            if isinstance(each, click.Option):
+                for name in (*each.opts, *each.secondary_opts):
+                    options[name] = {
+                        "takes_value": not (each.is_flag or each.count),
+                        "multiple": each.multiple,
+                        "required": each.required,
+                        "choices": [str(choice) for choice in getattr(each.type, "choices", ())],
+                    }
+            else:
+                arguments.append({"name": each.name, "nargs": each.nargs, "required": each.required})
+        found[path] = {"options": options, "arguments": arguments}
+        if isinstance(command, click.Group):
+            for name in command.list_commands(context):
+                walk(f"{path} {name}", command.get_command(context, name), context)
+
+    walk("stowplan", cli, None)
+    return found
+
+
+def test_commands_options_and_arguments_stay():
+    now = commands()
+    for path, old in json.loads((HERE / "cli.json").read_text())["commands"].items():
+        new = now[path]
+        for name, was in old["options"].items():
+            assert _option_problem(was, new["options"].get(name)) == "", f"{path} {name}"
+        for name, option in new["options"].items():
+            assert not option["required"] or old["options"][name]["required"], f"{path} now requires {name}"
+        for was, argument in zip(old["arguments"], new["arguments"][: len(old["arguments"])], strict=True):
+            assert argument["nargs"] in {was["nargs"], -1}, f"{path} {was['name']}"
+
+
+def _option_problem(was: dict, option: dict | None) -> str:
+    if option is None:
+        return "is gone"
+    if option["takes_value"] != was["takes_value"] or (was["multiple"] and not option["multiple"]):
+        return "takes its value in another way"
+    lost = [choice for choice in was["choices"] if option["choices"] and choice not in option["choices"]]
+    return f"no longer takes {', '.join(lost)}" if lost else ""
+
+
+# ---- Python ----------------------------------------------------------------------------------------------------------
+
+
+def parameters(value: object) -> list[str] | None:
+    """Names of the parameters of a function or class; None for all else. Those of enums are Python's, not ours."""
+    if not (inspect.isclass(value) or inspect.isroutine(value)) or isinstance(value, enum.EnumMeta):
+        return None
+    try:
+        found = inspect.signature(value).parameters.values()
+    except (TypeError, ValueError):
+        return None
+    return [each.name for each in found if each.kind not in {each.VAR_POSITIONAL, each.VAR_KEYWORD}]
+
+
+def test_python_names_and_parameters_stay():
+    for module_name, names in json.loads((HERE / "python_api.json").read_text())["modules"].items():
+        module = importlib.import_module(module_name)
+        for name, was in names.items():
+            now = parameters(getattr(module, name)) or []
+            assert set(was.get("parameters", ())) <= set(now), f"{module_name}.{name}"
+
+
+def test_routes_metric_names_and_condition_reasons_stay():
+    """The tests of operator and worker check what each one means; this one notices a rename of both code and test."""
+    texts = {
+        node.value
+        for path in (HERE.parents[1] / "operator").rglob("*.py")
+        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
+        if isinstance(node, ast.Constant)
+    }
+    for names in json.loads((HERE / "served.json").read_text()).values():
+        assert [name for name in names if name not in texts] == []
+
+
+# ---- stored files ----------------------------------------------------------------------------------------------------
+
+
+def stowplan(*arguments):
+    result = CliRunner().invoke(cli, [str(each) for each in arguments])
+    assert result.exit_code == 0, result.output
+    return result.stdout
+
+
+@pytest.mark.parametrize("file", ["tiny.yaml", "objects/simulation.yaml"])
+def test_a_stored_simulation_runs_into_a_stored_results_directory(stored, file):
+    assert read_summary(str(stored / "run")).complete
+    printed = stowplan("simulate", "-f", stored / file, "--results", stored / "run", "-o", "json")
+    assert json.loads(printed)["complete"]
+
+
+def test_a_stored_profile_is_valid(stored):
+    assert "error" not in stowplan("profile", "lint", stored / "objects/schedulerprofile.yaml")
+
+
+def test_a_stored_comparison_opens_whole_and_is_continued(stored):
+    folder = stored / "compare"
+    report = read_comparison((folder / "comparison.json").read_bytes())
+    runs = [read_summary(str(folder / run.folder)) for each in report.candidates for run in each.runs]
+    assert (report.is_complete, [run.complete for run in runs]) == (True, [True] * 4)
+    write_report(report, str(folder), str(stored / "opened.html"))
+    printed = stowplan("compare", "-f", stored / "tiny.yaml", "--results", folder, "-j1", "--no-report", "-o", "json")
+    assert json.loads(printed)["isComplete"]
+
+
+# ---- custom resources ------------------------------------------------------------------------------------------------
+
+
+def schema_paths(schema: dict, path: str = "") -> set[str]:
+    """Every property at any depth: spec.a, spec.list[].b, spec.map{}.c."""
+    found: set[str] = set()
+    for name, child in schema.get("properties", {}).items():
+        found |= {f"{path}.{name}", *schema_paths(child, f"{path}.{name}")}
+    for key, sign in (("items", "[]"), ("additionalProperties", "{}")):
+        if isinstance(schema.get(key), dict):
+            found |= schema_paths(schema[key], path + sign)
+    return found
+
+
+def _served(texts: list[bytes]) -> dict[str, dict]:
+    """Schemas by Kind/version."""
+    documents = [each for text in texts for each in yaml.safe_load_all(text) if isinstance(each, dict)]
+    return {
+        f"{crd['spec']['group']}/{version['name']} {crd['spec']['names']['kind']}": version["schema"]["openAPIV3Schema"]
+        for crd in documents
+        if crd.get("kind") == "CustomResourceDefinition"
+        for version in crd["spec"]["versions"]
+        if version["served"]
+    }
+
+
+def _misfits(value: object, schema: dict, path: str) -> list[str]:
+    """Fields that a schema would prune, requires and does not find, or no longer has among its choices."""
+    if "enum" in schema and value not in schema["enum"]:
+        return [f"{path} may not be {value}"]
+    if isinstance(value, list):
+        return [each for item in value for each in _misfits(item, schema.get("items", {}), f"{path}[]")]
+    if not isinstance(value, dict) or "properties" not in schema or path == ".metadata":
+        return []
+    found = [f"{path}.{name} is required" for name in schema.get("required", ()) if name not in value]
+    for name, child in value.items():
+        if name in schema["properties"]:
+            found += _misfits(child, schema["properties"][name], f"{path}.{name}")
+        elif not schema.get("x-kubernetes-preserve-unknown-fields"):
+            found.append(f"{path}.{name} is unknown")
+    return found
+
+
+def test_crds_keep_every_field_and_take_stored_resources(stored):
+    old = _served([gzip.decompress(file.read_bytes()) for file in sorted((stored / "crds").glob("*.gz"))])
+    new = _served([file.read_bytes() for file in sorted(CRDS.glob("*.yaml"))])
+    assert len(old) == 3
+    for kind, schema in old.items():
+        assert schema_paths(schema) - schema_paths(new[kind]) == set(), kind
+    for file in sorted((stored / "objects").glob("*.yaml")):
+        for value in yaml.safe_load_all(file.read_text()):
+            assert _misfits(value, new[f"{value['apiVersion']} {value['kind']}"], "") == [], file.name
