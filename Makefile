@@ -12,7 +12,7 @@ BIN := $(VENV)/bin
 # The interpreter for .venv; by default the newest one found that can make a virtual environment.
 PYTHON ?=
 # What the demo runs.
-DEMO ?= compare -f examples/bookshop/simulation.yaml --duration 12h --seeds 2 --results build/bookshop
+DEMO ?= demo --results build/bookshop
 # Further arguments of pytest, such as PYTEST_ARGS="tests/scheduler -x".
 PYTEST_ARGS ?=
 # Further arguments of the benchmark, conformance and differential drivers.
@@ -28,7 +28,7 @@ PYTEST := $(BIN)/python -m pytest --numprocesses auto --dist loadfile
 
 .PHONY: help
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 # ---- environment --------------------------------------------------------------------------------------------------------------
 
@@ -83,6 +83,22 @@ demo-cluster: venv ## the bookshop's profile on a real control plane, beside kub
 .PHONY: test
 test: venv ## all tests, on all cores
 	@$(PYTEST) $(PYTEST_ARGS)
+
+QUICK := -m "not slow and not rig and not oracle"
+
+.PHONY: test-quick
+test-quick: venv ## the tests that are fast and need no other program: under three minutes
+	@$(PYTEST) $(QUICK) $(PYTEST_ARGS)
+
+build/lower-bounds/.installed: pyproject.toml | venv
+	@rm -rf $(@D)
+	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --no-warn-conflicts --target $(@D) \
+	  $$(sed -n '/^dependencies = /,/^]/s/^ *"\(.*\)>=\(.*\)",$$/\1==\2/p' pyproject.toml)
+	@touch $@
+
+.PHONY: test-lower-bounds
+test-lower-bounds: build/lower-bounds/.installed ## the quick tests with the oldest dependencies that pyproject.toml allows
+	@PYTHONPATH=$(CURDIR)/$(<D) $(PYTEST) $(QUICK) -W ignore::DeprecationWarning $(PYTEST_ARGS)
 
 .PHONY: coverage
 coverage: venv ## all tests, with a coverage report

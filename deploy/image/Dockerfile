@@ -20,6 +20,7 @@ COPY pyproject.toml README.md LICENSE ./
 COPY scheduler ./scheduler
 COPY autoscaling ./autoscaling
 COPY operator ./operator
+COPY examples/bookshop ./examples/bookshop
 # Without build isolation and dependencies nothing more is fetched. An installer has no place in the result.
 RUN /build/bin/pip wheel --no-deps --no-build-isolation --no-index --wheel-dir /wheels . \
  && /opt/stowplan/bin/pip install --no-deps --no-index /wheels/stowplan-*.whl \

@@ -14,17 +14,23 @@ from stowplan_scheduler import __version__
 
 from .application import Application, CommandSource
 
-COMMANDS = (
-    CommandSource("simulate", "stowplan_operator.cli.simulate", "what scheduler configurations would do to a cluster"),
-    CommandSource(
-        "compare", "stowplan_operator.cli.compare", "which of several settings is better: cost, waiting, risk"
-    ),
-    CommandSource("snapshot", "stowplan_operator.cli.snapshot", "save the cluster's objects to a file, read-only"),
-    CommandSource("operator", "stowplan_operator.cli.operator", "have SchedulerProfiles run on a cluster"),
-    CommandSource("worker", "stowplan_operator.cli.worker", "run scheduler profiles on a cluster"),
-    CommandSource("story", "stowplan_operator.cli.story", "what a worker did with one pod"),
-    CommandSource("profile", "stowplan_operator.cli.profile", "convert, check and compare scheduler profiles"),
-    CommandSource("bench", "stowplan_operator.cli.bench", "how fast the scheduler is"),
+COMMANDS = tuple(
+    CommandSource(name, f"stowplan_operator.cli.{name}", summary)
+    for name, summary in {
+        "demo": "run the bundled example; needs no cluster",
+        "init": "write an example Simulation to edit",
+        "plan": "predict what a change would do to your cluster",
+        "snapshot": "save the cluster's objects to a file, read-only",
+        "compare": "compare the candidates of a Simulation: cost, waiting, risk",
+        "simulate": "run one Simulation, or place manifests with scheduler profiles",
+        "profile": "convert, lint and diff scheduler profiles",
+        "crds": "print the CRDs, for kubectl apply",
+        "operator": "run the operator",
+        "worker": "run a scheduler worker without the operator",
+        "story": "show a pod's scheduling timeline from worker logs",
+        "bench": "measure the scheduler's throughput",
+        "completion": "print the completion script for bash, zsh or fish",
+    }.items()
 )
 """A command whose module is not there is not offered."""
 
@@ -37,9 +43,20 @@ COMMANDS = (
 )
 @click.version_option(__version__, "--version", message="%(prog)s %(version)s", prog_name="stowplan")
 def cli() -> None:
-    """Shows what a scheduler profile does to a cluster before it is applied."""
+    """See what scheduler profiles, HPAs and node pools do together before you apply them.
+
+    \b
+    Start with one of these:
+      stowplan demo    a worked example with a report, in under a minute
+      stowplan plan    your cluster as it is: backtest, cost and findings
+    """  # noqa: D301 - click looks for the character \b
 
 
 def main() -> None:
     """The entry point `stowplan`."""
     cli(prog_name="stowplan")
+
+
+def kubectl_plugin() -> None:
+    """The entry point `kubectl-stowplan`, which kubectl runs for `kubectl stowplan`."""
+    cli(prog_name="kubectl stowplan")

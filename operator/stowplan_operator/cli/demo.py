@@ -1,0 +1,26 @@
+"""`stowplan demo`: compares the two candidates of the bundled example."""
+
+from __future__ import annotations
+
+import click
+
+from .compare import compare
+from .example import FILES, example_directory
+from .options import folder
+
+
+@click.command(short_help="run the bundled example and write its report; needs no cluster")
+@click.option(
+    "--results", default="stowplan-demo", show_default=True, callback=folder, metavar="DIR",
+    help="Directory for the results and report.html.",
+)  # fmt: skip
+@click.option("--duration", default="12h", show_default=True, metavar="TIME", help="Simulated time per run.")
+@click.pass_context
+def demo(ctx: click.Context, results: str, duration: str) -> None:
+    """Simulate half a day of a bookshop under Karpenter: does bin-packing its batch Jobs save money?
+
+    It takes less than a minute. `stowplan init` writes the same example as files that you can edit.
+    """
+    arguments = ["-f", str(example_directory() / FILES[0]), "--duration", duration, "--seeds", "2"]
+    with compare.make_context("demo", [*arguments, "--results", results], ctx.parent) as inner:
+        compare.invoke(inner)

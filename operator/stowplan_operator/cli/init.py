@@ -1,0 +1,26 @@
+"""`stowplan init`: writes an example to edit."""
+
+from __future__ import annotations
+
+import shlex
+from pathlib import Path
+
+import click
+
+from stowplan_autoscaling.one_line import one_line
+
+from .example import FILES, write_example
+from .options import folder
+
+
+@click.command(short_help="write an example Simulation to edit")
+@click.argument("directory", default=".", callback=folder)
+def init(directory: str) -> None:
+    """Write an example Simulation, its workloads and its scheduler profiles to DIRECTORY (default: this one).
+
+    Existing files are never overwritten.
+    """
+    write_example(Path(directory))
+    simulation = shlex.quote(str(Path(directory, FILES[0])))
+    click.echo(one_line(f"Wrote {', '.join(str(Path(directory, name)) for name in FILES)}."))
+    click.echo(one_line(f"Next: stowplan compare -f {simulation} --duration 6h"))

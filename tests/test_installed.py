@@ -1,0 +1,84 @@
+"""The wheel works by itself, in an empty directory."""
+
+import os
+import subprocess
+import sys
+import sysconfig
+
+import pytest
+import yaml
+from click.testing import CliRunner
+
+from stowplan_operator.cli import cli
+
+
+@pytest.fixture(scope="module")
+def installed(repository, tmp_path_factory):
+    """Runs a shell command with the wheel's scripts on PATH. Its dependencies are those of this environment."""
+    prefix = tmp_path_factory.mktemp("wheel")
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", prefix], check=True)
+    pip = [sys.executable, "-m", "pip", "--quiet"]
+    subprocess.run([*pip, "wheel", "--no-deps", "--no-build-isolation", "-w", prefix, repository], check=True)
+    subprocess.run([*pip, "--python", prefix / "bin/python", "install", "--no-deps", *prefix.glob("*.whl")], check=True)
+    # A directory in a .pth file is searched, but its own .pth files are not read: the checkout stays out of sight.
+    (site,) = prefix.glob("lib/*/site-packages")
+    (site / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
+    variables = {**os.environ, "PATH": f"{prefix / 'bin'}{os.pathsep}{os.environ['PATH']}", "PYTHONPATH": ""}
+
+    def run(command, folder):
+        done = subprocess.run(
+            ["bash", "-ec", command], cwd=folder, env=variables, capture_output=True, text=True, check=False
+        )
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    assert str(prefix) in run("python -c 'import stowplan_operator as each; print(each.__file__)'", prefix)
+    return run
+
+
+@pytest.mark.slow
+def test_the_demo_writes_its_report(installed, tmp_path):
+    assert "packing" in installed("stowplan demo --duration 20m", tmp_path)
+    assert "<title>bookshop" in (tmp_path / "stowplan-demo/report.html").read_text(encoding="utf-8")
+
+
+@pytest.mark.slow
+def test_the_example_of_init_runs(installed, tmp_path):
+    printed = installed("stowplan init shop; stowplan simulate -f shop/simulation.yaml --duration 10m", tmp_path)
+    assert "Next: stowplan compare -f shop/simulation.yaml" in printed
+    assert "bookshop/storefront" in printed
+
+
+@pytest.mark.slow
+@pytest.mark.rig
+def test_kubectl_finds_the_plugin(installed, rig, tmp_path):
+    assert "Usage: kubectl stowplan demo" in installed(f"{rig} kubectl stowplan demo --help", tmp_path)
+
+
+@pytest.mark.slow
+def test_bash_completes_commands_and_options(installed, tmp_path):
+    script = """
+        source <(stowplan completion bash)
+        complete_line() { COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); COMPREPLY=(); _stowplan_completion stowplan; }
+        complete_line stowplan sna; echo "${COMPREPLY[@]}"
+        complete_line stowplan snapshot --ano; echo "${COMPREPLY[@]}"
+    """
+    assert installed(script, tmp_path).split() == ["snapshot", "--anonymize"]
+
+
+def test_crds_prints_what_the_repository_publishes(repository):
+    printed = list(yaml.safe_load_all(CliRunner().invoke(cli, ["crds"]).stdout))
+    files = [repository / "crds" / f"{each['metadata']['name']}.yaml" for each in printed]
+    assert len(printed) == 3
+    assert printed == [yaml.safe_load(file.read_text(encoding="utf-8")) for file in files]
+
+
+def test_init_overwrites_nothing(tmp_path):
+    (tmp_path / "workloads.yaml").write_text("mine")
+    result = CliRunner().invoke(cli, ["init", str(tmp_path)])
+    assert (result.exit_code, "workloads.yaml: already exists" in result.stderr) == (2, True)
+    assert [(path.name, path.read_text()) for path in tmp_path.iterdir()] == [("workloads.yaml", "mine")]
+
+
+def test_the_bare_command_says_what_to_do_first():
+    assert "stowplan demo " in CliRunner().invoke(cli, []).output
