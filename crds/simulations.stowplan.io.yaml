@@ -2518,6 +2518,44 @@ spec:
                           pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
                     maxItems: 1000
                     x-kubernetes-list-type: atomic
+              volumes:
+                description: 'Persistent volumes: how long they take, and how many a node can attach.'
+                type: object
+                properties:
+                  provision:
+                    description: 'Time to create a volume. Default from the EBS CSI driver''s measurements: median 1.5 s,
+                      p99 4 s.'
+                    type: string
+                    maxLength: 64
+                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                  attach:
+                    description: 'Time to attach a volume to a node. Default from the EBS CSI driver''s measurements: mostly
+                      1 to 4 s.'
+                    type: string
+                    maxLength: 64
+                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                  detach:
+                    description: Time to detach it. Default from the same.
+                    type: string
+                    maxLength: 64
+                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                  sigma:
+                    description: 'Standard deviation of the logarithm of these times; 0: always the same. Default from the
+                      same.'
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                    x-kubernetes-int-or-string: true
+                    maxLength: 64
+                  attachLimit:
+                    description: 'Volumes of one driver that a node can attach, where no CSINode of its instance type or pool
+                      is given. Unset: 25 for EBS and for an assumed class, 127 for GCE Persistent Disk, 16 for Azure Disk,
+                      no limit for others. Default from kubernetes.io, Node-specific Volume Limits.'
+                    type: integer
+                    maximum: 100000
+                    minimum: 1
+                    format: int32
               controllers:
                 description: Settings of the controllers.
                 type: object

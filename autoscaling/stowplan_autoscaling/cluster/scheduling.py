@@ -37,6 +37,7 @@ from stowplan_scheduler.objects import PodCondition
 from .errors import ApiError, ConflictError, NotFoundError
 from .feed import Change, ChangeType
 from .pods import FAILED, SUCCEEDED, ClusterPod
+from .storage import write_bindings
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.kernel import Kernel
@@ -165,7 +166,11 @@ class SchedulerProcess:
         self._timer = self._kernel.at(effect.at, self._fired)
 
     def _prepare(self, effect: PreBind) -> Outcome:
-        """Volumes and claims are not modelled: there is nothing to prepare."""
+        """Write the volumes and claims; the scheduler then waits by itself until they are bound."""
+        try:
+            write_bindings(self._server, effect.volumes, effect.claims)
+        except ApiError as failure:
+            return Outcome(Result.FAILED, str(failure))
         return DONE
 
     def _bind(self, effect: Bind) -> Outcome:

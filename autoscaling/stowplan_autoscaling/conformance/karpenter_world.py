@@ -30,21 +30,27 @@ from stowplan_autoscaling.supply.karpenter.node_claims import NodeClaim
 from stowplan_autoscaling.supply.karpenter.node_pools import DEFAULT_EXPIRE_AFTER, Budget, Disruption, NodePool
 from stowplan_autoscaling.supply.karpenter.requirement import Requirement
 from stowplan_autoscaling.supply.karpenter.scheduler import Catalogue, Engine, Options
+from stowplan_autoscaling.supply.karpenter.volumes import Storage
 from stowplan_scheduler.config.gotext import parse_duration
 from stowplan_scheduler.objects import (
     Container,
+    CSINode,
     Node,
     NodeCondition,
     NodeSpec,
     NodeStatus,
     ObjectMeta,
     OwnerReference,
+    PersistentVolume,
+    PersistentVolumeClaim,
     Pod,
     PodCondition,
     PodSpec,
     PodStatus,
     ResourceRequirements,
+    StorageClass,
     Taint,
+    Volume,
 )
 from stowplan_scheduler.quantity import quantity_text
 from stowplan_scheduler.timestamps import format_time, parse_time
@@ -164,6 +170,7 @@ class PodMaker:
         """One pod."""
         self._made += 1
         spec = msgspec.convert(workload.get("spec") or {}, PodSpec)
+        spec = replace(spec, volumes=tuple(_own_volume(volume, name) for volume in spec.volumes))
         if not spec.containers:
             only = Container(name="c", image="pause", resources=ResourceRequirements(requests=workload.get("requests")))
             spec = replace(spec, containers=(only,))
@@ -186,6 +193,28 @@ class PodMaker:
             spec=replace(spec, node_name=node),
             status=status,
         )
+
+
+def _own_volume(volume: Volume, pod: str) -> Volume:
+    """`{pod}` in the name of a claim gives each replica a claim of its own."""
+    source = volume.persistent_volume_claim
+    if source is None:
+        return volume
+    return replace(volume, persistent_volume_claim=replace(source, claim_name=source.claim_name.replace("{pod}", pod)))
+
+
+def _storage(scenario: Mapping[str, Any]) -> Storage:
+    def read(field: str, kind: type[Any], prefix: str = "") -> dict[str, Any]:
+        return {prefix + raw["metadata"]["name"]: msgspec.convert(raw, kind) for raw in scenario.get(field) or ()}
+
+    limits = scenario.get("volumeAttachmentLimits") or {}
+    return Storage(
+        read("persistentVolumeClaims", PersistentVolumeClaim, "default/"),
+        read("persistentVolumes", PersistentVolume),
+        read("storageClasses", StorageClass),
+        read("csiNodes", CSINode),
+        lambda _pool, kind: limits.get(kind, {}),
+    )
 
 
 def _owners(workload: Mapping[str, Any]) -> tuple[OwnerReference, ...]:
@@ -226,7 +255,7 @@ class World:
         table = self.engine.table(types)
         pools = [node_pool(raw) for raw in scenario["nodePools"]]
         self.catalogue = Catalogue(pools, {pool.name: table for pool in pools}, daemons, self.options, self.engine.axis)
-        self.state = ClusterState(self.engine.shapes)
+        self.state = ClusterState(self.engine.shapes, _storage(scenario))
         for raw in scenario.get("pdbs") or ():
             budget = msgspec.convert(raw, PodDisruptionBudget)
             budget = replace(budget, metadata=replace(budget.metadata, namespace="default"))

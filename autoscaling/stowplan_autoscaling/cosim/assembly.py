@@ -60,6 +60,7 @@ from .observations import Observations
 from .pieces import Pieces
 from .pods import PodBook
 from .scaled_pods import ScaledPods
+from .storage import StorageSystem
 from .supply import make_loop
 from .world import World
 
@@ -152,10 +153,17 @@ class Assembly:
             on_effect=self.attempts.effect,
             on_decision=self.attempts.decided,
         )
+        self.storage = StorageSystem(self.world, self.kubelets, scheduler.stores) if simulation.storage else None
         self.supply = None
         if self.provider is not None:
             self.supply = make_loop(
-                self.world, self.informers, self.provider, scheduler.stores, self._local_volumes, self.pools
+                self.world,
+                self.informers,
+                self.provider,
+                scheduler.stores,
+                self._local_volumes,
+                self.pools,
+                self.storage,
             )
         if self.supply is not None:
             self.attempts.misfits = Misfits(self.world)
@@ -299,7 +307,11 @@ class Assembly:
         has_settled = not self.world.spec.settle
         if self.provider is not None:
             add_initial_nodes(self.world.simulation, self.provider)
+        if self.storage is not None:
+            self.storage.create_objects()
         create_objects(self.world, without=() if has_settled else (HPA,))
+        if self.storage is not None:
+            self.storage.start()
         self.informers.start(self.server, self.feed)
         self.process.start(self.feed, self.world.spec.controllers.watch_latency)
         self.kubelets.start(self.feed)

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.cluster.objects.conditions import condition_of
 from stowplan_autoscaling.cluster.pods import RUNNING, ClusterPod
+from stowplan_autoscaling.inputs.storage import STORAGE_KINDS
 from stowplan_autoscaling.kernel import whole_seconds
 from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of, scaled_object_of
 from stowplan_autoscaling.loading.dumps import ages_of
@@ -45,7 +46,7 @@ def create_objects(world: World, *, only: Collection[str] = (), without: Collect
     chosen = [
         manifest
         for manifest in sorted(world.simulation.objects, key=lambda each: _rank(each.kind))
-        if manifest.kind not in {"ScaledObject", *without} and (not only or manifest.kind in only)
+        if manifest.kind not in {*STORAGE_KINDS, "ScaledObject", *without} and (not only or manifest.kind in only)
         if not world.simulation.is_machine(manifest)
     ]
     objects = _in_the_past([_object(manifest) for manifest in chosen], world.kernel.now)

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from stowplan_scheduler.framework.cluster import Stores
 
     from .node_pools import NodePools
+    from .storage import StorageSystem
     from .world import World
 
 
@@ -61,6 +62,7 @@ def make_loop(
     stores: Stores,
     local_volumes: Callable[[ClusterPod], tuple[str, ...]],
     pools: NodePools,
+    storage: StorageSystem | None = None,
 ) -> SupplyLoop | None:
     """The loop that decides about the pools; None where they keep their initial nodes."""
     spec, journal = world.spec.supply, SupplyJournal(world, pools)
@@ -79,6 +81,9 @@ def make_loop(
             log=journal,
             rng=world.streams.generator("supply/expander"),
             local_volumes=local_volumes,
+            # A volume stays in the zone of its first pod: nodes that are empty only because the workloads are still
+            # coming up must not be avoided.
+            soft_taints_from=0 if storage is None else world.start,
         )
     if spec.karpenter is not None:
         from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
@@ -92,5 +97,6 @@ def make_loop(
             spec.karpenter,
             start=world.start,
             log=journal,
+            attach_limits=None if storage is None else storage.limits,
         )
     return None

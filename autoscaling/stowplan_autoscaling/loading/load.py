@@ -53,9 +53,11 @@ from .pool_supply import node_supply
 from .pool_types import Estimate
 from .recording import Recorded, recorded_of
 from .running_profiles import with_running_profiles
+from .storage import storage_of
 from .typed import OWN_READERS, typed_object
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.inputs.storage import StorageObject
     from stowplan_scheduler.framework.handle import PluginFactory
 
 
@@ -80,6 +82,8 @@ class LoadedSimulation:
     digest: str = ""
     files: str = ""
     pools: tuple[Pool, ...] = ()
+    storage: tuple[StorageObject, ...] = ()
+    """The storage objects that a run begins with, given and assumed; none if no pod has a claim."""
     node_offers: Mapping[str, Offer] = field(default_factory=dict)
     prices: PriceBook = NO_PRICES
     estimated_prices: frozenset[Estimate] = frozenset()
@@ -284,6 +288,8 @@ def _loaded(
         warnings.extend(groups_over_zones(pools, manifests.objects, spec.demand))
     loads = {entry.name: load_of(entry, clock, f"spec.demand[{index}]") for index, entry in enumerate(spec.demand)}
     warnings.extend(note for load in loads.values() for note in load.notes)
+    storage = storage_of(manifests.objects, spec.demand, loads.values(), pools)
+    warnings.extend(storage.warnings)
     warnings.extend(_other_schedulers(manifests.objects, scheduler))
     recording = recorded_of(spec.recording, files)
     warnings.extend(spec.recording.warnings if spec.recording else ())
@@ -295,6 +301,7 @@ def _loaded(
         loads=loads,
         recording=recording,
         pools=pools,
+        storage=storage.objects,
         node_offers=supply.node_offers,
         estimated_prices=supply.estimates,
         warnings=tuple(warnings),

@@ -15,6 +15,7 @@ from .recording import RecordingSpec
 from .settings import ControllersSpec, KubeletSpec
 from .supply import SupplySpec
 from .values import Duration, PositiveDuration, Time
+from .volumes import VolumesSpec
 
 API_VERSION = "stowplan.io/v1alpha1"
 KIND = "Simulation"
@@ -47,7 +48,7 @@ class Bounds(Part):
 class SimulationSpec(GrownPart):
     """What is simulated."""
 
-    LATER = ("recording",)
+    LATER = ("recording", "volumes")
 
     duration: PositiveDuration = needed("How much virtual time passes.")
     seed: int = option(
@@ -88,6 +89,7 @@ class SimulationSpec(GrownPart):
     )
     metrics: MetricsSpec = option({}, "The way of the metrics.")
     kubelet: KubeletSpec = option({}, "How pods start.")
+    volumes: VolumesSpec = option({}, "Persistent volumes: how long they take, and how many a node can attach.")
     controllers: ControllersSpec = option({}, "Settings of the controllers.")
     faults: Faults = parts("What goes wrong.", max_length=1000)
     slo: Objectives = parts("What must hold.", max_length=1000)

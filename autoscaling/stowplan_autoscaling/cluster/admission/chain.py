@@ -23,6 +23,7 @@ from stowplan_autoscaling.cluster.errors import ForbiddenError
 from stowplan_autoscaling.cluster.objects.batch import Job, complete_job
 from stowplan_autoscaling.cluster.objects.quota import LimitRange, ResourceQuota, default_limit_range
 from stowplan_autoscaling.cluster.pods import PENDING, ClusterPod
+from stowplan_autoscaling.inputs.claims import with_default_class
 from stowplan_scheduler.defaulting import (
     PriorityConflictError,
     UnknownPriorityClassError,
@@ -175,6 +176,8 @@ class Admission:
             self._check_default_class(obj)
         if kind == "Node" and self._taints_new_nodes and NOT_READY not in obj.spec.taints:
             obj = replace(obj, spec=replace(obj.spec, taints=(*obj.spec.taints, NOT_READY)))
+        if kind == "PersistentVolumeClaim" and self._server is not None and not obj.spec.volume_name:
+            obj = with_default_class(obj, self._server.all("StorageClass").values())
         return self.default(obj)
 
     def default(self, obj: Any) -> Any:

@@ -97,6 +97,8 @@ class Kubelets:
         self._record = record
         self.gives_address: Callable[[str], bool] = lambda _: True
         """Whether the network has an address for a pod's sandbox, by key; it takes it if so."""
+        self.waits_for_volumes: Callable[[ClusterPod, Callable[[], None]], bool] = lambda _pod, _start: False
+        """Whether a pod has volumes that are not attached yet; if so, the function is called once they are."""
         self.piece_of: Callable[[str], str | None] = lambda _: None
         """What names the run time of a pod, by key, where that is not drawn anew for each start of a container."""
         self.ended: list[PodTimeline] = []
@@ -130,6 +132,10 @@ class Kubelets:
         """The node whose kubelet looks after the pod; None if none does."""
         worker = self._workers.get(pod)
         return None if worker is None else worker.node.name
+
+    def is_up(self, node: str) -> bool:
+        """Whether the node's kubelet works."""
+        return node in self._nodes
 
     def running(self, pod: str) -> dict[str, int]:
         """Containers of the pod that run, sidecars and init containers too, with the time of their start."""

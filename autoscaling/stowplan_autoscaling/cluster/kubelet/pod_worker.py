@@ -122,7 +122,13 @@ class PodWorker:
         self.request = request
         self.make_containers(pod, application)
         self.status.write(PENDING, FALSE, 0)
-        self.make_sandbox()
+        if not (pod.spec.volumes and env.waits_for_volumes(pod, self._volumes_are_there)):
+            self.make_sandbox()
+
+    def _volumes_are_there(self) -> None:
+        """A pod that is deleted while it waits for them ends without them."""
+        if not (self.is_frozen or self.has_ended or self.is_stopping):
+            self.make_sandbox()
 
     def make_sandbox(self) -> None:
         """Start with a sandbox; containers follow."""

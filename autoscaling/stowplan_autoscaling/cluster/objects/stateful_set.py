@@ -42,8 +42,15 @@ class StatefulSetOrdinals(ApiStruct, frozen=True, kw_only=True):
     start: int = 0
 
 
+class ClaimRetentionPolicy(ApiStruct, frozen=True, kw_only=True):
+    """spec.persistentVolumeClaimRetentionPolicy: Retain or Delete."""
+
+    when_deleted: str = "Retain"
+    when_scaled: str = "Retain"
+
+
 class StatefulSetSpec(SchedulerStatefulSetSpec, frozen=True, kw_only=True):
-    """spec of a stateful set; the defaults are the API server's. Claims are not made from the claim templates."""
+    """spec of a stateful set; the defaults are the API server's."""
 
     replicas: int = 1
     pod_management_policy: str = ORDERED_READY
@@ -51,6 +58,7 @@ class StatefulSetSpec(SchedulerStatefulSetSpec, frozen=True, kw_only=True):
     min_ready_seconds: int = 0
     ordinals: StatefulSetOrdinals | None = None
     revision_history_limit: int = 10
+    persistent_volume_claim_retention_policy: ClaimRetentionPolicy = ClaimRetentionPolicy()
 
     @property
     def first_ordinal(self) -> int:

@@ -21,11 +21,12 @@ from .host_ports import PortUse
 from .instance_types import Column, InstanceType, Mask
 from .min_values import unsatisfied
 from .requirement import Requirement
-from .requirements import Algebra, Requirements
+from .requirements import EMPTY, Algebra, Requirements
 from .shapes import Shape
 from .taints import TaintMemo
 from .templates import Template
 from .topology import ShapeRules, Topology
+from .volumes import NOTHING, Needs, Storage
 
 _IMPOSSIBLE = -(2**62)
 
@@ -38,8 +39,8 @@ class Claim:
     """
 
     __slots__ = (
-        "_spans", "_spans_of", "host", "mask", "pods", "port_uses", "priced_by", "requests", "requirements", "row",
-        "slot", "template", "totals",
+        "_spans", "_spans_of", "attached", "host", "mask", "pods", "port_uses", "priced_by", "requests", "requirements",
+        "row", "slot", "template", "totals",
     )  # fmt: skip
 
     def __init__(self, template: Template, mask: Mask, host: str) -> None:
@@ -50,6 +51,7 @@ class Claim:
         self.mask = mask
         self.requirements = template.requirements
         self.pods: list[Pod] = []
+        self.attached = NOTHING
         self.requests: dict[str, int] = {}
         self.totals: dict[int, int] = {}
         self.port_uses: list[PortUse] | None = None
@@ -114,9 +116,11 @@ class Claim:
             self.port_uses = [group.ports.copy() for group in self.template.groups]
         return self.port_uses
 
-    def take(self, pod: Pod, shape: Shape, requirements: Requirements, mask: Mask) -> None:
-        """The pod goes here."""
+    def take(self, pod: Pod, shape: Shape, requirements: Requirements, mask: Mask, needs: Needs | None = None) -> None:
+        """The pod goes here; `needs`: of its volumes."""
         self.pods.append(pod)
+        if needs is not None:
+            self.attached |= needs.attached
         self.mask = mask
         self.requirements = requirements
         add(self.requests, shape.requests)
@@ -167,12 +171,15 @@ UNKNOWN_LABEL = Verdict(None, None, "incompatible requirements, label does not h
 TOPOLOGY = Verdict(None, None, "unsatisfiable topology constraint")
 NO_TYPE = Verdict(None, None, "no instance type has enough resources and the required offering")
 MIN_VALUES = Verdict(None, None, "minValues requirement is not met")
+VOLUME_TOPOLOGY = Verdict(None, None, "incompatible volume requirements")
+VOLUME_LIMIT = Verdict(None, None, "would exceed volume limit for all instance type options")
 
 
 class OpenClaims:
     """The claims of a round, in the order in which they are tried."""
 
-    def __init__(self, algebra: Algebra, taints: TaintMemo, first_row: int) -> None:
+    def __init__(self, algebra: Algebra, taints: TaintMemo, first_row: int, storage: Storage) -> None:
+        self._storage = storage
         self.claims: list[Claim] = []
         self._algebra = algebra
         self._taint_memo = taints
@@ -205,16 +212,17 @@ class OpenClaims:
                 mask &= open_
         order = self._order.slots
         seen: dict[tuple[int, Requirements], Verdict | Requirements] = {}
+        needs = self._storage.needs(pod) if shape.has_volumes else None
         for at in true_at(mask[order]).tolist():
             claim = self.claims[order[at]]
-            verdict = self.attempt(claim, pod, shape, topology, rules, seen)
+            verdict = self.attempt(claim, pod, shape, topology, rules, seen, needs=needs)
             if verdict.requirements is not None and verdict.mask is not None:
-                claim.take(pod, shape, verdict.requirements, verdict.mask)
+                claim.take(pod, shape, verdict.requirements, verdict.mask, needs)
                 topology.record(shape, claim.template.taints, claim.requirements, claim.host)
                 self._order.grow(at)
                 self._measure(claim)
                 return True
-            is_settled = not rules.others and not shape.ports
+            is_settled = not rules.others and not shape.ports and needs is None
             if verdict is TAINTS or verdict is REQUIREMENTS or (verdict is NO_TYPE and is_settled):
                 self._bury(shape, claim.slot)
         return False
@@ -222,17 +230,49 @@ class OpenClaims:
     def attempt(
         self, claim: Claim, pod: Pod, shape: Shape, topology: Topology, rules: ShapeRules,
         seen: dict[tuple[int, Requirements], Verdict | Requirements], *, relax_min_values: bool = False,
+        needs: Needs | None = None,
     ) -> Verdict:  # fmt: skip
         """Whether the claim can take the pod; hosts were looked at before. `seen` is shared by claims of one try."""
+        if needs is not None:
+            return self._with_volumes(claim, pod, shape, topology, rules, needs, relax_min_values=relax_min_values)
         key = (id(claim.template), claim.requirements)
         merged = seen.get(key)
         if merged is None:
             merged = seen[key] = self._merged(claim, shape, topology, rules)
         if isinstance(merged, Verdict):
             return merged
+        return self._fit(claim, pod, shape, merged, None, relax_min_values=relax_min_values)
+
+    def _with_volumes(
+        self, claim: Claim, pod: Pod, shape: Shape, topology: Topology, rules: ShapeRules, needs: Needs, *,
+        relax_min_values: bool,
+    ) -> Verdict:  # fmt: skip
+        """The verdict in the first place of the volumes that will do, or in the last one."""
+        types = self._storage.types_for(claim.pool, claim.template.table, claim.attached | needs.attached)
+        if not any_true(claim.mask & types):
+            return VOLUME_LIMIT
+        verdict = VOLUME_TOPOLOGY
+        for place in needs.places:
+            if place.host is not None and not place.host.has(claim.host):
+                continue
+            merged = self._merged(claim, shape, topology, rules, place.requirements)
+            if isinstance(merged, Verdict):
+                verdict = merged
+                continue
+            verdict = self._fit(claim, pod, shape, merged, types, relax_min_values=relax_min_values)
+            if verdict.mask is not None:
+                break
+        return verdict
+
+    def _fit(
+        self, claim: Claim, pod: Pod, shape: Shape, merged: Requirements, types: Mask | None, *, relax_min_values: bool
+    ) -> Verdict:
+        """Which types are left with these requirements; `types`: those that can attach the volumes."""
         if shape.host is not None and not shape.host.has(claim.host):
             return REQUIREMENTS
         mask = claim.fitting(merged, shape.demand)
+        if types is not None:
+            mask = mask & types
         ports = claim.without_taken_ports(pod.key, shape)
         if ports is not None:
             mask = mask & ports
@@ -245,12 +285,17 @@ class OpenClaims:
                 merged = merged.replacing(merged.get(label)._replace(min_values=found))
         return Verdict(merged, mask) if any_true(mask) else NO_TYPE
 
-    def _merged(self, claim: Claim, shape: Shape, topology: Topology, rules: ShapeRules) -> Verdict | Requirements:
+    def _merged(
+        self, claim: Claim, shape: Shape, topology: Topology, rules: ShapeRules, volumes: Requirements = EMPTY
+    ) -> Verdict | Requirements:
         if not self._taint_memo.tolerated(claim.template.taints, shape.tolerations):
             return TAINTS
         merged = self._algebra.on_machine(claim.requirements, shape.requirements)
         if merged is None:
             return UNKNOWN_LABEL if claim.requirements.intersects(shape.requirements) else REQUIREMENTS
+        merged = self._algebra.on_machine(merged, volumes)
+        if merged is None:
+            return VOLUME_TOPOLOGY
         if rules.others:
             narrowed = topology.narrowed(rules, shape, merged, is_machine=True)
             if narrowed is None:

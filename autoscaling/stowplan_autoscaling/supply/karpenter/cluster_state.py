@@ -22,6 +22,7 @@ from .node_claims import NodeClaim
 from .pods import is_provisionable
 from .shapes import Shapes, is_alike
 from .state_nodes import KnownPod, StateNode
+from .volumes import Storage
 
 _REVALIDATE_AFTER: Final = 5 * MINUTE
 
@@ -35,8 +36,9 @@ class ClusterState:
     scheduler has given up on, in the order in which they came.
     """
 
-    def __init__(self, shapes: Shapes) -> None:
+    def __init__(self, shapes: Shapes, storage: Storage | None = None) -> None:
         self.shapes = shapes
+        self.storage = Storage() if storage is None else storage
         self.nodes: dict[str, StateNode] = {}
         self.pending: dict[str, KnownPod] = {}
         self.budgets: dict[str, PodDisruptionBudget] = {}
@@ -208,6 +210,11 @@ class ClusterState:
             self._homeless[node].pop(key, None)
             if not self._homeless[node]:
                 del self._homeless[node]
+        self.version += 1
+
+    def storage_changed(self) -> None:
+        """A claim, a volume or a class has changed."""
+        self.storage.changed()
         self.version += 1
 
     # ---- disruption ------------------------------------------------------------------------------------------------

@@ -25,6 +25,7 @@ from .snapshot import Snapshot
 from .state_nodes import StateNode
 from .taints import TaintMemo
 from .topology import ShapeRules, Topology
+from .volumes import Attached, Needs, Storage, exceeds
 
 
 class _Cursor:
@@ -45,8 +46,9 @@ class ExistingNodes:
     """
 
     def __init__(
-        self, snapshot: Snapshot, gone: Iterable[int], algebra: Algebra, taints: TaintMemo, settling_at: int | None
-    ) -> None:
+        self, snapshot: Snapshot, gone: Iterable[int], algebra: Algebra, taints: TaintMemo, settling_at: int | None,
+        storage: Storage,
+    ) -> None:  # fmt: skip
         self.pods: dict[int, list[Pod]] = {}
         self.is_premature = False
         """Whether a pod of a node that is `gone` was put on one that is not initialized."""
@@ -64,6 +66,8 @@ class ExistingNodes:
         self._are_own = True
         """Whether nothing is required of any row but its labels."""
         self._ports: dict[int, PortUse] = {}
+        self._storage = storage
+        self._attached: dict[int, Attached] = {}
         self._dead: dict[Shape, Mask] = {}
 
     @property
@@ -143,10 +147,13 @@ class ExistingNodes:
             if allowed is not None:
                 mask &= allowed
         seen: dict[Requirements, Requirements | None] = {}
+        needs = self._storage.needs(pod) if shape.has_volumes else None
         for row in true_at(mask).tolist():
-            found = self._fits(row, pod, shape, topology, rules, seen)
+            found = self._fits(row, pod, shape, topology, rules, seen, needs)
             if found is not None:
                 self._add(row, pod, shape, topology, found)
+                if needs is not None:
+                    self._attached[row] = self._attached_with(row, needs)
                 return True
         return False
 
@@ -162,7 +169,7 @@ class ExistingNodes:
 
     def _fits(
         self, row: int, pod: Pod, shape: Shape, topology: Topology, rules: ShapeRules,
-        seen: dict[Requirements, Requirements | None],
+        seen: dict[Requirements, Requirements | None], needs: Needs | None,
     ) -> Requirements | None:  # fmt: skip
         node = self._snapshot.table.node_rows[row]
         own = self._requirements.get(row) or node.requirements
@@ -178,11 +185,28 @@ class ExistingNodes:
             return None
         if shape.ports and self._port_use(row).conflicts(pod.key, shape.ports):
             return None
-        if not rules.others:
-            return merged
-        if merged not in seen:
-            seen[merged] = topology.narrowed(rules, shape, merged, is_machine=False)
-        return seen[merged]
+        for each in (merged,) if needs is None else self._with_volumes(row, merged, needs):
+            if not rules.others:
+                return each
+            if each not in seen:
+                seen[each] = topology.narrowed(rules, shape, each, is_machine=False)
+            if seen[each] is not None:
+                return seen[each]
+        return None
+
+    def _with_volumes(self, row: int, merged: Requirements, needs: Needs) -> list[Requirements]:
+        """The requirements of the node with each place of the volumes that it is in; none if it cannot attach them."""
+        node = self._snapshot.table.node_rows[row]
+        found = [
+            both
+            for place in needs.places
+            if (both := self._algebra.on_node(merged, place.requirements)) is not None
+            and (place.host is None or place.host.has(node.host))
+        ]
+        return [] if found and exceeds(self._attached_with(row, needs), self._storage.limits(node.node)) else found
+
+    def _attached_with(self, row: int, needs: Needs) -> Attached:
+        return self._attached.get(row, self._snapshot.table.node_rows[row].attached) | needs.attached
 
     def _bury(self, shape: Shape, row: int) -> None:
         """The node will not take pods of the shape in this round."""

@@ -20,22 +20,25 @@ from .pool_counts import standing
 from .requirements import Algebra, Requirements
 from .state_nodes import StateNode
 from .templates import Daemon
+from .volumes import NOTHING, Storage, exceeds
 
 
 class NodeRow:
-    """A node as it was between two changes. `remaining` in nano units; `is_sound`: nothing of it is below 0.
+    """A node as it was between two changes. `remaining` in nano units; `is_sound`: nothing of it is below 0,
+    and no attach limit is exceeded. `attached`: the volumes of its pods.
 
     `settled_at`: see `consolidatable.settled_at`. `standing`: see `pool_counts.standing`.
     """
 
     __slots__ = (
-        "host", "is_deleting", "is_initialized", "is_sound", "name", "node", "remaining",
+        "attached", "host", "is_deleting", "is_initialized", "is_sound", "name", "node", "remaining",
         "requirements", "settled_at", "standing", "taints",
     )  # fmt: skip
 
     def __init__(
-        self, node: StateNode, remaining: Mapping[str, int], requirements: Requirements, settled_at: int | None
-    ) -> None:
+        self, node: StateNode, remaining: Mapping[str, int], requirements: Requirements, settled_at: int | None,
+        storage: Storage | None = None,
+    ) -> None:  # fmt: skip
         self.node = node
         self.name = node.name
         self.host = node.host
@@ -44,6 +47,10 @@ class NodeRow:
         self.is_initialized = node.is_initialized
         self.remaining = remaining
         self.is_sound = all(nanos >= 0 for nanos in remaining.values())
+        self.attached = NOTHING if storage is None else storage.attached_to(node)
+        if storage is not None and self.attached and exceeds(self.attached, storage.limits(node)):
+            # Upstream then refuses every pod, those without volumes too.
+            self.is_sound = False
         self.requirements = requirements
         self.settled_at = settled_at
         self.standing = standing(node)
@@ -97,9 +104,10 @@ class NodeRows:
         since = self._seen
         are_the_same = nodes is self._nodes
         pairs: list[RowPair] = []
+        storage = state.storage if state.shapes.any_has_volumes else None
         for node in changes.since(since):
             settled = settled_at(self._pools.get(node.pool or ""), node.claim)
-            row = NodeRow(node, self._remaining(node), node.label_requirements(algebra), settled)
+            row = NodeRow(node, self._remaining(node), node.label_requirements(algebra), settled, storage)
             if are_the_same:
                 place = self._places[node]
                 pairs.append((self._rows[place], row))

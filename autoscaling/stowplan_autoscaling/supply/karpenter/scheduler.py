@@ -5,7 +5,7 @@ after the other, and if that does not help returns to the end of the queue as it
 progress.
 
 Follows pkg/controllers/provisioning/scheduling (scheduler.go, queue.go) of Karpenter core v1.15.0. Left out: reserved
-capacity, volumes, dynamic resources, and the time-out of a minute, which virtual time does not know.
+capacity, dynamic resources, and the time-out of a minute, which virtual time does not know.
 """
 
 from __future__ import annotations
@@ -168,10 +168,12 @@ class Scheduler:
         self._engine = engine
         self._catalogue = catalogue
         self._snapshot = snapshot
+        self._storage = state.storage
         self._pods = [*snapshot.pending, *moving]
         rows = [snapshot.rows[name] for name in gone]
-        self._existing = ExistingNodes(snapshot, rows, engine.algebra, engine.taints, now if consolidating else None)
-        self._claims = OpenClaims(engine.algebra, engine.taints, len(snapshot.active))
+        settling_at = now if consolidating else None
+        self._existing = ExistingNodes(snapshot, rows, engine.algebra, engine.taints, settling_at, state.storage)
+        self._claims = OpenClaims(engine.algebra, engine.taints, len(snapshot.active), state.storage)
         self._topology = Topology(
             engine.algebra, state, snapshot, catalogue.universe, frozenset(rows), moving, engine.terms
         )  # fmt: skip
@@ -310,6 +312,7 @@ class Scheduler:
         rules = self._topology.rules(shape)
         reasons = []
         relax = self._engine.options.min_values_policy == BEST_EFFORT
+        needs = self._storage.needs(pod) if shape.has_volumes else None
         for template in self._catalogue.templates:
             claim, reason = self._new_claim(template)
             if claim is None:
@@ -318,11 +321,13 @@ class Scheduler:
             if not self._topology.host_is_open(rules, shape, claim.host):
                 reasons.append("unsatisfiable topology constraint")
                 continue
-            verdict = self._claims.attempt(claim, pod, shape, self._topology, rules, {}, relax_min_values=relax)
+            verdict = self._claims.attempt(
+                claim, pod, shape, self._topology, rules, {}, relax_min_values=relax, needs=needs
+            )
             if verdict.requirements is None or verdict.mask is None:
                 reasons.append(verdict.reason)
                 continue
-            claim.take(pod, shape, verdict.requirements, verdict.mask)
+            claim.take(pod, shape, verdict.requirements, verdict.mask, needs)
             self._claims.open(claim, self._topology)
             self._topology.record(shape, template.taints, claim.requirements, claim.host)
             left = self._left.get(claim.pool)

@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
+from stowplan_autoscaling.inputs.claims import has_claims
 from stowplan_scheduler.objects import (
     ApiStruct,
     ContainerStatus,
@@ -62,12 +63,14 @@ class Shape:
     must be. What is asked of the host name stands apart, in `host` and `strict_host`: names of hosts are never shared.
     `is_valid`: whether Karpenter takes such pods on, once that was asked. `keeps_others_out`: there is required
     anti-affinity; `has_terms`: there is spread, affinity or anti-affinity of any kind. `footing`: where the shape asks
-    nothing of a node that cannot be said without naming pods, ports or hosts.
+    nothing of a node that cannot be said without naming pods, ports, volumes or hosts. `has_volumes`: it has
+    persistent volume claims; what they ask for differs from pod to pod (see `volumes`).
     """
 
     __slots__ = (
-        "demand", "footing", "has_claims", "has_terms", "host", "is_valid", "keeps_others_out", "key", "labels",
-        "looser", "namespace", "ports", "requests", "requirements", "spec", "strict", "strict_host", "tolerations",
+        "demand", "footing", "has_claims", "has_terms", "has_volumes", "host", "is_valid", "keeps_others_out", "key",
+        "labels", "looser", "namespace", "ports", "requests", "requirements", "spec", "strict", "strict_host",
+        "tolerations",
     )  # fmt: skip
 
     def __init__(
@@ -83,6 +86,7 @@ class Shape:
         self.tolerations = spec.tolerations
         self.ports = host_ports(spec)
         self.has_claims = bool(spec.resource_claims)
+        self.has_volumes = has_claims(spec)
         strict = pod_requirements(spec, preferences=False)
         wanted = strict if ignore_preferences else pod_requirements(spec, preferences=True)
         self.host: Requirement | None = wanted.find(HOSTNAME)
@@ -166,6 +170,7 @@ class Shapes:
 
     def __init__(self, axis: Axis, *, ignore_preferences: bool = False) -> None:
         self.axis = axis
+        self.any_has_volumes = False
         self._ignore_preferences = ignore_preferences
         self._known: dict[bytes, Shape] = {}
         self._made: dict[int, _Made] = {}
@@ -234,11 +239,12 @@ class Shapes:
             self._known.clear()
         shape = Shape(key, namespace, labels, spec, requests, self.axis, ignore_preferences=self._ignore_preferences)
         shape.footing = self._footing(shape)
+        self.any_has_volumes |= shape.has_volumes
         self._known[key] = shape
         return shape
 
     def _footing(self, shape: Shape) -> Footing | None:
-        if shape.ports or shape.has_claims or shape.host is not None:
+        if shape.ports or shape.has_claims or shape.has_volumes or shape.host is not None:
             return None
         if any(requirement.tolerates_absence for requirement in shape.requirements):
             return None

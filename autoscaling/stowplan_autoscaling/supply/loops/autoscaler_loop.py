@@ -36,7 +36,7 @@ from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import (
 )
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import Observation
 from stowplan_autoscaling.supply.cluster_autoscaler.static_autoscaler import StaticAutoscaler
-from stowplan_autoscaling.supply.cluster_autoscaler.taints import TO_BE_DELETED
+from stowplan_autoscaling.supply.cluster_autoscaler.taints import DELETION_CANDIDATE, TO_BE_DELETED
 from stowplan_autoscaling.supply.machines import FAILED, INTERRUPTED, LOST, SCALE_UP, Machine
 from stowplan_autoscaling.supply.pools import POOL_LABEL, Offer, Pool, provider_id
 
@@ -78,7 +78,7 @@ _ORDINARY: Final = frozenset(
 
 
 class AutoscalerLoop:
-    """The one of a run. `result`: of the last loop."""
+    """The one of a run. `result`: of the last loop. Before `soft_taints_from` it leaves unneeded nodes untainted."""
 
     def __init__(
         self,
@@ -94,7 +94,9 @@ class AutoscalerLoop:
         log: SupplyLog,
         rng: Generator,
         local_volumes: Callable[[ClusterPod], tuple[str, ...]],
+        soft_taints_from: int = 0,
     ) -> None:
+        self._soft_taints_from = soft_taints_from
         self._kernel = kernel
         self._began = kernel.now
         """Nodes of that time have been there for long: none of them is still starting."""
@@ -309,6 +311,8 @@ class AutoscalerLoop:
                     self._provider.terminate(machine.node, FAILED)
             case DeleteInstances():
                 self._delete_instances(decision)
+            case AddTaint() if decision.taint.key == DELETION_CANDIDATE and self._kernel.now < self._soft_taints_from:
+                pass
             case AddTaint():
                 add_taint(self._server, decision.node, decision.taint)
                 if decision.cordon:

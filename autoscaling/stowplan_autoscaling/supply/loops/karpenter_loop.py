@@ -10,11 +10,12 @@ cheapest offering that is in stock; those that were not are left out for three m
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.cluster.storage.kinds import CLAIM, CLASS, CSI_NODE, VOLUME
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
 from stowplan_autoscaling.spec.supply import REGISTRATION_LIMIT
 from stowplan_autoscaling.supply.karpenter.claims import Claim
@@ -33,6 +34,7 @@ from stowplan_autoscaling.supply.karpenter.pods import may_not_be_disrupted
 from stowplan_autoscaling.supply.karpenter.provisioner import may_launch, nominate, schedule
 from stowplan_autoscaling.supply.karpenter.scheduler import Engine
 from stowplan_autoscaling.supply.karpenter.taints import DISRUPTED
+from stowplan_autoscaling.supply.karpenter.volumes import Limits, Storage
 from stowplan_autoscaling.supply.machines import FAILED, PROVISIONING, REPLACEMENT, Machine
 from stowplan_autoscaling.supply.pools import MachineType, Offer, Pool
 
@@ -67,7 +69,7 @@ _AT_ONCE: Final = MILLISECOND
 
 
 class KarpenterLoop:
-    """The one of a run."""
+    """The one of a run. `attach_limits(pool, instance type)`: of a new node; None in a run without storage."""
 
     def __init__(
         self,
@@ -80,6 +82,7 @@ class KarpenterLoop:
         *,
         start: int,
         log: SupplyLog,
+        attach_limits: Callable[[str, str], Limits] | None = None,
     ) -> None:
         self._kernel = kernel
         self._server = server
@@ -91,7 +94,13 @@ class KarpenterLoop:
         self._types = {(pool.name, machine.name): machine for pool in pools for machine in pool.all_types}
         self._log = log
         self.engine = Engine(options_of(spec, pools))
-        self.state = ClusterState(self.engine.shapes)
+        storage = None
+        if attach_limits is not None:
+            storage = Storage(
+                server.all(CLAIM), server.all(VOLUME), server.all(CLASS), server.all(CSI_NODE), attach_limits
+            )
+            server.observe(lambda *_: self.state.storage_changed(), CLAIM, VOLUME, CLASS)
+        self.state = ClusterState(self.engine.shapes, storage)
         self.queue = DisruptionQueue(self.state)
         self._disruption = DisruptionController(self.queue)
         self._hindrances = Hindrances(self._node_pools.values(), log)

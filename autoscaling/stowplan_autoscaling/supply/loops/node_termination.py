@@ -1,4 +1,4 @@
-"""How Karpenter terminates one node: taint, tiers of pods, at least five seconds, then the machine.
+"""How Karpenter terminates one node: taint, tiers of pods, at least five seconds, detachment, then the machine.
 
     karpenter.sh/disrupted --> [ not critical | its daemons | critical | its daemons ], each when the one before is gone
                                  '-> evicted; refusals are tried again after 100 ms, 200 ms ... 10 s
@@ -15,9 +15,11 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.cluster.errors import ApiError, ConflictError, NotFoundError
 from stowplan_autoscaling.cluster.eviction import evict
+from stowplan_autoscaling.cluster.storage.kinds import ATTACHMENT, CLAIM
 from stowplan_autoscaling.kernel import MILLISECOND, MINUTE, SECOND
 from stowplan_autoscaling.supply.karpenter.pods import is_daemon, is_mirror
 from stowplan_autoscaling.supply.karpenter.taints import DISRUPTED
+from stowplan_scheduler.objects import claim_keys
 from stowplan_scheduler.tolerations import is_tolerated
 
 from .node_taints import add_taint
@@ -88,7 +90,23 @@ class NodeTermination:
         if waiting or self._kernel.now - self._began < MIN_DRAIN_TIME:
             self._kernel.at(self._kernel.now + POLL, self._look)
         else:
+            self._await_detachment()
+
+    def _await_detachment(self) -> None:
+        """The volumes of the pods that have left are detached first, unless the grace period is over."""
+        is_late = self._deadline is not None and self._kernel.now >= self._deadline
+        if not is_late and self._server.find("Node", self.node) is not None and self._has_volumes_to_detach():
+            self._kernel.at(self._kernel.now + POLL, self._await_detachment)
+        else:
             self._on_drained(self)
+
+    def _has_volumes_to_detach(self) -> bool:
+        specs = (each.spec for each in self._server.all(ATTACHMENT).values())
+        volumes = {spec.source.persistent_volume_name for spec in specs if spec.node_name == self.node}
+        for pod in self._pods_on(self.node).values() if volumes else ():
+            claims = (self._server.find(CLAIM, key) for key in claim_keys(pod))
+            volumes -= {claim.spec.volume_name for claim in claims if claim is not None and not pod.is_terminal}
+        return bool(volumes)
 
     def _is_waited_for(self, pod: ClusterPod) -> bool:
         if pod.is_terminal:

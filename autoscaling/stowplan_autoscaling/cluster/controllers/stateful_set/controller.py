@@ -1,7 +1,7 @@
 """The StatefulSet controller: what wakes it.
 
-Follows pkg/controller/statefulset/stateful_set.go of Kubernetes v1.37.2. Adoption of pods and revisions is left out,
-and so are volume claims: a pod is made without waiting for one.
+Follows pkg/controller/statefulset/stateful_set.go of Kubernetes v1.37.2. Adoption of pods and revisions is left out.
+Claims are made here, and removed by `cluster.storage.claim_lives`.
 """
 
 from __future__ import annotations

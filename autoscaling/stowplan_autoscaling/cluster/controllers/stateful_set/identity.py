@@ -8,6 +8,7 @@ from stowplan_autoscaling.cluster.objects.controller_revision import ControllerR
 from stowplan_autoscaling.cluster.objects.stateful_set import StatefulSet
 from stowplan_autoscaling.cluster.pod_template import pod_from_template
 from stowplan_autoscaling.cluster.pods import ENDED, RUNNING, ClusterPod
+from stowplan_autoscaling.inputs.claims import with_claim_volumes
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import OwnerReference
 
@@ -55,7 +56,9 @@ def new_pod(
     name = f"{meta.name}-{ordinal}"
     owner = OwnerReference(api_version="apps/v1", kind="StatefulSet", name=meta.name, uid=meta.uid, controller=True)
     labels = {POD_NAME_LABEL: name, POD_INDEX_LABEL: str(ordinal), REVISION_LABEL: revision.metadata.name}
-    return pod_from_template(revision.template, meta, owner, name=name, labels=labels)
+    pod = pod_from_template(revision.template, meta, owner, name=name, labels=labels)
+    templates = [template.metadata.name for template in stateful_set.spec.volume_claim_templates]
+    return with_claim_volumes(pod, templates) if templates else pod
 
 
 def _keeps_current(stateful_set: StatefulSet, ordinal: int) -> bool:

@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cluster.errors import AlreadyExistsError, ApiError, ConflictError, NotFoundError
 from stowplan_autoscaling.cluster.int_or_percent import scaled_value
 from stowplan_autoscaling.cluster.objects.stateful_set import ON_DELETE, RECREATE, StatefulSet, StatefulSetStatus
+from stowplan_autoscaling.inputs.claims import claims_of_set
 from stowplan_autoscaling.kernel import MILLISECOND
 
 from . import identity
@@ -193,6 +194,7 @@ class StatefulSetSync:
         pod = identity.new_pod(self._set, ordinal, revisions.current, revisions.update)
         yield from self._client.turn()
         try:
+            yield from self._create_claims(pod.metadata.name)
             made: ClusterPod = self._client.server.create("Pod", pod)
         except AlreadyExistsError:
             raise
@@ -202,6 +204,14 @@ class StatefulSetSync:
         self._written.wrote(self._key, "Pod", made.version)
         self._event("Create", made.metadata.name)
         return made
+
+    def _create_claims(self, pod_name: str) -> Steps:
+        """Those that are not there from an earlier pod of that name. Raises ApiError."""
+        server = self._client.server
+        for claim in claims_of_set(self._set, pod_name):
+            if server.find("PersistentVolumeClaim", claim.key) is None:
+                server.create("PersistentVolumeClaim", claim)
+                yield from self._client.turn()
 
     def _delete(self, pod: ClusterPod) -> Steps:
         yield from self._client.turn()
