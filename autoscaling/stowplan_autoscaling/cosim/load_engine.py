@@ -28,6 +28,7 @@ from stowplan_autoscaling.kernel import MICROSECOND, SECOND, Timer
 from .container_use import ContainerUse, Split
 from .groups import Entry, Group, Model
 from .members import Member
+from .recorded_memory import RecordedMemory
 from .roster import Floats, Ints, NodeColumns, Roster
 from .starts import Starts
 from .tasks import LOAD as TASKS
@@ -109,6 +110,7 @@ class LoadEngine:
             fleet = self.fleet if len(demands) == 1 else None
             entries = [self._entry(demand, applications, fleet) for demand in demands]
             self.groups[name] = Group(name, entries, self.roster, book.workload(name).number)
+        self._memory = RecordedMemory(self.entries, world.simulation.loads)
         self._loads: Ints = np.zeros(0, np.int64)
         groups = list(self.groups.values())
         self._of_fleet = [group for group in groups if group.service is not None]
@@ -316,6 +318,7 @@ class LoadEngine:
         self._last = now
         if full:
             self._full_at = now
+            self._memory.update(seconds)
         dirty, self._dirty_groups = sorted(self._dirty_groups, key=_workload), []
         due = self._due(None if full else dirty)
         self._advance(due, seconds)

@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Collection, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -222,6 +223,14 @@ class Fleet(FleetResponse):
         self._measured = None
         if waiting is not None:
             self._hand_over(self.part([number]), number, waiting[1])
+
+    def set_memory(self, number: int, size: float) -> None:
+        """From now on each running pod of a service holds so many bytes without work."""
+        if size != self.models[number].memory:
+            self.models[number] = replace(self.models[number], memory=size)
+            self.base_memory[self.part([number]).rows] = size
+            self.held[self.own(number)] = size * self.pods[number].runs
+            self._still[number], self._measured = False, None
 
     def _waiting(self, number: int, pods: PodColumns, lost: Collection[str]) -> tuple[Floats, float]:
         """What waits at the pods that stay and get work, and how much is to go from the others to them."""

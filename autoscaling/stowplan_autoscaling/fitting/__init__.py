@@ -1,1 +1,24 @@
-"""Turns recorded history into a Simulation: demand, start-up times, prices and the state at the start. No network."""
+"""Turns a snapshot and recorded history into a Simulation directory. No network, no clock.
+
+files = fit(read_objects("cluster.json"), history, change, Settings())      # raises InputError
+source = write_directory("out", files)                                      # what `compare` reads
+"""
+
+from __future__ import annotations
+
+from .directory import claim_directory, write_directory
+from .history import History, Series, Signal
+from .simulation import Change, Settings, fit
+from .snapshot import read_objects
+
+__all__ = [
+    "Change",
+    "History",
+    "Series",
+    "Settings",
+    "Signal",
+    "claim_directory",
+    "fit",
+    "read_objects",
+    "write_directory",
+]

@@ -41,12 +41,14 @@ class Load:
     """What one entry of spec.demand brings.
 
     `curve`: units per second over the seconds since the start; None for a trace. `arrivals`: the single moments, where
-    there are any (Jobs). `trace`: what is replayed. `notes`: what the reader should be told about the file.
+    there are any (Jobs). `trace`: what is replayed. `memory`: bytes of one pod, where they were recorded.
+    `notes`: what the reader should be told about the file.
     """
 
     curve: Curve | None = None
     arrivals: Arrivals | None = None
     trace: Trace | None = None
+    memory: Curve | None = None
     notes: tuple[str, ...] = ()
 
 
@@ -81,7 +83,11 @@ def load_of(demand: Demand, clock: Clock, field: str) -> Load:
     arrivals = None
     if demand.jobs is not None:
         arrivals = _job_arrivals(curve, demand, clock, field)
-    return Load(curve=curve, arrivals=arrivals, notes=notes)
+    memory = None
+    if demand.usage is not None and demand.usage.memory_series is not None:
+        memory, more = _curve(demand.usage.memory_series, clock, f"{demand.name}/memory", f"{field}.usage.memorySeries")
+        notes += more
+    return Load(curve=curve, arrivals=arrivals, memory=memory, notes=notes)
 
 
 def job_of(demand: Demand, number: int = 1) -> dict[str, Any]:

@@ -30,7 +30,7 @@ class Recorded:
 
 def recorded_of(spec: RecordingSpec | None, files: Files) -> Recorded | None:
     """What the file holds; None without a recording. Raises FieldError."""
-    if spec is None:
+    if spec is None or not spec.file:
         return None
     path = files.path(spec.file)
     try:

@@ -175,6 +175,10 @@ class WorkerService(PodCosts):
 class Usage(PodCosts):
     """Recorded usage, without per-request figures. The series is the CPU load in cores, spread over the ready pods."""
 
+    memory_series: Series | None = option(
+        None, "Working set of one pod over time, in bytes, in the place of `memory`. Sidecars keep theirs."
+    )
+
     def as_service(self) -> WebService:
         """The same as a service whose unit of work is one core-second."""
         costs = {name: getattr(self, name) for name in PodCosts.model_fields}

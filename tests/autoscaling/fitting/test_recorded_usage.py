@@ -86,3 +86,10 @@ def test_the_backtest_compares_the_run_with_the_recording(tmp_path):
 def test_a_damaged_recording_is_refused_with_its_cause(tmp_path, text, said):
     with pytest.raises(InputError, match=f"spec.recording.file.*{said}"):
         simulation(tmp_path, text)
+
+
+def test_the_working_set_follows_its_series(tmp_path):
+    points = [{"at": "0s", "value": "100Mi"}, {"at": "3m", "value": "300Mi"}]
+    folder = ran(simulation(tmp_path, usage={"memorySeries": {"steps": {"points": points}}}), tmp_path)
+    used = {float(at): int(size) for at, size in read_rows(folder, "series/workloads.csv", "seconds", "memory_used")}
+    assert (used[165], used[195]) == (400 * 2**20, 1200 * 2**20)

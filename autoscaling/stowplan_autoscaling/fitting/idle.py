@@ -1,0 +1,68 @@
+"""Separates the CPU that a pod uses by merely running from the load that its workload shares out.
+
+When replicas go, the load stays and their idle CPU goes, so the workload's total CPU steps down. Only scale-downs are
+used: a scale-up is caused by a step in the load itself, while a scale-down follows the load of minutes ago. The steps
+are small against the noise, so each estimate is pulled towards that of the whole cluster by how uncertain it is.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final, NamedTuple, TypeVar
+
+import numpy as np
+
+from .history import Floats
+
+_SIDE: Final = 150
+"""Seconds on either side of a scale-down that are compared."""
+_FEWEST_EVENTS: Final = 3
+_SPREAD: Final = 0.06
+"""How much the idle share of a pod's CPU is assumed to differ between workloads (standard deviation)."""
+_PRIOR: Final = 0.15
+"""The same for the cluster's mean share, around zero."""
+
+K = TypeVar("K")
+
+
+class Evidence(NamedTuple):
+    """Idle CPU as a share of `per_pod`, the mean cores of one pod, and the variance of that estimate."""
+
+    share: float
+    variance: float
+    per_pod: float
+
+
+def evidence_of(cpu: Floats, replicas: Floats, step: int, rate_window: int) -> Evidence | None:
+    """From total cores and replicas at the same times, NaN where unknown; None with too few scale-downs."""
+    side, skipped = max(_SIDE // step, 3), -(-rate_window // step)
+    # The samples whose rate window holds the scale-down are left out.
+    offsets = np.r_[1 - side : 1, 1 + skipped : 1 + skipped + side]
+    events = np.flatnonzero((np.diff(replicas) < 0) & (replicas[1:] > 0))
+    around = events[(events + offsets[0] >= 0) & (events + offsets[-1] < len(cpu))][:, None] + offsets
+    trend = np.column_stack([np.ones(len(offsets)), offsets])
+    without_trend = np.eye(len(offsets)) - trend @ np.linalg.pinv(trend)
+    # A scale-up nearby would bring in the load step that caused it.
+    calm = (np.diff(replicas[around], axis=1) <= 0).all(axis=1) & ~np.isnan(cpu[around]).any(axis=1)
+    if calm.sum() < _FEWEST_EVENTS:
+        return None
+    pods, cores = replicas[around[calm]] @ without_trend, cpu[around[calm]] @ without_trend
+    weights, products = (pods * pods).sum(axis=1), (pods * cores).sum(axis=1)
+    per_pod = float(np.nanmean(cpu) / np.nanmean(replicas))
+    if not per_pod > 0:
+        return None
+    slope = products.sum() / weights.sum()
+    # Events count as independent, the samples of one event do not; the correction is for few events.
+    count = len(weights)
+    variance = ((products - slope * weights) ** 2).sum() / weights.sum() ** 2 * count / (count - 2)
+    return Evidence(float(slope) / per_pod, max(float(variance) / per_pod**2, 1e-8), per_pod)
+
+
+def idle_cores(found: Mapping[K, Evidence]) -> dict[K, float]:
+    """The idle cores of one pod of each workload."""
+    weights = {key: 1 / (each.variance + _SPREAD**2) for key, each in found.items()}
+    mean = sum(weights[key] * each.share for key, each in found.items()) / (sum(weights.values()) + 1 / _PRIOR**2)
+    return {
+        key: max(mean + (each.share - mean) * _SPREAD**2 * weights[key], 0.0) * each.per_pod
+        for key, each in found.items()
+    }

@@ -1,0 +1,124 @@
+"""The recorded nodes: how many there were, what they cost, and which ones the run begins with.
+
+The history has no labels or taints of a node that is gone, so the most similar node of the snapshot stands in for it.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection, Mapping, Sequence
+from copy import deepcopy
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from stowplan_autoscaling.loading.pool_members import offering_of
+from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
+
+from .history import Floats, History, Signal, held, largest, on_grid
+from .output import Output, timestamp
+from .snapshot import Object, amount_of, dig, key_of
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RecordedNode:
+    """`there`: 1 or 0 at each of `History.run_times`. `like`: the snapshot's node that it is, or is most like."""
+
+    name: str
+    there: Floats
+    like: str
+    price: float | None
+    created: float | None
+
+
+def recorded_nodes(history: History, loaded: LoadedSimulation) -> list[RecordedNode]:
+    """All nodes of the window. `loaded`: the snapshot with its pools and prices."""
+    nodes = {each.name: each.value for each in loaded.of("Node")}
+    prices = {name: offer.price for name, offer in loaded.node_offers.items()}
+    pooled = {name: offer.price for pool in loaded.pools for name, (_, offer) in pool.given.items()}
+    prices |= pooled
+    offerings = {name: offering_of(dig(each, "metadata", "labels") or {}) for name, each in nodes.items()}
+    shapes = {
+        name: tuple(amount_of(dig(each, "status", "allocatable", resource)) for resource in ("cpu", "memory"))
+        for name, each in nodes.items()
+    }
+    # One of each sort is enough to choose from; nodes that come and go are those of pools.
+    sorts = list({(offerings[name], shapes[name]): name for name in sorted(pooled or nodes)}.values())
+    sizes = largest(history.of(Signal.NODE_ALLOCATABLE), "node", "resource")
+    created = largest(history.of(Signal.NODE_CREATED), "node")
+    types = {
+        each.label("node"): each.label("instance_type")
+        for signal in (Signal.NODE_TYPES, Signal.NODE_COST)
+        for each in history.of(signal)
+    }
+    times = history.times
+    recording = ~np.isnan(on_grid(history.of(Signal.NODES), times))
+    found = []
+    for series in sorted(history.of(Signal.NODES), key=lambda each: each.label("node")) if sorts else ():
+        name = like = series.label("node")
+        price = prices.get(name)
+        if name not in nodes:
+            shape = (sizes.get((name, "cpu"), 0.0), sizes.get((name, "memory"), 0.0))
+            like = min(
+                sorts,
+                key=lambda each: (offerings[each].instance_type != types.get(name), _distance(shape, shapes[each])),
+            )
+            price = loaded.prices.price(types.get(name, ""), *offerings[like][1:])
+            if price is None and like in prices:
+                ratios = [mine / its for mine, its in zip(shape, shapes[like], strict=True) if mine and its]
+                price = prices[like] * float(np.mean(ratios or [1.0]))
+        there = np.where(recording, np.nan_to_num(on_grid([series], times)), np.nan)
+        there = held(there, times, history.run_times)
+        found.append(RecordedNode(name=name, there=there, like=like, price=price, created=created.get((name,))))
+    return found
+
+
+def _distance(one: Sequence[float], other: Sequence[float]) -> float:
+    return sum(abs(math.log(a / b)) for a, b in zip(one, other, strict=True) if a and b)
+
+
+def nodes_at_start(
+    nodes: Mapping[str, Object],
+    recorded: Sequence[RecordedNode],
+    pooled: Collection[str],
+    pinned: Collection[str],
+    out: Output,
+) -> list[Object]:
+    """The nodes that the run begins with: those of pools as they were at the start, all others as they are.
+
+    `pooled`: the nodes that a simulated node autoscaler manages. `pinned`: those that hold what cannot be recreated.
+    """
+    first = {each.name: each for each in recorded if each.there[0]}
+    if not first:
+        return list(nodes.values())
+    later = [name for name in nodes if name in pooled and name not in first]
+    result = {name: each for name, each in nodes.items() if name not in later}
+    for gone in (each for each in first.values() if each.name not in nodes and each.like in pooled):
+        # A later node of the same sort takes its place, and keeps its pods.
+        heir = next((name for name in later if _sort(nodes[name]) == _sort(nodes[gone.like])), None)
+        if heir is not None:
+            later.remove(heir)
+        name = heir or gone.name
+        result[name] = _as_node(nodes[heir or gone.like], name, gone.created)
+        out.warn("history: {} are gone: the run begins with copies of the snapshot's most similar nodes", gone.name)
+    return [*result.values(), *(nodes[name] for name in later if name in pinned)]
+
+
+def _sort(node: Object) -> object:
+    return offering_of(dig(node, "metadata", "labels") or {}), dig(node, "status", "capacity", "cpu")
+
+
+def _as_node(model: Object, name: str, created: float | None) -> Object:
+    node = deepcopy(model)
+    meta = node["metadata"]
+    if name != key_of(model).name:
+        meta |= {"name": name, "uid": f"recorded-{name}", "ownerReferences": []}
+        meta["labels"] = {**(meta.get("labels") or {}), HOSTNAME_LABEL: name}
+        (node.get("spec") or {}).pop("providerID", None)
+    if created:
+        meta["creationTimestamp"] = timestamp(created)
+    return node

@@ -1,0 +1,99 @@
+"""What fitting produces: data files, warnings, and numbers and names as a Simulation spells them."""
+
+from __future__ import annotations
+
+import csv
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from hashlib import sha256
+from io import StringIO
+from typing import Any, Final
+
+import numpy as np
+
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.values import format_duration
+from stowplan_scheduler.timestamps import format_time
+
+from .history import Floats
+
+DATA: Final = "data"
+"""The directory of all files but the simulation itself."""
+
+_LONGEST_NAME: Final = 63
+
+
+class Output:
+    """Collects the files, by their path in the directory, and the warnings."""
+
+    def __init__(self) -> None:
+        self.files: dict[str, bytes] = {}
+        self._about: dict[str, list[str]] = defaultdict(list)
+        self._names: set[str] = set()
+
+    def warn(self, text: str, about: object = None) -> None:
+        """Adds a warning. Those with the same text become one, which lists their subjects at the {} in the text."""
+        self._about[text].extend(() if about is None else (str(about),))
+
+    @property
+    def warnings(self) -> list[str]:
+        """In the order in which they first came up."""
+        return [text.replace("{}", some_of(about)) if about else text for text, about in self._about.items()]
+
+    def name(self, *parts: str) -> str:
+        """A new name for a demand entry and its files."""
+        whole = ".".join(parts)
+        name = re.sub(r"[^a-z0-9.-]+", "-", whole.lower()).strip(".-")
+        while not name or len(name) > _LONGEST_NAME or name in self._names:
+            suffix = sha256(f"{whole} {name}".encode()).hexdigest()[:6]
+            name = f"{name[: _LONGEST_NAME - 7]}-{suffix}".lstrip("-")
+        self._names.add(name)
+        return name
+
+    def add(self, name: str, data: bytes) -> str:
+        """Adds a file and returns its path."""
+        self.files[f"{DATA}/{name}"] = data
+        return f"{DATA}/{name}"
+
+    def table(self, name: str, header: Sequence[str], rows: Iterable[Iterable[object]]) -> str:
+        """Adds a CSV file and returns its path."""
+        text = StringIO()
+        writer = csv.writer(text, lineterminator="\n")
+        writer.writerow(header)
+        writer.writerows(rows)
+        return self.add(name, text.getvalue().encode())
+
+    def series(self, name: str, times: Floats, values: Floats, *, interpolate: bool = True) -> dict[str, Any]:
+        """A series of a Simulation that begins at the first time: a constant, or a CSV file."""
+        values = np.round(values, 5)
+        if values.min() == values.max():
+            return {"constant": {"value": quantity(float(values[0]))}}
+        rows = zip((times - times[0]).astype(np.int64).tolist(), values.tolist(), strict=True)
+        return {"csv": {"file": self.table(f"{name}.csv", ("time", "value"), rows), "interpolate": interpolate}}
+
+
+def quantity(value: float) -> str:
+    """A number as text: the kind has no floats."""
+    return f"{max(value, 0.0):.6f}".rstrip("0").rstrip(".")
+
+
+def kibibytes(size: float) -> str:
+    """Bytes, rounded down."""
+    return f"{int(size // 1024)}Ki"
+
+
+def duration(seconds: float) -> str:
+    """To the millisecond."""
+    return format_duration(round(max(seconds, 0.0) * 1000) * 10**6)
+
+
+def timestamp(seconds: float) -> str:
+    """RFC 3339, to the second."""
+    return format_time(int(seconds) * 10**9)
+
+
+def log_normal(seconds: Sequence[float]) -> Mapping[str, str]:
+    """median and sigma of some times. Sigma comes from the quartiles, so that a few outliers do not move it."""
+    low, median, high = np.quantile(np.maximum(seconds, 0.1), (0.25, 0.5, 0.75))
+    return {"median": duration(median), "sigma": quantity(round(min(float(np.log(high / low)) / 1.349, 2.0), 2))}

@@ -1,0 +1,114 @@
+"""Takes a snapshot back to the start of the window: replicas, nodes, Jobs and the last runs of CronJobs.
+
+Pods stay on their nodes where they can. Those that are missing are created by their controllers during spec.settle.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+from .output import timestamp
+from .snapshot import Key, Object, Owners, controller_key, dig, key_of, seconds_of
+
+
+def pinned_nodes(objects: Sequence[Object], simulated: Collection[Key], owners: Owners) -> set[str]:
+    """Nodes with a pod that no simulated controller would recreate, or with a local volume."""
+    volumes = json.dumps([dig(each, "spec", "nodeAffinity") for each in objects if each["kind"] == "PersistentVolume"])
+    found = {
+        key_of(each).name for each in objects if each["kind"] == "Node" and json.dumps(key_of(each).name) in volumes
+    }
+    for pod in objects:
+        if pod["kind"] == "Pod" and dig(pod, "status", "phase") not in {"Succeeded", "Failed"}:
+            owner = controller_key(pod)
+            if owner is None or (owner.kind not in {"Node", "Job"} and owners.top(owner) not in simulated):
+                found.add(dig(pod, "spec", "nodeName") or "")
+    return found
+
+
+def rewound(
+    objects: Sequence[Object],
+    nodes: Sequence[Object],
+    replicas: Mapping[Key, int],
+    owners: Owners,
+    start: int,
+    settle: int,
+) -> list[Object]:
+    """The objects at `start`, with these nodes and these replicas. `settle`: seconds that the run begins before it."""
+    names = {key_of(each).name for each in nodes}
+    lost = {key_of(each).name for each in objects if each["kind"] == "Node"} - names
+    later = {key_of(each) for each in objects if each["kind"] == "Job" and _created(each) >= start}
+    kept = [
+        each
+        for each in objects
+        if each["kind"] != "Node" and key_of(each) not in later and controller_key(each) not in later
+        if not (each["kind"] == "Pod" and dig(each, "spec", "nodeName") in lost)
+        if not (each["kind"] == "NodeClaim" and dig(each, "status", "nodeName") not in names)
+    ]
+    counts = dict(replicas)
+    sets: dict[Key, list[Key]] = defaultdict(list)
+    for each in kept:
+        if (
+            each["kind"] == "ReplicaSet"
+            and dig(each, "spec", "replicas")
+            and (owner := controller_key(each)) in replicas
+        ):
+            sets[owner].append(key_of(each))
+    # In the middle of a rollout the Deployment's controller divides the replicas itself.
+    counts |= {keys[0]: replicas[owner] for owner, keys in sets.items() if len(keys) == 1}
+    surplus = _surplus(kept, counts)
+    return [
+        *(_node_before(each, start) for each in nodes),
+        *(_before(each, counts, start - settle) for each in kept if key_of(each) not in surplus),
+    ]
+
+
+def _created(value: Object) -> float:
+    return seconds_of(dig(value, "metadata", "creationTimestamp")) or 0.0
+
+
+def _surplus(objects: Sequence[Object], counts: Mapping[Key, int]) -> set[Key]:
+    """The pods beyond the replicas: the newest of a ReplicaSet, the highest ordinals of a StatefulSet."""
+    pods: dict[Key, list[Object]] = defaultdict(list)
+    for each in objects:
+        if each["kind"] == "Pod" and (owner := controller_key(each)) in counts:
+            pods[owner].append(each)
+
+    def order(owner: Key, pod: Object) -> tuple[Any, ...]:
+        name = key_of(pod).name
+        is_over = dig(pod, "status", "phase") in {"Succeeded", "Failed"} or bool(
+            dig(pod, "metadata", "deletionTimestamp")
+        )
+        return is_over, len(name) if owner.kind == "StatefulSet" else _created(pod), name
+
+    return {
+        key_of(pod)
+        for owner, each in pods.items()
+        for pod in sorted(each, key=lambda pod: order(owner, pod))[counts[owner] :]
+    }
+
+
+def _before(value: Object, counts: Mapping[Key, int], begin: int) -> Object:
+    if (key := key_of(value)) in counts:
+        return {**value, "spec": {**value["spec"], "replicas": counts[key]}}
+    if value["kind"] == "CronJob":
+        # Otherwise it would wait for its last real run to come again, or catch up on a missed one.
+        meta = {**value["metadata"], "creationTimestamp": timestamp(min(_created(value), begin))}
+        return {**value, "metadata": meta, "status": {"lastScheduleTime": timestamp(begin)}}
+    return value
+
+
+def _node_before(node: Object, start: int) -> Object:
+    """No time after the start, and a heartbeat at it: the run takes the ages of nodes from these."""
+
+    def clamped(text: Any) -> str:
+        return timestamp(min(seconds_of(text) or start, start))
+
+    conditions = [
+        {**each, "lastHeartbeatTime": timestamp(start), "lastTransitionTime": clamped(each.get("lastTransitionTime"))}
+        for each in dig(node, "status", "conditions") or ()
+    ]
+    meta = {**node["metadata"], "creationTimestamp": clamped(node["metadata"].get("creationTimestamp"))}
+    return {**node, "metadata": meta, "status": {**(node.get("status") or {}), "conditions": conditions}}

@@ -1,0 +1,224 @@
+"""Puts a Simulation together from a snapshot, its history and a proposed change."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Any, Final
+
+import numpy as np
+import yaml
+
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
+from stowplan_autoscaling.loading.recording import COST, NODES, SECONDS
+from stowplan_autoscaling.spec.simulation import API_VERSION, KIND
+from stowplan_autoscaling.spec.values import parse_duration
+from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
+
+from .autoscalers import scaled_workloads
+from .directory import HEADER, SIMULATION_FILE, write_files
+from .history import Floats, History, Signal, held, on_grid
+from .jobs import Jobs
+from .nodes import RecordedNode, nodes_at_start, recorded_nodes
+from .output import Output, duration, quantity, timestamp
+from .prices import price_specs
+from .rewind import pinned_nodes, rewound
+from .snapshot import Key, Object, Owners, dig, key_of
+from .startups import kubelet_spec, provider_spec
+from .trust import check_history, trimmed
+from .usage import usage_entries
+from .workloads import Workload, workloads_of
+
+if TYPE_CHECKING:
+    from stowplan_scheduler.framework.handle import PluginFactory
+
+CURRENT: Final = "current"
+PROPOSED: Final = "proposed"
+
+PRESENT_LOAD_SECONDS: Final = 3600
+"""How long a run without history lasts: its load never changes."""
+
+_SETTLE: Final = 300
+_CLUSTER: Final = "cluster.json"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Change:
+    """What the user would apply.
+
+    files: objects by the name of the file that they came from. scheduler: a KubeSchedulerConfiguration.
+    scheduler_name: the profile that workloads are pointed at, in `scheduler_for` or everywhere.
+    """
+
+    files: Mapping[str, Sequence[Object]] = field(default_factory=dict)
+    scheduler: Object | None = None
+    scheduler_name: str = ""
+    scheduler_for: Sequence[str] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Settings:
+    """source: what errors call the snapshot. prices, catalog: the contents of the user's own files."""
+
+    name: str = "plan"
+    source: str = "the snapshot"
+    seeds: int = 3
+    prices: bytes | None = None
+    catalog: bytes | None = None
+    warnings: Sequence[str] = ()
+    third_party: Mapping[str, PluginFactory] = field(default_factory=dict)
+
+
+def fit(
+    objects: Sequence[Object],
+    history: History | None,
+    change: Change | None,
+    settings: Settings,
+    report: Callable[[str, int, int], None] = lambda *_: None,
+) -> dict[str, bytes]:
+    """The files of a Simulation directory, by path. Without history the load is the snapshot's. Raises InputError."""
+    out = Output()
+    for warning in (*settings.warnings, *(history.warnings if history else ())):
+        out.warn(warning)
+    running = {dig(each, "metadata", "labels", INSTANCE_TYPE_LABEL) for each in objects if each["kind"] == "Node"}
+    spec: dict[str, Any] = {
+        "duration": duration(PRESENT_LOAD_SECONDS),
+        "seeds": settings.seeds,
+        "cluster": {"snapshot": out.add(_CLUSTER, _list(objects))},
+        **(price_specs(history, running, out) if history and settings.prices is None else {}),
+    }
+    if settings.prices is not None:
+        spec["prices"] = {"file": out.add("prices.csv", settings.prices)}
+    if settings.catalog is not None:
+        spec["instanceTypesFile"] = out.add("catalog", settings.catalog)
+    report("reading the snapshot", 0, 2)
+    loaded = _loaded(spec, out, settings)
+    report("fitting the history", 1, 2)
+    if history is not None:
+        spec |= _of_history(objects, trimmed(history, out), loaded, out)
+    elif change is not None:
+        spec["settle"] = duration(_SETTLE)
+    spec["recording"] = {**spec.get("recording", {}), "warnings": out.warnings}
+    spec["candidates"] = [{"name": CURRENT, "description": "the cluster as it is"}]
+    if change is not None:
+        spec["candidates"].append(_proposed(change, out))
+    return {**out.files, SIMULATION_FILE: _document(spec, settings)}
+
+
+def _list(objects: Sequence[Object]) -> bytes:
+    items = ",\n".join(json.dumps(each, separators=(",", ":"), default=str) for each in objects)
+    return f'{{"apiVersion":"v1","kind":"List","items":[\n{items}\n]}}\n'.encode()
+
+
+class _Dumper(yaml.SafeDumper):
+    def ignore_aliases(self, data: object) -> bool:
+        return True
+
+
+def _document(spec: Mapping[str, Any], settings: Settings) -> bytes:
+    first = ("start", "duration", "settle", "seeds", "candidates", "recording")
+    ordered = {name: spec[name] for name in dict.fromkeys((*first, *spec)) if spec.get(name)}
+    document = {"apiVersion": API_VERSION, "kind": KIND, "metadata": {"name": settings.name}, "spec": ordered}
+    return HEADER + yaml.dump(document, Dumper=_Dumper, sort_keys=False, default_flow_style=None, width=120).encode()
+
+
+def _loaded(spec: Mapping[str, Any], out: Output, settings: Settings) -> LoadedSimulation:
+    """The snapshot as a run would see it: which objects are simulated, the node pools, the prices."""
+    with TemporaryDirectory(prefix="stowplan-") as folder:
+        write_files(Path(folder), {**out.files, SIMULATION_FILE: _document(spec, settings)})
+        source = str(Path(folder, SIMULATION_FILE))
+        try:
+            return load_simulation(source, third_party=settings.third_party)
+        except InputError as error:
+            text = str(error).replace(str(Path(folder, spec["cluster"]["snapshot"])), settings.source)
+            raise InputError("", "", "", text.replace(source, settings.source).replace(f"{folder}/", "")) from None
+
+
+def _of_history(objects: Sequence[Object], history: History, loaded: LoadedSimulation, out: Output) -> dict[str, Any]:
+    owners = Owners(objects, history)
+    simulated = {Key(each.kind, each.namespace, each.name): each.value for each in loaded.objects}
+    workloads = workloads_of(simulated, history, owners)
+    entries = usage_entries(workloads, history, out)
+    if not entries:
+        message = "none of the snapshot's workloads has recorded CPU usage: is this the same cluster's Prometheus?"
+        raise InputError("history", "", "", message)
+    scaled = scaled_workloads(objects)
+    check_history(workloads, scaled, history, owners, out)
+    kubelet = kubelet_spec(workloads, history, owners)
+    delay = parse_duration(kubelet.get("containerStart", "0s")) / 1e9
+    jobs = Jobs(objects, history, owners, delay)
+    # The slowest application is up before the run begins.
+    slowest = max((parse_duration(each["median"]) / 1e9 for each in kubelet.get("startups", ())), default=0.0)
+    settle = max(_SETTLE, int(2 * (slowest + delay)))
+    nodes = recorded_nodes(history, loaded)
+    first_nodes = nodes_at_start(
+        {key_of(each).name: each for each in objects if each["kind"] == "Node"},
+        nodes,
+        {name for pool in loaded.pools for name in pool.given},
+        pinned_nodes(objects, simulated, owners),
+        out,
+    )
+    start = np.array([float(history.start)])
+    replicas = {
+        each.key: int(each.running(history, start)[0])
+        for each in workloads
+        if each.key in scaled and each.replicas is not None
+    }
+    out.add(_CLUSTER, _list(rewound(objects, first_nodes, replicas, owners, history.start, settle)))
+    tasks = jobs.tasks(simulated)
+    return {
+        "start": timestamp(history.start),
+        "duration": duration(history.end - history.start),
+        "settle": duration(settle),
+        "recording": {"file": _recording(workloads, nodes, history, out)},
+        "provider": provider_spec(objects, history) if loaded.pools else {},
+        "kubelet": kubelet,
+        "workloads": {"tasks": tasks} if tasks else {},
+        "demand": [*entries.values(), *jobs.arrivals(simulated, out)],
+    }
+
+
+def _recording(workloads: Sequence[Workload], nodes: Sequence[RecordedNode], history: History, out: Output) -> str:
+    """Writes what the backtest compares with. A row that repeats the one before is left out."""
+    times, at = history.times, history.run_times
+    columns: dict[str, Floats] = {SECONDS: at - history.start}
+    if nodes:
+        columns[NODES] = np.sum([each.there for each in nodes], axis=0)
+        if any(each.price for each in nodes):
+            columns[COST] = np.sum([each.there * (each.price or 0.0) for each in nodes], axis=0)
+    else:
+        out.warn("history: kube_node_info is missing, so node-hours and cost are not backtested")
+    everything = [
+        *history.of(Signal.DEPLOYMENT_REPLICAS),
+        *history.of(Signal.STATEFULSET_REPLICAS),
+        *history.of(Signal.NODES),
+    ]
+    recording = ~np.isnan(on_grid(everything, times))
+    for each in workloads:
+        if each.replicas is not None:
+            # No value while others have one: it did not exist.
+            columns[str(each.key)] = held(np.where(recording & np.isnan(each.replicas), 0.0, each.replicas), times, at)
+    table = np.column_stack(list(columns.values()))
+    is_new = np.r_[True, (table[1:-1, 1:] != table[:-2, 1:]).any(axis=1), True]
+    return out.table("recorded.csv", list(columns), (map(quantity, row) for row in table[is_new].tolist()))
+
+
+def _proposed(change: Change, out: Output) -> dict[str, Any]:
+    candidate: dict[str, Any] = {"name": PROPOSED, "description": "with the change applied"}
+    files = [
+        out.add(f"proposed/{out.name(Path(source).stem)}.json", _list(objects))
+        for source, objects in change.files.items()
+        if objects
+    ]
+    scheduler = {"schedulerProfiles": {"configuration": change.scheduler}} if change.scheduler else {}
+    parts = {
+        "files": files,
+        "spec": scheduler,
+        "schedulerName": change.scheduler_name,
+        "schedulerFor": list(change.scheduler_for),
+    }
+    return candidate | {name: part for name, part in parts.items() if part}

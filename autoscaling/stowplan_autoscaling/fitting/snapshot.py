@@ -1,0 +1,143 @@
+"""The objects of a snapshot as plain values, and which workload a recorded series belongs to."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, BinaryIO, Final, NamedTuple
+
+from stowplan_autoscaling.inputs.decode import plain
+from stowplan_autoscaling.inputs.errors import InputError, shown
+from stowplan_autoscaling.inputs.json_reader import read_json
+from stowplan_autoscaling.inputs.sources import Format, Progress, open_source
+from stowplan_autoscaling.inputs.yaml_reader import read_yaml
+from stowplan_scheduler.quantity import NANOS, QuantityError, parse_quantity
+from stowplan_scheduler.timestamps import TimestampError, parse_time
+
+from .history import History, Series, Signal
+
+Object = dict[str, Any]
+
+_RUNS_AS: Final = {"Rollout": "Deployment"}
+
+
+class Key(NamedTuple):
+    """An object, named as results name it. An Argo Rollout is a Deployment here."""
+
+    kind: str
+    namespace: str
+    name: str
+
+    @classmethod
+    def of(cls, kind: str, namespace: str, name: str) -> Key:
+        """From the kind that the API gives it."""
+        return cls(_RUNS_AS.get(kind, kind), namespace, name)
+
+    def __str__(self) -> str:
+        return f"{self.kind} {self.namespace}/{self.name}"
+
+    @property
+    def target(self) -> dict[str, str]:
+        """As a Simulation refers to it."""
+        return {"kind": self.kind, "namespace": self.namespace, "name": self.name}
+
+
+def read_objects(path: str, stdin: BinaryIO | None = None) -> list[Object]:
+    """The objects of a YAML or JSON file, with lists unpacked. Raises InputError."""
+    with open_source(path, max_bytes=None, stdin=stdin, progress=Progress(None, 0)) as opened:
+        name = opened.name
+        if opened.format is Format.JSON:
+            found = [(plain(value), kind, version) for _, kind, version, value in read_json(opened.stream, name)]
+        else:
+            found = [(document.value, "", "") for document in read_yaml(opened.stream.read(), name)]
+    return [each for value, kind, version in found for each in _unpacked(value, kind, version, name)]
+
+
+def _unpacked(value: Any, kind: str, version: str, source: str) -> Iterator[Object]:
+    if not isinstance(value, dict):
+        raise InputError(source, "", "", f"must hold Kubernetes objects, got {shown(value)}")
+    kind, version = value.get("kind") or kind, value.get("apiVersion") or version
+    if not isinstance(kind, str) or not kind:
+        raise InputError(source, "", "kind", "must be set: not a Kubernetes object")
+    if kind.endswith("List") and isinstance(value.get("items"), list):
+        inner = kind.removesuffix("List")
+        for item in value["items"]:
+            yield from _unpacked(item, inner, version if inner else "", source)
+    else:
+        yield {**value, "apiVersion": version, "kind": kind}
+
+
+def dig(value: Any, *path: str) -> Any:
+    """The value at a path of nested mappings; None if it is not there."""
+    for name in path:
+        value = value.get(name) if isinstance(value, dict) else None
+    return value
+
+
+def key_of(value: Object) -> Key:
+    """Of an object."""
+    namespace = dig(value, "metadata", "namespace") or "default"
+    return Key.of(value["kind"], str(namespace), str(dig(value, "metadata", "name") or ""))
+
+
+def controller_key(value: Object) -> Key | None:
+    """The object that controls this one, if any."""
+    for owner in dig(value, "metadata", "ownerReferences") or ():
+        if dig(owner, "controller"):
+            return Key.of(owner.get("kind", ""), key_of(value).namespace, owner.get("name", ""))
+    return None
+
+
+def containers_of(workload: Object) -> list[Object]:
+    """The containers that keep running in its pods: the ordinary ones, then native sidecars."""
+    pod = dig(workload, "spec", "template", "spec")
+    sidecars = [each for each in dig(pod, "initContainers") or () if each.get("restartPolicy") == "Always"]
+    return [*(dig(pod, "containers") or ()), *sidecars]
+
+
+def amount_of(quantity: Any) -> float:
+    """Cores or bytes; 0 for what is absent or no quantity."""
+    try:
+        return parse_quantity(quantity if isinstance(quantity, str | int) else str(quantity)) / NANOS
+    except QuantityError:
+        return 0.0
+
+
+def seconds_of(text: Any) -> float | None:
+    """The Unix time of a timestamp; None for anything else."""
+    try:
+        return parse_time(text) / NANOS if isinstance(text, str) else None
+    except TimestampError:
+        return None
+
+
+class Owners:
+    """Follows ReplicaSets and Jobs to what made them: by the snapshot, or the history for those that are gone."""
+
+    def __init__(self, objects: Iterable[Object], history: History) -> None:
+        self._above: dict[Key, Key] = {}
+        for signal, kind, label in (
+            (Signal.REPLICASET_OWNERS, "ReplicaSet", "replicaset"),
+            (Signal.JOB_OWNERS, "Job", "job_name"),
+        ):
+            for series in history.of(signal):
+                self._above[Key(kind, series.label("namespace"), series.label(label))] = owner_key(series)
+        for each in objects:
+            if each["kind"] in {"ReplicaSet", "Job"} and (owner := controller_key(each)) is not None:
+                self._above[key_of(each)] = owner
+
+    def top(self, key: Key) -> Key:
+        """The Deployment of a ReplicaSet, the CronJob of a Job; otherwise the object itself."""
+        return self._above.get(key, key)
+
+    def grouped(self, found: Sequence[Series]) -> Mapping[Key, list[Series]]:
+        """Series by owner, by workload."""
+        groups: dict[Key, list[Series]] = defaultdict(list)
+        for series in found:
+            groups[self.top(owner_key(series))].append(series)
+        return dict(groups)
+
+
+def owner_key(series: Series) -> Key:
+    """The controller that a series by owner is about."""
+    return Key.of(series.label("owner_kind"), series.label("namespace"), series.label("owner_name"))

@@ -1,0 +1,105 @@
+"""How long pods and nodes took to start: spec.kubelet and spec.provider."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+import numpy as np
+
+from .history import History, Series, Signal, largest
+from .output import duration, log_normal
+from .snapshot import Key, Object, Owners, containers_of, dig, owner_key, seconds_of
+from .workloads import Workload
+
+SANDBOX: Final = 1.25
+"""Mean seconds that the simulated kubelet needs for a pod by default."""
+
+_LONGEST: Final = 1200
+"""A later change to Ready is a recovery, not a start."""
+
+
+def pod_seconds(history: History, until: Signal) -> dict[Key, list[float]]:
+    """For each pod, the time from being scheduled until it first was ready, or completed; by its controller."""
+
+    def pod(series: Series) -> tuple[str, ...]:
+        return series.label("namespace"), series.label("pod"), series.label("uid")
+
+    scheduled = {pod(series): float(series.values.min()) for series in history.of(Signal.POD_SCHEDULED)}
+    found: dict[Key, list[float]] = defaultdict(list)
+    for series in history.of(until):
+        if (seconds := float(series.values.min()) - scheduled.get(pod(series), np.inf)) >= 0:
+            found[owner_key(series)].append(seconds)
+    return dict(found)
+
+
+def kubelet_spec(workloads: Sequence[Workload], history: History, owners: Owners) -> dict[str, Any]:
+    """Pods without probes are ready once they run, so they show what the kubelet takes; the rest is the application."""
+    seen: dict[Key, list[float]] = defaultdict(list)
+    for owner, found in pod_seconds(history, Signal.POD_READY).items():
+        seen[owners.top(owner)] += found
+    times = {each.key: [seconds for seconds in seen.get(each.key, ()) if seconds <= _LONGEST] for each in workloads}
+    probed = [each for each in workloads if _probes(each.value, "readinessProbe", "startupProbe")]
+    keys = {each.key for each in probed}
+    plain = [float(np.median(each)) for key, each in times.items() if each and key not in keys]
+    fastest = min((float(np.median(times[key])) for key in keys if times[key]), default=np.inf)
+    base = max(min(float(np.median(plain)), fastest), SANDBOX) if plain else SANDBOX
+    startups = [_startup(each, times[each.key], base) for each in probed if times[each.key]]
+    spec = {"containerStart": duration(base - SANDBOX)} if base > SANDBOX else {}
+    return {**spec, "startups": startups} if startups else spec
+
+
+def _probes(workload: Object, *names: str) -> list[Mapping[str, Any]]:
+    return [container[name] for container in containers_of(workload) for name in names if container.get(name)]
+
+
+def _startup(workload: Workload, seconds: Sequence[float], base: float) -> dict[str, Any]:
+    # On average the probe notices half a period late.
+    late = (
+        max(each.get("periodSeconds") or 10 for each in _probes(workload.value, "readinessProbe", "startupProbe")) / 2
+    )
+    own = [each - base - late for each in seconds]
+    fatal = [
+        container.get("startupProbe") or container.get("livenessProbe") for container in containers_of(workload.value)
+    ]
+    allowed = [
+        (each.get("initialDelaySeconds") or 0)
+        + (each.get("periodSeconds") or 10) * ((each.get("failureThreshold") or 3) - 1)
+        for each in fatal
+        if each
+    ]
+    if allowed:
+        # The recorded pods survived these probes: a draw from a tail must not get a simulated one killed.
+        return {"target": workload.key.target, "median": duration(min(float(np.median(own)), 0.9 * min(allowed)))}
+    spread = log_normal(seconds)["sigma"]
+    return {"target": workload.key.target, "median": duration(float(np.median(own))), "sigma": spread}
+
+
+def provider_spec(objects: Sequence[Object], history: History) -> dict[str, Any]:
+    """Node start-up: from Karpenter's series, else its NodeClaims, else the time that Nodes took to be Ready."""
+    reached = {kind: each for (kind,), each in largest(history.of(Signal.NODE_CLAIM_SECONDS), "type").items()}
+    for condition in ("Launched", "Registered", "Initialized"):
+        if condition not in reached and (times := _condition_seconds(objects, "NodeClaim", condition)):
+            reached[condition] = float(np.median(times))
+    spec: dict[str, Any] = {}
+    if "Registered" in reached:
+        launched = min(reached.get("Launched", 2.0), reached["Registered"])
+        spec = {"request": duration(launched), "boot": {"median": duration(max(reached["Registered"] - launched, 0.1))}}
+    if {"Registered", "Initialized"} <= reached.keys():
+        spec["initialization"] = duration(reached["Initialized"] - reached["Registered"])
+    elif times := _condition_seconds(objects, "Node", "Ready"):
+        spec["initialization"] = duration(float(np.median(times)))
+    return spec
+
+
+def _condition_seconds(objects: Sequence[Object], kind: str, condition: str) -> list[float]:
+    """From the creation of each such object until its condition came true."""
+    found = []
+    for each in objects:
+        created = seconds_of(dig(each, "metadata", "creationTimestamp")) if each["kind"] == kind else None
+        for entry in (dig(each, "status", "conditions") or ()) if created else ():
+            changed = seconds_of(entry.get("lastTransitionTime"))
+            if (entry.get("type"), entry.get("status")) == (condition, "True") and changed and created:
+                found.append(changed - created)
+    return [seconds for seconds in found if 0 <= seconds <= _LONGEST]

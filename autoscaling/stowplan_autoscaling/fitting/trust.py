@@ -1,0 +1,140 @@
+"""Where the history cannot be trusted: each doubt is one warning that names its workloads."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+
+from stowplan_autoscaling.inputs.errors import InputError
+
+from .history import History, Series, Signal, held, on_grid
+from .output import Output, duration, timestamp
+from .snapshot import Key, Owners, amount_of, containers_of, dig
+from .workloads import Workload
+
+SHORTEST: Final = 300
+"""Seconds of history that a run needs."""
+
+_THROTTLED: Final = 0.25
+_AT_LIMIT: Final = 0.95
+_OFTEN: Final = 0.05
+"""Share of the window from which a state is worth a warning."""
+
+
+def trimmed(history: History, out: Output) -> History:
+    """The part of the window that has CPU data, with a warning for gaps in it. Raises InputError if it is too short."""
+    times = history.times
+    there = times[~np.isnan(on_grid(history.of(Signal.CPU), times))]
+    slack = history.rate_window + history.step
+    if len(there):
+        start = history.start if there[0] - history.start <= slack else int(there[0])
+        end = history.end if history.end - there[-1] <= slack else int(there[-1])
+    else:
+        start = end = history.start
+    if end - start < SHORTEST:
+        message = f"only {duration(end - start)} of the window have CPU data and {duration(SHORTEST)} are needed"
+        raise InputError("history", "", "", f"{message}: check --end and --history")
+    if (start, end) != (history.start, history.end):
+        out.warn(
+            f"history: there is data only from {timestamp(start)} to {timestamp(end)}, so the run covers "
+            f"{duration(end - start)} and not {duration(history.end - history.start)}"
+        )
+    holes = np.diff(there) - history.step
+    if holes.any():
+        out.warn(
+            f"history: nothing was recorded for {duration(holes.sum())} in all, longest after "
+            f"{timestamp(there[holes.argmax()])}: usage there is interpolated"
+        )
+    return replace(history, start=start, end=end)
+
+
+def check_history(
+    workloads: Sequence[Workload], scaled: Collection[Key], history: History, owners: Owners, out: Output
+) -> None:
+    """Adds the warnings. `scaled`: the workloads whose autoscaler runs in the simulation."""
+    recording = ~np.isnan(on_grid(history.of(Signal.CPU), history.times))
+    throttled, resets = (owners.grouped(history.of(each)) for each in (Signal.THROTTLED, Signal.RESETS))
+    most, least = (owners.grouped(history.of(each)) for each in (Signal.MOST_REQUESTED, Signal.LEAST_REQUESTED))
+    for each in workloads:
+        key = each.key
+        _check_coverage(each, recording, history, out)
+        if key in resets:
+            out.warn("history: CPU counters of {} were reset (container restarts): usage around them is too low", key)
+        shares = on_grid(throttled.get(key, ()), history.coarse_times, np.maximum)
+        if (shares > _THROTTLED).sum() > _OFTEN * len(shares) or _is_capped(each, history):
+            out.warn(
+                "history: pods of {} were throttled or ran at their CPU limit: true demand was higher than recorded, "
+                "so more replicas or higher limits help more than predicted",
+                key,
+            )
+        if _requests_differ(each, [*most.get(key, ()), *least.get(key, ())]):
+            out.warn("history: requests of {} changed within the window or since: the run uses the snapshot's", key)
+        now = dig(each.value, "spec", "replicas")
+        if (
+            key not in scaled
+            and each.replicas is not None
+            and np.nanmax(abs(each.replicas - (1 if now is None else now)))
+        ):
+            out.warn("history: replicas of {} changed with no simulated autoscaler: the run keeps the snapshot's", key)
+    if history.of(Signal.DOUBLE_SCRAPES):
+        out.warn("history: containers are scraped by more than one job; each is counted once")
+    _check_rest({each.key for each in workloads}, history, owners, out)
+
+
+def _check_coverage(workload: Workload, recording: np.typing.NDArray[np.bool_], history: History, out: Output) -> None:
+    missing = np.isnan(workload.cpu) & recording
+    if np.isnan(workload.cpu).all():
+        out.warn("history: no CPU usage was recorded for {}", workload.key)
+    elif missing.sum() * history.step > max(2 * history.rate_window, 0.01 * (history.end - history.start)):
+        out.warn("history: usage of {} has gaps, which are filled from the values around them", workload.key)
+    if workload.replicas is not None:
+        wanted = held(workload.replicas, history.times, history.coarse_times - history.rate_window)
+        steady = wanted == held(workload.replicas, history.times, history.coarse_times)
+        if (steady & (workload.pods < wanted)).sum() > max(2 * _OFTEN * len(wanted), 1):
+            out.warn(
+                "history: some replicas of {} reported no usage (pending, crashing or not scraped): "
+                "the load may be too low",
+                workload.key,
+            )
+
+
+def _is_capped(workload: Workload, history: History) -> bool:
+    """Whether the main container was often at its limit: this needs no throttling series."""
+    whole = sum(workload.cpu_by_container.values())
+    per_pod = workload.cpu / np.maximum(workload.running(history, history.times), 1)
+    for container in containers_of(workload.value) if whole else ():
+        limit = amount_of(dig(container, "resources", "limits", "cpu"))
+        used = per_pod * workload.cpu_by_container.get(container.get("name", ""), 0.0) / whole
+        if limit and (used >= _AT_LIMIT * limit).mean() > _OFTEN:
+            return True
+    return False
+
+
+def _requests_differ(workload: Workload, recorded: Sequence[Series]) -> bool:
+    seen: dict[tuple[str, str], list[float]] = defaultdict(list)
+    for series in recorded:
+        seen[series.label("container"), series.label("resource")] += series.values.tolist()
+    for container in containers_of(workload.value):
+        for resource, amount in (dig(container, "resources", "requests") or {}).items():
+            if (container.get("name"), resource) in seen:
+                seen[container["name"], resource].append(amount_of(amount))
+    return any(max(values) > 1.001 * min(values) for values in seen.values())
+
+
+def _check_rest(known: Collection[Key], history: History, owners: Owners, out: Output) -> None:
+    """CPU of pods that belong to no workload of the snapshot."""
+    used = {
+        key: sum(float(s.values.sum()) for s in each) for key, each in owners.grouped(history.of(Signal.CPU)).items()
+    }
+    others = sorted((key for key in used if key not in known), key=lambda key: (-used[key], key))
+    share = sum(used[key] for key in others) / (sum(used.values()) or 1.0)
+    for key in others if share >= 0.01 else ():
+        out.warn(
+            f"history: {share:.0%} of the recorded CPU is not replayed: {{}} are gone from the snapshot, or of a kind "
+            "that is not simulated",
+            key,
+        )

@@ -1,0 +1,85 @@
+"""The history of each long-running workload, on one grid of times."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+
+from .history import Floats, History, Series, Signal, held, on_grid
+from .snapshot import Key, Object, Owners
+
+LONG_RUNNING: Final = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController")
+
+_REPLICAS: Final = (
+    (Signal.DEPLOYMENT_REPLICAS, "Deployment", "deployment"),
+    (Signal.STATEFULSET_REPLICAS, "StatefulSet", "statefulset"),
+    (Signal.ROLLOUT_REPLICAS, "Deployment", "owner_name"),
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Workload:
+    """One workload of the snapshot. Arrays are at `History.times`; `memory` and `pods` at `History.coarse_times`.
+
+    cpu: cores of all pods together; NaN in gaps. cpu_by_container, memory: by container, memory for one pod. pods: how
+    many reported CPU. replicas: spec.replicas, NaN where unknown; None if it was never recorded.
+    """
+
+    key: Key
+    value: Object
+    cpu: Floats
+    cpu_by_container: Mapping[str, float]
+    memory: Mapping[str, Floats]
+    pods: Floats
+    replicas: Floats | None
+
+    def running(self, history: History, at: Floats) -> Floats:
+        """How many pods there were at some times: the replicas, or else those that reported."""
+        if self.replicas is None:
+            return held(self.pods, history.coarse_times, at)
+        return held(self.replicas, history.times, at)
+
+
+def workloads_of(objects: Mapping[Key, Object], history: History, owners: Owners) -> list[Workload]:
+    """Those of these objects of which anything was recorded."""
+    times, coarse = history.times, history.coarse_times
+    cpu, memory, pods = (owners.grouped(history.of(each)) for each in (Signal.CPU, Signal.MEMORY, Signal.PODS))
+    recorded = {
+        Key(kind, series.label("namespace"), series.label(label)): series
+        for signal, kind, label in _REPLICAS
+        for series in history.of(signal)
+    }
+    found = []
+    for key, value in objects.items():
+        if key.kind not in LONG_RUNNING or owners.top(key) != key or not (key in cpu or key in recorded):
+            continue
+        used = on_grid(cpu.get(key, ()), times)
+        replicas = on_grid([recorded[key]], times) if key in recorded else None
+        if replicas is not None and np.isnan(replicas).all():
+            replicas = None
+        if replicas is not None:
+            used[np.isnan(used) & (replicas == 0)] = 0.0
+        containers, sizes = _by_container(cpu.get(key, ())), _by_container(memory.get(key, ()))
+        found.append(
+            Workload(
+                key=key,
+                value=value,
+                cpu=used,
+                cpu_by_container={name: sum(float(s.values.sum()) for s in each) for name, each in containers.items()},
+                memory={name: on_grid(each, coarse, np.maximum) for name, each in sizes.items()},
+                pods=on_grid(pods.get(key, ()), coarse),
+                replicas=replicas,
+            )
+        )
+    return found
+
+
+def _by_container(found: Sequence[Series]) -> dict[str, list[Series]]:
+    groups: dict[str, list[Series]] = defaultdict(list)
+    for series in sorted(found, key=lambda each: each.label("container")):
+        groups[series.label("container")].append(series)
+    return groups

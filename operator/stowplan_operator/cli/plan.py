@@ -1,0 +1,131 @@
+"""`stowplan plan`: from a cluster and its Prometheus to a backtested answer."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+import click
+
+from .compare import OUTPUTS
+from .live_options import cluster_options
+from .options import duration as duration_option
+from .options import folder as folder_option
+
+_SHORTEST = 300
+_LONGEST = 31 * 86_400
+_TIME_EXAMPLE = "a time such as 2026-12-01T18:00:00Z"
+
+
+def _history(ctx: click.Context, param: click.Parameter, value: str) -> int:
+    """Seconds. Days are allowed, as in Prometheus."""
+    days = re.fullmatch(r"([0-9]{1,4})d", value)
+    seconds = int(days[1]) * 86_400 if days else (duration_option(ctx, param, value) or 0) // 10**9
+    if not _SHORTEST <= seconds <= _LONGEST:
+        raise click.BadParameter(f'"{value}" must be between 5m and 31d', ctx, param)
+    return seconds
+
+
+def _end(ctx: click.Context, param: click.Parameter, value: str | None) -> int | None:
+    from stowplan_scheduler.timestamps import TimestampError, parse_time
+
+    try:
+        seconds = None if value in {None, "now"} else parse_time(value or "") // 10**9
+    except TimestampError:
+        seconds = 0
+    if seconds is not None and not 10**9 < seconds < 9 * 10**9:
+        raise click.BadParameter(f'"{value}" is not {_TIME_EXAMPLE}', ctx, param)
+    return seconds
+
+
+def _labels(ctx: click.Context, param: click.Parameter, values: tuple[str, ...]) -> dict[str, str]:
+    for value in values:
+        if not re.fullmatch(r"[A-Za-z_][A-Za-z0-9_]*=.+", value, re.DOTALL):
+            raise click.BadParameter(f'"{value}" is not LABEL=VALUE, as in cluster=prod', ctx, param)
+    return {name: text for name, _, text in (value.partition("=") for value in values)}
+
+
+@click.command(short_help="what a change would do to your cluster under its recorded load")
+@click.option(
+    "-f", "--file", "files", metavar="FILE", multiple=True,
+    help="What you would apply: HPAs, workloads, NodePools, SchedulerProfiles, a KubeSchedulerConfiguration. A file, "
+    "a directory, or - for standard input; may be repeated.",
+)  # fmt: skip
+@cluster_options
+@click.option("--snapshot", metavar="FILE", help="Read the cluster from this file (stowplan snapshot) instead.")
+@click.option(
+    "--history", default="24h", show_default=True, callback=_history, metavar="TIME",
+    help="How much history is replayed, from 5m to 31d.",
+)  # fmt: skip
+@click.option("--end", callback=_end, metavar="TIME", help=f"End of the history, {_TIME_EXAMPLE}. Default: now.")
+@click.option(
+    "--prometheus-url", metavar="URL", envvar="STOWPLAN_PROMETHEUS_URL",
+    help="The query API. Default: found by its Service labels, and reached through the API server.",
+)  # fmt: skip
+@click.option("--prometheus-service", metavar="NS/NAME:PORT", help="Use this Service through the API server.")
+@click.option("--no-prometheus", is_flag=True, help="Read no history: run on the snapshot's present load.")
+@click.option(
+    "--cluster-label", "labels", multiple=True, callback=_labels, metavar="LABEL=VALUE",
+    help="Selects this cluster's series in a store that several clusters share.",
+)  # fmt: skip
+@click.option("--prometheus-token-file", metavar="FILE", help="A bearer token. Or set STOWPLAN_PROMETHEUS_TOKEN.")
+@click.option("--prometheus-user", metavar="NAME", help="Basic auth; set the password in STOWPLAN_PROMETHEUS_PASSWORD.")
+@click.option(
+    "--prometheus-header", "headers", multiple=True, metavar="'NAME: VALUE'",
+    help="An extra header, such as X-Scope-OrgID; may be repeated.",
+)  # fmt: skip
+@click.option("--prometheus-ca", metavar="FILE", help="CA certificates (PEM) to verify the server with.")
+@click.option("--prometheus-cert", metavar="FILE", help="A client certificate (PEM).")
+@click.option("--prometheus-key", metavar="FILE", help="The client certificate's key (PEM).")
+@click.option("--prometheus-sigv4", metavar="REGION", help="Sign requests for Amazon Managed Service for Prometheus.")
+@click.option(
+    "--prometheus-timeout", default="60s", show_default=True, callback=duration_option, metavar="TIME",
+    help="How long one query may take.",
+)  # fmt: skip
+@click.option("--prices", metavar="FILE", help="Your price book (CSV). Default: recorded prices, else estimates.")
+@click.option("--catalog", metavar="FILE", help="Instance types that node pools may choose from.")
+@click.option(
+    "--scheduler-for", multiple=True, metavar="NS[/NAME]",
+    help="Workloads that a new scheduler profile in -f takes. Default: all but DaemonSets and kube-system.",
+)  # fmt: skip
+@click.option(
+    "--results", default="stowplan-plan", show_default=True, callback=folder_option, metavar="DIR",
+    help="Directory for simulation.yaml, its data, the comparison and the report.",
+)  # fmt: skip
+@click.option(
+    "--seeds", type=click.IntRange(1, 1000), default=3, show_default=True, metavar="NUMBER", help="Runs per candidate."
+)
+@click.option(
+    "-j",
+    "--jobs",
+    type=click.IntRange(1, 1024),
+    metavar="NUMBER",
+    help="Runs at the same time. Default: the number of cores.",
+)
+@click.option("-o", "--output", type=click.Choice(OUTPUTS), default="table", show_default=True)
+@click.option("--details", is_flag=True, help="Print all metrics and findings, not only the one-screen answer.")
+@click.option("--no-report", is_flag=True, help="No HTML report.")
+@click.option("-q", "--quiet", is_flag=True, help="No progress and no warnings.")
+@click.pass_context
+def plan(ctx: click.Context, **options: Any) -> None:
+    """Replay your cluster's recorded load, as it is and with the objects of -f applied.
+
+    It takes a snapshot of the current kubeconfig context and reads its history from Prometheus. The answer begins with
+    a backtest: how well the unchanged cluster was reproduced. Nothing is written to the cluster. See docs/plan.md.
+
+    \b
+    Examples:
+      stowplan plan
+      stowplan plan -f change.yaml
+      kustomize build prod | stowplan plan -f - -o markdown
+      stowplan plan --snapshot cluster.json.gz --prometheus-url http://127.0.0.1:9090
+
+    \b
+    Exit codes:
+      0  it ran, whatever the verdict
+      1  the cluster or Prometheus cannot be read, or a run could not be finished
+      2  the input or the arguments cannot be used
+    """  # noqa: D301 - click looks for the character \b
+    from .plan_run import PlanArguments, run_plan
+
+    ctx.exit(run_plan(PlanArguments(**options)))

@@ -1,0 +1,116 @@
+"""Reads what `stowplan plan -f` is given."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from stowplan_autoscaling.fitting import Change, read_objects
+from stowplan_autoscaling.fitting.snapshot import Object, dig
+from stowplan_autoscaling.inputs.config_maps import NAMES, SCHEDULER_CONFIGURATION, SNAPSHOT
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.sources import STDIN, find_files
+from stowplan_operator.resources.compile import compile_profile
+from stowplan_operator.resources.documents import configuration_of
+from stowplan_operator.resources.problems import ProfileError
+from stowplan_operator.resources.reading import read_profile
+from stowplan_operator.resources.scheduler_profile import KIND as PROFILE_KIND
+from stowplan_scheduler.config import ConfigurationError, load_configuration
+from stowplan_scheduler.config.schema import CONFIGURATION_KIND
+from stowplan_scheduler.framework.handle import PluginFactory
+from stowplan_scheduler.profiles import plugin_traits
+
+_DEFAULT: Final = "default-scheduler"
+
+
+def may_be_stored(value: Object) -> bool:
+    """Secrets and applications' ConfigMaps change no simulation, and must not be copied into the results."""
+    return value["kind"] != "Secret" and (value["kind"] != "ConfigMap" or dig(value, "metadata", "name") in NAMES)
+
+
+def read_change_files(paths: Sequence[str]) -> dict[str, list[Object]]:
+    """The objects of files, directories and standard input, by file. Raises InputError."""
+    stdin = sys.stdin.buffer if STDIN in paths and sys.stdin else None
+    files = {
+        "stdin" if path == STDIN else path: [each for each in read_objects(path, stdin) if may_be_stored(each)]
+        for path in dict.fromkeys(find_files(paths))
+    }
+    if not any(files.values()):
+        raise InputError(
+            ", ".join(files), "", "", "holds nothing that a simulation reads; without -f the cluster runs as it is"
+        )
+    return files
+
+
+def change_of(
+    files: Mapping[str, Sequence[Object]],
+    cluster: Sequence[Object],
+    scheduler_for: Sequence[str],
+    third_party: Mapping[str, PluginFactory],
+) -> Change:
+    """The scheduler's documents become one configuration, on top of the cluster's own profiles. Raises InputError."""
+    configuration: Object | None = None
+    profiles: dict[str, Object] = {}
+    for source, objects in files.items():
+        for each in objects:
+            if each["kind"] == CONFIGURATION_KIND and configuration is not None:
+                raise InputError(source, "", "kind", f"there may be only one {CONFIGURATION_KIND}")
+            if each["kind"] in {CONFIGURATION_KIND, PROFILE_KIND}:
+                configuration = each if each["kind"] == CONFIGURATION_KIND else configuration
+                profiles |= _by_name(_profiles(each, source, third_party))
+    rest = {
+        source: [each for each in objects if each["kind"] not in {CONFIGURATION_KIND, PROFILE_KIND}]
+        for source, objects in files.items()
+    }
+    if not profiles:
+        if scheduler_for:
+            raise InputError("--scheduler-for", "", "", "needs a scheduler profile in -f")
+        return Change(files=rest)
+    used = {_scheduler_name(each) for objects in (cluster, *rest.values()) for each in objects}
+    unused = [name for name in profiles if name not in {*used, _DEFAULT}]
+    named = unused or [name for name in profiles if scheduler_for and name != _DEFAULT]
+    if scheduler_for and len(named) != 1:
+        raise InputError("--scheduler-for", "", "", "needs exactly one profile with a schedulerName of its own in -f")
+    every = list((_running_profiles(cluster) | profiles).values())
+    return Change(
+        files=rest,
+        scheduler={**(configuration or configuration_of(())), "profiles": every},
+        scheduler_name=named[0] if len(named) == 1 else "",
+        scheduler_for=scheduler_for,
+    )
+
+
+def _profiles(value: Object, source: str, third_party: Mapping[str, PluginFactory]) -> list[Object]:
+    try:
+        if value["kind"] == PROFILE_KIND:
+            return [compile_profile(read_profile(value), third_party, None)]
+        load_configuration(value, extra_plugins=plugin_traits(third_party))
+    except ProfileError as error:
+        raise InputError(source, PROFILE_KIND, error.problems[0].field, error.problems[0].message) from None
+    except ConfigurationError as error:
+        raise InputError(source, CONFIGURATION_KIND, "", error.errors[0]) from None
+    return list(value.get("profiles") or [{}])
+
+
+def _by_name(profiles: Sequence[Object]) -> dict[str, Object]:
+    named = [{**each, "schedulerName": each.get("schedulerName") or _DEFAULT} for each in profiles]
+    return {each["schedulerName"]: each for each in named}
+
+
+def _running_profiles(cluster: Sequence[Object]) -> dict[str, Object]:
+    """The SchedulerProfiles that `stowplan snapshot` found."""
+    for each in cluster:
+        if each["kind"] == "ConfigMap" and dig(each, "metadata", "name") == SNAPSHOT:
+            try:
+                return _by_name(dig(json.loads(dig(each, "data", SCHEDULER_CONFIGURATION) or "{}"), "profiles") or ())
+            except ValueError:
+                # Loading the snapshot reports it.
+                return {}
+    return {}
+
+
+def _scheduler_name(value: Object) -> Any:
+    spec = dig(value, "spec", "jobTemplate", "spec") or dig(value, "spec")
+    return str(dig(dig(spec, "template", "spec") or spec, "schedulerName"))

@@ -1,0 +1,227 @@
+"""Queries through prometheus-api-client, with what it lacks: retries, split ranges, warnings and plain errors."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable
+from datetime import UTC, datetime
+from http import HTTPStatus
+from types import TracebackType
+from typing import Any, Final, Self
+
+import msgspec
+import numpy as np
+import requests
+from prometheus_api_client import PrometheusConnect
+from requests.adapters import HTTPAdapter
+from tenacity import Retrying, retry_if_exception_type, stop_after_attempt, wait_exponential
+from urllib3.exceptions import ReadTimeoutError
+
+from stowplan_autoscaling.fitting.history import Floats, Series
+from stowplan_autoscaling.one_line import one_line
+
+from .endpoint import Endpoint, PrometheusError, secrets_of
+
+TIMEOUT: Final = 60.0
+POINTS_PER_QUERY: Final = 480
+"""Far below Prometheus' 11,000: an answer has this many points for every workload, and is parsed in memory."""
+
+_ATTEMPTS: Final = 3
+_MOST_SPLITS: Final = 4
+_TRANSIENT: Final = frozenset({408, 429, 500, 502, 503, 504})
+_TOO_LARGE: Final = re.compile(r"too many samples|maxSamples|exceeded|exceeds|limit|timed out|timeout", re.IGNORECASE)
+_LONGEST_QUOTE: Final = 300
+
+Answer = list[dict[str, Any]]
+
+
+class _TransientError(PrometheusError):
+    """Worth another attempt."""
+
+
+class _TooLargeError(PrometheusError):
+    """A shorter range may succeed."""
+
+
+class _Envelope(msgspec.Struct):
+    """An answer without its data. `message` is the API server's, `isPartial` VictoriaMetrics'."""
+
+    status: str = ""
+    error: str = ""
+    message: str = ""
+    warnings: list[str] | None = None
+    is_partial: bool = msgspec.field(default=False, name="isPartial")
+
+
+class _Adapter(HTTPAdapter):
+    """Without retries of its own, and with the kubeconfig's tls-server-name."""
+
+    def __init__(self, server_name: str | None) -> None:
+        self._names = {"server_hostname": server_name} if server_name else {}
+        super().__init__(max_retries=0)
+
+    def init_poolmanager(self, *args: Any, **kwargs: Any) -> None:
+        super().init_poolmanager(*args, **kwargs, **self._names)
+
+
+class Client:
+    """One server. Every method raises PrometheusError."""
+
+    def __init__(self, endpoint: Endpoint, *, timeout: float = TIMEOUT, backoff: float = 0.5) -> None:
+        """`timeout`: seconds for one query. `backoff`: seconds before the first retry."""
+        self.name = endpoint.name
+        self.warnings: dict[str, None] = {}
+        """What the server warned of, each once and in order."""
+        self.discarded = 0
+        """Values that were NaN, infinite or negative."""
+        self.queries = 0
+        self._endpoint, self._timeout = endpoint, timeout
+        self._retrying = Retrying(
+            retry=retry_if_exception_type(_TransientError),
+            stop=stop_after_attempt(_ATTEMPTS),
+            wait=wait_exponential(multiplier=backoff),
+            reraise=True,
+        )
+        session = self._session = requests.Session()
+        session.verify, session.cert, session.auth = endpoint.ca or True, endpoint.certificate, endpoint.authenticate
+        session.hooks["response"].append(self._check)
+        proxies = {"https": endpoint.proxy} if endpoint.proxy else {}
+        self._api = PrometheusConnect(endpoint.url, headers=dict(endpoint.headers), session=session, proxy=proxies)
+        session.mount(endpoint.url, _Adapter(endpoint.tls_server_name))
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self._session.close()
+
+    def at(self, query: str, times: Iterable[int]) -> list[Series]:
+        """An instant query at each of some times."""
+        parts = _Parts()
+        for time in times:
+            self._add(parts, lambda time=time: self._api.custom_query(query, {"time": time}, self._seconds))  # type: ignore[misc]
+        return parts.series()
+
+    def over(self, query: str, times: Floats, step: int) -> list[Series]:
+        """A range query at times that are `step` apart, in as many requests as their number needs."""
+        parts = _Parts()
+        for first in range(0, len(times), POINTS_PER_QUERY):
+            self._range(parts, query, times[first : first + POINTS_PER_QUERY], step, _MOST_SPLITS)
+        return parts.series()
+
+    @property
+    def _seconds(self) -> Any:
+        """The library's annotation says int; requests takes any number."""
+        return self._timeout
+
+    def _range(self, parts: _Parts, query: str, times: Floats, step: int, splits: int) -> None:
+        start, end = (datetime.fromtimestamp(float(each), UTC) for each in (times[0], times[-1]))
+        try:
+            self._add(parts, lambda: self._api.custom_query_range(query, start, end, str(step), None, self._seconds))
+        except _TooLargeError:
+            if not splits or len(times) < 2:
+                raise
+            for half in np.array_split(times, 2):
+                self._range(parts, query, half, step, splits - 1)
+
+    def _add(self, parts: _Parts, ask: Callable[[], Answer]) -> None:
+        answer = self._retrying(self._asked, ask)
+        try:
+            self.discarded += parts.add(answer)
+        except (KeyError, TypeError, ValueError, AttributeError):
+            raise self._no_api() from None
+
+    def _asked(self, ask: Callable[[], Answer]) -> Answer:
+        self.queries += 1
+        try:
+            return ask()
+        except requests.exceptions.SSLError as error:
+            reason = re.search(r"certificate verify failed: [^(]*|\[SSL: \w+\]|hostname .* doesn't match", str(error))
+            cause = reason[0].strip() if reason else "handshake"
+            raise PrometheusError(
+                f"{self.name}: TLS failed ({cause}): check --prometheus-ca, --prometheus-cert and the URL's scheme"
+            ) from None
+        except requests.RequestException as error:
+            if isinstance(error, requests.ReadTimeout) or any(
+                isinstance(each, ReadTimeoutError) for each in error.args
+            ):
+                raise _TransientError(
+                    f"{self.name}: no answer within {self._timeout:g} s: raise --prometheus-timeout"
+                ) from None
+            reason = re.search(r"\[Errno -?\d+\] ([\w ]+)", str(error))
+            cause = reason[1] if reason else type(error).__name__
+            raise _TransientError(
+                f"{self.name}: cannot be reached ({cause}): check that it is up, or use --no-prometheus"
+            ) from None
+        except (KeyError, TypeError):
+            raise self._no_api() from None
+
+    def _no_api(self) -> PrometheusError:
+        return PrometheusError(
+            f"{self.name}: the answer is not from a Prometheus query API (a login page?): "
+            "check the URL's path, and pass a token instead of a browser login"
+        )
+
+    def _check(self, response: requests.Response, **_: Any) -> None:
+        """Sees every answer before the library does, and before a redirect could carry our headers elsewhere."""
+        status = response.status_code
+        try:
+            body = msgspec.json.decode(response.content, type=_Envelope)
+        except msgspec.DecodeError:
+            body = _Envelope()
+        if status == HTTPStatus.OK and body.status == "success":
+            for warning in body.warnings or ():
+                self.warnings[self._quoted(warning, response)] = None
+            if body.is_partial:
+                self.warnings["some storage nodes did not answer"] = None
+            return
+        is_text = response.headers.get("Content-Type", "").startswith("text/plain")
+        said = self._quoted(body.error or body.message or (response.text if is_text else ""), response)
+        problem = f"{self.name}: HTTP {status}" + f" ({said})" * bool(said)
+        if status in {HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN}:
+            raise PrometheusError(f"{problem}: {self._endpoint.forbidden}")
+        if status == HTTPStatus.NOT_FOUND:
+            raise PrometheusError(f"{problem}: check the path; Mimir needs /prometheus, vmselect /select/0/prometheus")
+        if status < HTTPStatus.BAD_REQUEST and not body.error:
+            raise self._no_api()
+        if body.error and status != HTTPStatus.TOO_MANY_REQUESTS and _TOO_LARGE.search(said):
+            raise _TooLargeError(f"{problem}: shorten --history, or raise the server's query limits")
+        if status in _TRANSIENT:
+            raise _TransientError(f"{problem}: it is down or overloaded; try again, or use --no-prometheus")
+        raise PrometheusError(f"{problem}: the server refused a query")
+
+    def _quoted(self, text: str, response: requests.Response) -> str:
+        """A server's words on one line. Some servers repeat the credentials that they were given."""
+        sent = {
+            name: str(value)
+            for name, value in response.request.headers.items()
+            if re.search("auth|token", name, re.IGNORECASE)
+        }
+        for secret in sorted({*self._endpoint.secrets, *secrets_of(sent)}, key=len, reverse=True):
+            text = text.replace(secret, "***") if len(secret) > 3 else text
+        return one_line(text.strip()[:_LONGEST_QUOTE])
+
+
+class _Parts:
+    """Joins the answers of several requests, series by series."""
+
+    def __init__(self) -> None:
+        self._found: dict[tuple[tuple[str, str], ...], list[Floats]] = {}
+
+    def add(self, answer: Answer) -> int:
+        """Returns how many values were discarded."""
+        discarded = 0
+        for each in answer:
+            pairs = np.array(each["values"] if "values" in each else [each["value"]], dtype=np.float64).reshape(-1, 2)
+            usable = pairs[np.isfinite(pairs[:, 1]) & (pairs[:, 1] >= 0)]
+            discarded += len(pairs) - len(usable)
+            if len(usable):
+                self._found.setdefault(tuple(sorted(each["metric"].items())), []).append(usable)
+        return discarded
+
+    def series(self) -> list[Series]:
+        """In the order of their labels."""
+        joined = ((labels, np.concatenate(self._found.pop(labels))) for labels in sorted(self._found))
+        return [Series(dict(labels), pairs[:, 0], pairs[:, 1]) for labels, pairs in joined]

@@ -1,0 +1,158 @@
+"""Where Prometheus is and how requests to it are authenticated."""
+
+from __future__ import annotations
+
+import importlib
+import re
+import ssl
+from base64 import b64encode
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Final
+from urllib.parse import unquote, urlsplit
+
+from requests import PreparedRequest
+
+Authenticate = Callable[[PreparedRequest], PreparedRequest]
+
+_HEADER_NAME: Final = re.compile(r"[-!#$%&'*+.^_`|~0-9A-Za-z]+")
+_HEADER_VALUE: Final = re.compile(r"[ -~]*")
+
+
+class PrometheusError(Exception):
+    """History cannot be read. The message names the cause and what to do, and holds no credential."""
+
+
+class SettingsError(PrometheusError):
+    """The URL, a credential or a certificate cannot be used."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class Credentials:
+    """At most one of `token`, `user` and `sigv4_region`. `ca`, `certificate` and `key` are paths of PEM files."""
+
+    token: str = ""
+    user: str = ""
+    password: str = ""
+    sigv4_region: str = ""
+    headers: Mapping[str, str] = field(default_factory=dict)
+    ca: str = ""
+    certificate: str = ""
+    key: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class Endpoint:
+    """`name` is what messages call it. `secrets` are removed from whatever a server says.
+
+    `forbidden`: what to do about HTTP 401 and 403.
+    """
+
+    url: str
+    name: str
+    authenticate: Authenticate
+    forbidden: str
+    headers: Mapping[str, str] = field(default_factory=dict)
+    secrets: tuple[str, ...] = ()
+    ca: str | None = None
+    certificate: tuple[str, str] | None = None
+    tls_server_name: str | None = None
+    proxy: str | None = None
+
+
+def direct_endpoint(url: str, credentials: Credentials) -> Endpoint:
+    """A server by its URL; a user and password in it are basic auth. Raises SettingsError."""
+    try:
+        parts = urlsplit(url.strip())
+        is_usable = parts.scheme in {"http", "https"} and bool(parts.hostname) and parts.port != 0
+    except ValueError:
+        is_usable = False
+    if not is_usable:
+        # It is not shown: it may hold a password.
+        raise SettingsError("the Prometheus URL must look like http://HOST:9090 or https://HOST/PATH")
+    if parts.query or parts.fragment or "@" in parts.path:
+        raise SettingsError("the Prometheus URL must have no ? or #, and a password in it must be percent-encoded")
+    user = credentials.user or unquote(parts.username or "")
+    password = credentials.password or unquote(parts.password or "")
+    if sum(map(bool, (credentials.token, user, credentials.sigv4_region))) > 1:
+        raise SettingsError("use only one of a bearer token, basic auth and SigV4 for Prometheus")
+    basic = b64encode(f"{user}:{password}".encode()).decode() if user else ""
+    headers = dict(credentials.headers)
+    if credentials.token or basic:
+        headers["Authorization"] = f"Basic {basic}" if basic else f"Bearer {credentials.token}"
+    check_headers(headers)
+    path = re.sub(r"(/api/v1(/query(_range)?)?|/graph)?/*$", "", parts.path, count=1)
+    plain = f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}{path}"
+    return Endpoint(
+        url=plain,
+        name=f"Prometheus at {plain}",
+        # Without a function of ours, requests would take credentials from ~/.netrc.
+        authenticate=_sigv4(credentials.sigv4_region) if credentials.sigv4_region else lambda request: request,
+        forbidden="check the token, user or headers (stowplan plan --help)",
+        headers=headers,
+        secrets=(password, *secrets_of(headers)),
+        ca=credentials.ca or None,
+        certificate=_certificate(credentials),
+    )
+
+
+def check_headers(headers: Mapping[str, str]) -> None:
+    """Raises SettingsError for what HTTP cannot carry; the libraries' own errors would quote the value."""
+    for name, value in headers.items():
+        if not _HEADER_NAME.fullmatch(name):
+            raise SettingsError("a header for Prometheus must look like 'X-Scope-OrgID: tenant'")
+        if not _HEADER_VALUE.fullmatch(value) or value != value.strip():
+            raise SettingsError(f"the value of the header {name} must be one line of ASCII")
+
+
+def secrets_of(headers: Mapping[str, str]) -> tuple[str, ...]:
+    """The values of headers, without a scheme such as Bearer."""
+    return tuple(value.rpartition(" ")[2] for value in headers.values())
+
+
+def _certificate(credentials: Credentials) -> tuple[str, str] | None:
+    """The client certificate and its key, after a check of all three files."""
+    if credentials.key and not credentials.certificate:
+        raise SettingsError("a client key for Prometheus needs its certificate")
+    pair = (credentials.certificate, credentials.key or credentials.certificate) if credentials.certificate else None
+    context, path = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), credentials.ca
+    try:
+        if credentials.ca:
+            context.load_verify_locations(credentials.ca)
+        if pair is not None:
+            path = " and ".join(dict.fromkeys(pair))
+            context.load_cert_chain(*pair, password="")
+    except OSError as error:
+        cause = (
+            "not PEM, encrypted, or a key of another certificate" if isinstance(error, ssl.SSLError) else error.strerror
+        )
+        raise SettingsError(f"{path}: cannot be used for TLS: {cause}") from None
+    return pair
+
+
+def _sigv4(region: str) -> Authenticate:
+    """Signs for Amazon Managed Service for Prometheus, with the credentials that the AWS CLI would use."""
+    try:
+        auth, awsrequest, exceptions, session = (
+            importlib.import_module(f"botocore.{name}") for name in ("auth", "awsrequest", "exceptions", "session")
+        )
+    except ImportError:
+        raise SettingsError("SigV4 needs botocore: install Stowplan with its extra `aws`") from None
+    aws = session.get_session()
+
+    def sign(request: PreparedRequest) -> PreparedRequest:
+        try:
+            found: Any = aws.get_credentials()
+            frozen = None if found is None else found.get_frozen_credentials()
+        except (exceptions.BotoCoreError, exceptions.ClientError) as error:
+            raise SettingsError(f"the AWS credentials cannot be used ({type(error).__name__}): log in again") from None
+        if frozen is None:
+            raise SettingsError("SigV4 found no AWS credentials: set AWS_PROFILE, or log in as for the AWS CLI")
+        # The canonical request has %20 for a space; requests writes +.
+        request.url = (request.url or "").replace("+", "%20")
+        signed = awsrequest.AWSRequest(method=request.method, url=request.url)
+        auth.SigV4Auth(frozen, "aps", region).add_auth(signed)
+        request.headers.update(signed.headers.items())
+        return request
+
+    return sign

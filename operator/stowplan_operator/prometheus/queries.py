@@ -1,0 +1,174 @@
+"""The PromQL behind each signal. Every query covers the whole cluster, so their number does not depend on its size.
+
+Series are reduced with `max by` before any sum: a container may be scraped by two jobs, and kube-state-metrics may run
+twice. No job name and no recording rule is assumed.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from typing import Final
+
+from stowplan_autoscaling.fitting.history import Signal
+
+CPU: Final = "container_cpu_usage_seconds_total"
+_MEMORY: Final = "container_memory_working_set_bytes"
+_CONTAINERS: Final = ('container!=""', 'container!="POD"')
+_OWNER: Final = "namespace, owner_kind, owner_name"
+_OWNED: Final = 'owner_kind!~"<none>|"'
+_NOT_JOBS: Final = 'owner_kind!~"Job|<none>|"'
+_JOBS: Final = 'owner_kind="Job"'
+_HPA: Final = "namespace, horizontalpodautoscaler"
+_CLAIMS: Final = "operator_nodeclaim_status_condition_transition_seconds"
+_TYPES: Final = "karpenter_cloudprovider_instance_type"
+
+
+class Queries:
+    """For one cluster. `labels` select it in a store that several share. All lengths of time are seconds."""
+
+    def __init__(self, labels: Mapping[str, str]) -> None:
+        # PromQL strings are Go's, and JSON's escapes are a subset of those.
+        self._matchers = [f"{name}={json.dumps(value, ensure_ascii=False)}" for name, value in labels.items()]
+
+    def series(self, name: str, *matchers: str) -> str:
+        """A selector."""
+        every = [*matchers, *self._matchers]
+        return f"{name}{{{','.join(every)}}}" if every else name
+
+    def samples_per_series(self, window: int) -> str:
+        """How many samples a typical CPU counter has in a window."""
+        return f"quantile(0.75, count_over_time({self.series(CPU, *_CONTAINERS)}[{window}s]))"
+
+    def has(self, name: str, window: int) -> str:
+        """Something if the series exists."""
+        return f"count(max_over_time({self.series(name)}[{window}s]))"
+
+    def _owned(self, by_pod: str, window: int, kinds: str = _NOT_JOBS) -> str:
+        """With the labels of each pod's controller. A pod that was adopted has two for a while: one is taken."""
+        owners = self.series("kube_pod_owner", kinds, 'owner_is_controller!="false"')
+        one = f"topk by (namespace, pod) (1, max by ({_OWNER}, pod) (max_over_time({owners}[{window}s])))"
+        return f"({by_pod}) * on (namespace, pod) group_left (owner_kind, owner_name) {one}"
+
+    def _containers(self, function: str, name: str, window: int, by: str = "namespace, pod, container") -> str:
+        return f"max by ({by}) ({function}({self.series(name, *_CONTAINERS)}[{window}s]))"
+
+    def _current(self, name: str, window: int) -> str:
+        """A gauge that ends with its last sample, also where there are no staleness markers."""
+        return f"({self.series(name)} and max_over_time({self.series(name)}[{window}s]))"
+
+    def fine(self, window: int) -> dict[Signal, str]:
+        """Those at every step. `window`: of rates."""
+        cpu = self._owned(self._containers("rate", CPU, window), window + 300)
+        rollouts = self.series("kube_replicaset_owner", 'owner_kind="Rollout"')
+        hpa = "kube_horizontalpodautoscaler_status"
+
+        def replicas(label: str, name: str) -> str:
+            return f"max by (namespace, {label}) ({self.series(name)})"
+
+        def metric(kind: str) -> str:
+            matchers = f'metric_target_type="{kind}"', 'metric_name!~"cpu|memory"'
+            return f"max by ({_HPA}, metric_name) ({self.series(f'{hpa}_target_metric', *matchers)})"
+
+        return {
+            Signal.CPU: f"sum by ({_OWNER}, container) ({cpu})",
+            Signal.DEPLOYMENT_REPLICAS: replicas("deployment", "kube_deployment_spec_replicas"),
+            Signal.STATEFULSET_REPLICAS: replicas("statefulset", "kube_statefulset_replicas"),
+            Signal.ROLLOUT_REPLICAS: (
+                f"sum by (namespace, owner_name) (max by (namespace, replicaset, owner_name) ({rollouts}) "
+                "* on (namespace, replicaset) group_left () "
+                f"{replicas('replicaset', 'kube_replicaset_spec_replicas')})"
+            ),
+            Signal.NODES: f"max by (node, cluster) ({self._current('kube_node_info', window)})",
+            Signal.HPA_METRICS: (
+                f"{metric('average')} * on ({_HPA}) group_left () "
+                f"max by ({_HPA}) ({self.series(f'{hpa}_current_replicas')}) or {metric('value')}"
+            ),
+            # Where the scrape config sets `namespace` to KEDA's own, the ScaledObject's is `exported_namespace`.
+            Signal.KEDA_METRICS: (
+                f"max by (namespace, scaledObject, metric) (label_replace({self.series('keda_scaler_metrics_value')}, "
+                '"namespace", "$1", "exported_namespace", "(.+)"))'
+            ),
+        }
+
+    def coarse(self, window: int, step: int) -> dict[Signal, str]:
+        """Those at every coarse step."""
+
+        def by_owner(function: str, name: str) -> str:
+            return f"sum by ({_OWNER}) ({self._owned(self._containers(function, name, step), step + 300)})"
+
+        memory = self._owned(self._containers("max_over_time", _MEMORY, step), step + 300)
+        pods = self._owned(f"{self._containers('rate', CPU, window, 'namespace, pod')} * 0 + 1", window + 300)
+        periods = "container_cpu_cfs_{}periods_total"
+        return {
+            Signal.MEMORY: f"avg by ({_OWNER}, container) ({memory})",
+            Signal.PODS: f"count by ({_OWNER}) ({pods})",
+            Signal.THROTTLED: (
+                f"{by_owner('rate', periods.format('throttled_'))} / ({by_owner('rate', periods.format(''))} > 0) > 0"
+            ),
+            Signal.RESETS: f"{by_owner('resets', CPU)} > 0",
+            Signal.DOUBLE_SCRAPES: (
+                f"count(count by (namespace, pod, container, id, name) ({self.series(CPU, *_CONTAINERS)}) > 1)"
+            ),
+        }
+
+    def summaries(self, span: int) -> dict[Signal, str]:
+        """Those that need one value for each span of hours."""
+
+        def over(by: str, name: str, *matchers: str, how: str = "max") -> str:
+            return f"{how} by ({by}) ({how}_over_time({self.series(name, *matchers)}[{span}s]))"
+
+        def requests(how: str) -> str:
+            each = over(
+                "namespace, pod, container, resource",
+                "kube_pod_container_resource_requests",
+                'resource=~"cpu|memory"',
+                how=how,
+            )
+            return f"{how} by ({_OWNER}, container, resource) ({self._owned(each, span, _OWNED)})"
+
+        def pod_time(name: str) -> str:
+            return self._owned(over("namespace, pod, uid", name, how="min"), span, _OWNED)
+
+        def of_job_pods(name: str) -> str:
+            pods = f"sum by (namespace, pod) ({self._containers('max_over_time', name, span)})"
+            return f"avg by ({_OWNER}) ({self._owned(pods, span, _JOBS)})"
+
+        def claims(part: str) -> str:
+            each = self.series(f"{_CLAIMS}_{part}", 'type=~"Launched|Registered|Initialized"', 'status="Unknown"')
+            return f"sum by (type) (max_over_time({each}[{span}s]))"
+
+        job = "namespace, job_name"
+        label = "label_node_kubernetes_io_instance_type"
+        labelled = over(f"node, {label}", "kube_node_labels", f'{label}!=""')
+        of_karpenter = over("node_name, instance_type", "karpenter_nodes_allocatable")
+        return {
+            Signal.MOST_REQUESTED: requests("max"),
+            Signal.LEAST_REQUESTED: requests("min"),
+            Signal.REPLICASET_OWNERS: over(f"{_OWNER}, replicaset", "kube_replicaset_owner", _OWNED),
+            Signal.JOB_OWNERS: over(f"{_OWNER}, job_name", "kube_job_owner", _OWNED),
+            Signal.POD_SCHEDULED: pod_time("kube_pod_status_scheduled_time"),
+            Signal.POD_READY: pod_time("kube_pod_status_ready_time"),
+            Signal.POD_COMPLETED: pod_time("kube_pod_completion_time"),
+            Signal.JOB_CREATED: over(job, "kube_job_created"),
+            Signal.JOB_STARTED: over(job, "kube_job_status_start_time"),
+            Signal.JOB_COMPLETED: over(job, "kube_job_status_completion_time"),
+            Signal.JOB_PARALLELISM: over(job, "kube_job_spec_parallelism"),
+            Signal.JOB_COMPLETIONS: over(job, "kube_job_spec_completions"),
+            Signal.JOB_CPU: of_job_pods(CPU),
+            Signal.JOB_MEMORY: of_job_pods(_MEMORY),
+            Signal.NODE_ALLOCATABLE: over("node, resource", "kube_node_status_allocatable", 'resource=~"cpu|memory"'),
+            Signal.NODE_CREATED: over("node", "kube_node_created"),
+            Signal.NODE_TYPES: (
+                f'label_replace({labelled}, "instance_type", "$1", "{label}", "(.*)") '
+                f'or label_replace({of_karpenter}, "node", "$1", "node_name", "(.*)")'
+            ),
+            Signal.NODE_COST: over("node, instance_type", "node_total_hourly_cost", how="avg"),
+            Signal.NODE_IS_SPOT: over("node", "kubecost_node_is_spot"),
+            Signal.NODE_CLAIM_SECONDS: f"{claims('sum')} / ({claims('count')} > 0)",
+            Signal.OFFERING_PRICES: over(
+                "instance_type, capacity_type, zone", f"{_TYPES}_offering_price_estimate", how="avg"
+            ),
+            Signal.TYPE_CORES: over("instance_type", f"{_TYPES}_cpu_cores"),
+            Signal.TYPE_MEMORY: over("instance_type", f"{_TYPES}_memory_bytes"),
+        }

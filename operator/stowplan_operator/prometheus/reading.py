@@ -1,0 +1,115 @@
+"""Reads every signal of a window of history."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Mapping
+from typing import Final
+
+import numpy as np
+
+from stowplan_autoscaling.fitting.history import History, Series, Signal, multiples
+from stowplan_autoscaling.fitting.output import duration, timestamp
+from stowplan_autoscaling.inputs.errors import shown
+from stowplan_autoscaling.spec.errors import some_of
+
+from .client import Client
+from .endpoint import PrometheusError
+from .queries import CPU, Queries
+
+MOST_POINTS: Final = 2880
+"""Per series: 24 hours at 30 seconds. Longer windows get a longer step."""
+
+_PROBE: Final = 600
+_SPAN: Final = 6 * 3600
+
+
+def read_history(
+    client: Client,
+    start: int,
+    end: int,
+    labels: Mapping[str, str] | None = None,
+    report: Callable[[str, int, int], None] = lambda *_: None,
+) -> History:
+    """From start to end, in Unix seconds. `labels` select one cluster of a shared store. Raises PrometheusError."""
+    queries = Queries(labels or {})
+    report("reading history", 0, 0)
+    interval = _scrape_interval(client, queries, start, end, labels or {})
+    step = 15 * math.ceil(max(interval, (end - start) / MOST_POINTS) / 15)
+    # Three scrapes, so that one that is late or lost leaves a rate; and no sample falls between two windows.
+    window = max(3 * interval, step + interval, 45)
+    coarse_step = step * math.ceil(max(min(300, (end - start) / 10), window) / step)
+    spans = math.ceil((end - start) / _SPAN)
+    span = math.ceil((end - start) / spans)
+    times, coarse_times = multiples(step, start, end), multiples(coarse_step, start, end)
+    span_ends = [end - span * before for before in reversed(range(spans))]
+    groups: list[tuple[dict[Signal, str], Callable[[str], list[Series]]]] = [
+        (queries.fine(window), lambda query: client.over(query, times, step)),
+        (queries.coarse(window, coarse_step), lambda query: client.over(query, coarse_times, coarse_step)),
+        (queries.summaries(span), lambda query: client.at(query, span_ends)),
+    ]
+    signals: dict[Signal, list[Series]] = {}
+    warnings = []
+    for group, ask in groups:
+        for signal, query in group.items():
+            report(f"reading history: {signal.name.lower().replace('_', ' ')}", len(signals), len(Signal))
+            before = client.discarded
+            signals[signal] = ask(query)
+            if client.discarded > before:
+                warnings.append(signal.name.lower().replace("_", " "))
+            _check(client, signal, signals[signal])
+    if warnings:
+        warnings = [
+            f"history: NaN, infinite or negative values of {some_of(warnings)} count as gaps; check the exporter"
+        ]
+    if client.warnings:
+        warnings.append(f"history: {client.name} warned, so the data may be partial: {some_of(list(client.warnings))}")
+    return History(
+        start=start,
+        end=end,
+        step=step,
+        coarse_step=coarse_step,
+        rate_window=window,
+        signals=signals,
+        warnings=tuple(warnings),
+    )
+
+
+def has_cluster_series(client: Client, time: int, labels: Mapping[str, str]) -> bool:
+    """Whether a server has both cAdvisor's and kube-state-metrics' series at a time. Raises PrometheusError."""
+    return all(client.at(Queries(labels).has(name, _PROBE), [time]) for name in (CPU, "kube_pod_owner"))
+
+
+def _scrape_interval(client: Client, queries: Queries, start: int, end: int, labels: Mapping[str, str]) -> int:
+    """Seconds between two samples of cAdvisor. Raises PrometheusError if what every fit needs is not there."""
+    probe = min(_PROBE, end - start)
+    times = sorted({int(each) for each in np.linspace(start + probe, end, 5)})
+    counts = client.at(queries.samples_per_series(probe), times)
+    selected = ", ".join(f"{name}={shown(value)}" for name, value in labels.items())
+    where = f"in the {duration(end - start)} before {timestamp(end)}" + f" with {selected}" * bool(labels)
+    if not counts:
+        raise PrometheusError(
+            f"{client.name}: has no {CPU} {where}: check --end, --history{', --cluster-label' * bool(labels)} and that "
+            "it scrapes the kubelet's cAdvisor metrics"
+        )
+    if not client.at(queries.has("kube_pod_owner", probe), times):
+        raise PrometheusError(
+            f"{client.name}: has no kube_pod_owner {where}, so usage cannot be assigned to workloads: install "
+            "kube-state-metrics and scrape it, or use --no-prometheus"
+        )
+    # A window that includes both of its ends has one sample more.
+    return max(5 * round(probe / float(counts[0].values.max()) / 5 + 0.2), 5)
+
+
+def _check(client: Client, signal: Signal, found: list[Series]) -> None:
+    if signal is Signal.CPU and not found:
+        raise PrometheusError(
+            f"{client.name}: no CPU series matches a pod of kube_pod_owner: both need the labels namespace and pod "
+            "(set honor_labels for kube-state-metrics), and values that are numbers"
+        )
+    clusters = sorted({each.label("cluster") for each in found} - {""}) if signal is Signal.NODES else []
+    if len(clusters) > 1:
+        raise PrometheusError(
+            f"{client.name}: holds several clusters ({some_of([shown(each) for each in clusters])}): "
+            "choose one with --cluster-label cluster=NAME"
+        )
