@@ -126,6 +126,7 @@ class RunHeader:
     sold_out: tuple[tuple[float, float], ...] = ()
     registration_limit: float = REGISTRATION_LIMIT / _NANO
     targets: tuple[tuple[str, str], ...] = ()
+    estimated_prices: frozenset[tuple[str, str, float]] = frozenset()
 
     @classmethod
     def of(cls, loaded: LoadedSimulation, loops: tuple[LoopReport, ...] = ()) -> Self:
@@ -148,6 +149,7 @@ class RunHeader:
             targets=tuple((each.name, str(each.target)) for each in spec.demand if each.target is not None),
             prices=loaded.prices,
             has_pools=bool(loaded.pools),
+            estimated_prices=loaded.estimated_prices,
             objectives=tuple((objective.name, objective.share) for objective in spec.slo),
             pending=tuple(
                 (
@@ -194,7 +196,7 @@ class Recorder:
         self._scheduling = SchedulingTally()
         self._waiting = WaitingTally()
         self._pools: dict[str, PoolTally] = {}
-        self._cost = CostTally(header.prices, duration, has_pools=header.has_pools)
+        self._cost = CostTally(header.prices, duration, has_pools=header.has_pools, estimates=header.estimated_prices)
         self._supply = SupplyFindings(header.sold_out, header.registration_limit)
         self.clues = Clues(dict(header.targets))
         self._loops = {about.loop: LoopTally(about) for about in header.loops}

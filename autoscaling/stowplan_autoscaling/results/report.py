@@ -204,6 +204,7 @@ class CostReport(ReportPart, frozen=True, kw_only=True):
     """What the nodes cost, from launch to the end of the machine. hourly: the rate over time.
 
     by_pool and so on: each node at its own price. commitments: what commitments add to that or, negative, save.
+    estimated: the price of at least one node is an estimate, from the built-in rates or the spot discount.
     """
 
     currency: str
@@ -215,6 +216,7 @@ class CostReport(ReportPart, frozen=True, kw_only=True):
     by_capacity_type: dict[str, float]
     commitments: float
     curve: tuple[float, ...]
+    estimated: bool = False
 
 
 class LoopReport(ReportPart, frozen=True, kw_only=True):

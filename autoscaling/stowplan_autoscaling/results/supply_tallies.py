@@ -150,8 +150,19 @@ class Paid:
 class CostTally:
     """What nodes cost, each at its own price, and what the book's commitments make of that."""
 
-    def __init__(self, book: PriceBook, duration: float, *, has_pools: bool = False) -> None:
-        """`has_pools`: there is something to buy, so that buying nothing has a cost, too."""
+    def __init__(
+        self,
+        book: PriceBook,
+        duration: float,
+        *,
+        has_pools: bool = False,
+        estimates: frozenset[tuple[str, str, float]] = frozenset(),
+    ) -> None:
+        """`has_pools`: there is something to buy, so that buying nothing has a cost, too.
+
+        `estimates`: instance type, capacity type and price of the offerings whose price is an estimate.
+        """
+        self._estimates = estimates
         self._book = book
         self._is_known = has_pools or bool(book.commitments)
         self._running: Counter[Offering] = Counter()
@@ -236,6 +247,7 @@ class CostTally:
             by_capacity_type=by_capacity,
             commitments=rounded(commitments),
             curve=self._curve.means(until),
+            estimated=any(key[1:] in self._estimates for key in sums),
         )
 
 
