@@ -184,14 +184,11 @@ class Attempts:
         for effect in effects:
             if executor.awaits(effect.id):
                 self._preemptions[effect.id] = executor
-            uid = effect.victim.metadata.uid or effect.victim.key if isinstance(effect, DeleteVictim) else ""
-            preparing = self.preparations.by_uid.pop(uid, None)
-            if preparing is None:
+            victim = effect.victim if isinstance(effect, DeleteVictim) else None
+            if victim and self._cancel(victim.metadata.uid or victim.key, "preempted by DefaultPreemption", now):
+                self.effect_done(effect.id, Outcome(in_memory=True), now)
+            else:
                 self._s.emit(effect)
-                continue
-            self._by_effect.pop(preparing.effect_id, None)
-            self._prepared(preparing, error("preempted by DefaultPreemption"), now)
-            self.effect_done(effect.id, Outcome(in_memory=True), now)
 
     # ---- assume, Reserve, Permit -------------------------------------------------------------
 
@@ -360,6 +357,20 @@ class Attempts:
                     PatchPodStatus(id=self._s.next_id(), pod=pod, reason="", message="", nominated_node_name=name)
                 )
         self._s.emit(effect)
+
+    def cancel_preparations(self, reason: str, now: int) -> bool:
+        """Send all pods that wait in PreBind back to the queue; False if there is none."""
+        uids = list(self.preparations.by_uid)
+        for uid in uids:
+            self._cancel(uid, reason, now)
+        return bool(uids)
+
+    def _cancel(self, uid: str, reason: str, now: int) -> bool:
+        preparing = self.preparations.by_uid.pop(uid, None)
+        if preparing is not None:
+            self._by_effect.pop(preparing.effect_id, None)
+            self._prepared(preparing, error(reason), now)
+        return preparing is not None
 
     def _prepared(self, preparing: Preparing[Binding], status: Status, now: int) -> None:
         """A wait in PreBind has ended."""

@@ -18,6 +18,7 @@ Manifest = dict[str, Any]
 _CLUSTER_SCOPED: Final = frozenset(
     {
         "APIService",
+        "CSINode",
         "ClusterRole",
         "ClusterRoleBinding",
         "CustomResourceDefinition",
@@ -25,7 +26,9 @@ _CLUSTER_SCOPED: Final = frozenset(
         "Namespace",
         "Node",
         "NodePool",
+        "PersistentVolume",
         "PriorityClass",
+        "StorageClass",
         "SchedulerProfile",
         "Simulation",
     }

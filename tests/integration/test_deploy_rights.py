@@ -28,6 +28,7 @@ from integration.scheduling_load import node, pod, pods_of, wait_bound
 from integration.worker_process import FAST_LEASE, WorkerProcess, worker_configuration
 from stowplan_operator.api.rights import OPERATOR, WORKER, Right
 from stowplan_operator.handlers.names import NODE_POOL, SIMULATION
+from support.storage import HOSTNAME, claim, storage_class, uses, volume
 
 pytestmark = pytest.mark.rig
 
@@ -163,6 +164,12 @@ def test_a_worker_uses_every_right_of_its_role_and_asks_for_no_other(
         until(lambda: try_again(api) and (seen(audit, "patch", "events")), "the event is told again")
         sure(api.create(pod("pushes", "dense", cpu="1500m", priorityClassName="urgent")))
         until(lambda: bound(api, "pushes"), "the more important pod has taken the place")
+        # One claim gets a free volume, for the other a node is selected.
+        for each in (storage_class(), volume("free", "n1", key=HOSTNAME), claim("small"), claim("big", size="9Gi")):
+            sure(api.create(each))
+        until(lambda: api.all("v1", "PersistentVolume", "")[0]["status"]["phase"] == "Available", "the volume is free")
+        sure(api.create(pod("stores", "dense", cpu="10m", volumes=uses("small", "big"))))
+        until(lambda: seen(audit, "patch", "persistentvolumeclaims"), "the claims are being bound")
         assert audit.denied(WORKER_ACCOUNT) == set()
         assert uncovered(granted, audit.used(WORKER_ACCOUNT)) == set()
         # Whoever is told that a pod is bound already asks for it. Both bind it; sometimes the worker is the second.

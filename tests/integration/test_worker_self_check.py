@@ -13,6 +13,7 @@ from integration.control_plane import API_SERVER, ControlPlane
 from integration.kube_api import Manifest, sure
 from integration.worker_account import worker_kubeconfig
 from integration.worker_process import NAMESPACE, WorkerProcess, worker_configuration
+from stowplan_operator.api.kinds import WATCHED
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
@@ -67,7 +68,7 @@ def test_a_worker_that_lacks_rights_says_which_and_works_when_it_gets_them(plane
             assert lacks[0] == "error"
             assert has == ("info", "")
             # One line for each kind that could not be listed, not one for each try.
-            assert len(noise(worker)) <= 10 + 1
+            assert len(noise(worker)) <= len(WATCHED) + 1
             assert worker.stop() == 0
         sure(api.delete(binding))
 

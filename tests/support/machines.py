@@ -17,7 +17,7 @@ from stowplan_scheduler.conformance.scenario import First
 from stowplan_scheduler.effects import Observe
 from stowplan_scheduler.events import WATCHED
 from stowplan_scheduler.framework.handle import PluginFactory
-from stowplan_scheduler.objects import Node, Pod
+from stowplan_scheduler.objects import Node, Pod, key_of
 from support.builders import node, pod
 
 CONFIG = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
@@ -57,7 +57,7 @@ class Desk:
 
     def __init__(
         self,
-        *objects: Node | Pod,
+        *objects: Any,
         leading: bool = True,
         given: MachineSettings | None = None,
         third_party: Mapping[str, PluginFactory] | None = None,
@@ -91,7 +91,7 @@ class Desk:
         self.version += 1
         self.now += 1
         made = replace(made, metadata=replace(made.metadata, resource_version=str(self.version)))
-        key = (type(made).__name__, made.key)
+        key = (type(made).__name__, key_of(made.metadata))
         old = self.objects.get(key)
         self.objects[key] = made
         change = Changed("ADDED" if old is None else "MODIFIED", old, made)
@@ -99,7 +99,7 @@ class Desk:
 
     def lose(self, made: Any) -> list[Request]:
         """The object is gone."""
-        old = self.objects.pop((type(made).__name__, made.key))
+        old = self.objects.pop((type(made).__name__, key_of(made.metadata)))
         return self.machine.changed(Changed("DELETED", old, None), self.now)
 
     def show_bound(self, bind: BindPod) -> list[Request]:

@@ -13,7 +13,7 @@ from typing import Final
 
 import msgspec
 
-from stowplan_operator.api import pods
+from stowplan_operator.api import pods, volumes
 from stowplan_operator.api.call import Call, Caller, Reply
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.events import EventRecord, EventWriter, ObjectReference
@@ -22,7 +22,7 @@ from stowplan_scheduler.timestamps import NANOSECONDS, format_time
 
 from . import requests
 from .metrics import WorkerMetrics
-from .requests import NOT_SENT, UNKNOWN, Answer, BindPod, DeletePod, EmitEvent, PatchPod, ReadPod, Request
+from .requests import NOT_SENT, UNKNOWN, Answer, BindPod, DeletePod, EmitEvent, PatchPod, PatchStorage, ReadPod, Request
 
 Answered = Callable[[Answer], None]
 
@@ -31,10 +31,11 @@ _CALL_TYPES: Final = {
     PatchPod: "pod_status_patch",
     DeletePod: "pod_deletion",
     ReadPod: "pod_read",
+    PatchStorage: "volume_binding",
 }
 """Values of the label call_type; the first two are upstream's."""
 
-_METHODS: Final = {BindPod: "POST", PatchPod: "PATCH", DeletePod: "DELETE", ReadPod: "GET"}
+_METHODS: Final = {BindPod: "POST", PatchPod: "PATCH", DeletePod: "DELETE", ReadPod: "GET", PatchStorage: "PATCH"}
 
 
 class Carrier:
@@ -123,6 +124,8 @@ class Carrier:
                 )
             case DeletePod():
                 return await pods.delete(client, request.key, request.uid)
+            case PatchStorage():
+                return await volumes.write(client, request.changed)
             case _:
                 raise TypeError(f"nobody carries out a {type(request).__name__}")
 

@@ -12,6 +12,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from stowplan_scheduler.effects import (
+    DONE,
     AttemptFailed,
     Bind,
     DeleteVictim,
@@ -25,11 +26,11 @@ from stowplan_scheduler.effects import (
     Result,
     SetTimer,
 )
-from stowplan_scheduler.events import EffectDone
+from stowplan_scheduler.events import EffectDone, TimerFired
 from stowplan_scheduler.objects import Pod
 
 from .bindings import NOT_LEADING, Bindings, Finished
-from .requests import Answer, BindPod, DeletePod, EmitEvent, PatchPod, ReadPod, Request, reference
+from .requests import Answer, BindPod, DeletePod, EmitEvent, PatchPod, PatchStorage, ReadPod, Request, reference
 from .story import Moment, Teller
 from .writes import NOT_WANTED, EvictionDone, PodWrites
 
@@ -109,6 +110,9 @@ class Interpreter:
             self.finished(bind, now)
         for eviction in self.writes.follow():
             self._evicted(eviction, now)
+        # By the time their claims are bound, another leader may have given their room away.
+        if self._scheduler.attempts.cancel_preparations(NOT_LEADING, now):
+            self.carry_out(self._scheduler.receive(TimerFired(), now), now)
 
     def seen(self, pod: Pod, now: int) -> None:
         """The core has been told that the pod changed: that may settle its bind."""
@@ -150,11 +154,26 @@ class Interpreter:
             case DeleteVictim():
                 return self._evict(effect, now)
             case PreBind():
-                text = f'running PreBind plugin "{effect.plugin}": Stowplan prepares nothing before binding'
-                return Outcome(Result.FAILED, text)
+                return self._prepare(effect)
             case ReleaseClaim():
                 return Outcome(Result.FAILED, "Stowplan releases no resource claims")
         return None
+
+    def _prepare(self, effect: PreBind) -> Outcome | None:
+        if not self._preparing(effect):
+            text = f'running PreBind plugin "{effect.plugin}": Stowplan prepares nothing but volumes before binding'
+            return Outcome(Result.FAILED, text)
+        if not self.leading:
+            return Outcome(Result.FAILED, NOT_LEADING)
+        if not effect.volumes and not effect.claims:
+            return DONE
+        self.writes.prepare(effect)
+        return None
+
+    def _preparing(self, effect: PreBind) -> bool:
+        """Whether the core waits for these writes."""
+        waiting = self._scheduler.attempts.preparations.by_uid.get(effect.pod.metadata.uid or effect.pod.key)
+        return waiting is not None and waiting.effect_id == effect.id
 
     def _bind(self, effect: Bind, now: int) -> Outcome | None:
         self.writes.forget(effect.pod.metadata.uid)
@@ -271,7 +290,7 @@ class Interpreter:
     def _tell_asked(self, request: Request, now: int) -> None:
         if isinstance(request, EmitEvent):
             return
-        assert isinstance(request, BindPod | ReadPod | PatchPod | DeletePod)
+        assert isinstance(request, BindPod | ReadPod | PatchPod | DeletePod | PatchStorage)
         scheduler = self._scheduler
         known = (
             scheduler.pods.of_key(request.key) if isinstance(request, ReadPod) else scheduler.pods.of_uid(request.uid)
@@ -279,9 +298,12 @@ class Interpreter:
         if known is not None:
             self._story.asked(request, known, now, self.told_epoch)
 
-    def _is_wanted(self, effect: DeleteVictim) -> bool:
-        """Whether the preemptor still waits."""
-        newest = self._scheduler.pods.of_uid(effect.preemptor.metadata.uid)
+    def _is_wanted(self, effect: DeleteVictim | PreBind) -> bool:
+        """Whether the preemptor, or the pod whose volumes they are, still waits."""
+        if isinstance(effect, PreBind) and not self._preparing(effect):
+            return False
+        pod = effect.pod if isinstance(effect, PreBind) else effect.preemptor
+        newest = self._scheduler.pods.of_uid(pod.metadata.uid)
         return newest is not None and not newest.spec.node_name
 
     def _is_node(self, name: str) -> bool:

@@ -160,7 +160,7 @@ class WorkerMachine:
         else:
             # Then the core's queue holds what no profile tries.
             counts = {place.value: 0 for place in Place}
-        counts["binding"] = self.binds_under_way
+        counts["binding"] = self.binds_under_way + len(self.scheduler.attempts.preparations.by_uid)
         counts[HELD] = sum(count for name, count in self.pending_of().items() if name not in self._active)
         return counts
 
@@ -211,6 +211,8 @@ class WorkerMachine:
         elif new is None:
             self._receive(ObjectDeleted(change.old if change.new is None else change.new), now)
         else:
+            if self._shadows:
+                self._shadows.claims.changed(change.old, new)
             self._receive(ObjectAdded(new) if change.type == "ADDED" else ObjectUpdated(new), now)
         return self._flush(now)
 
@@ -285,6 +287,7 @@ class WorkerMachine:
             return
         if new is None or new.is_terminal:
             self._pending.pop(uid, None)
+            self._shadows.claims.forget(pod)
             if self._story.knows(pod):
                 self._story.tell(Moment.GONE, pod, now, self.epoch)
             self._receive(ObjectDeleted(pod) if new is None else ObjectUpdated(pod), now)

@@ -11,7 +11,7 @@ from typing import Any, Final, Protocol
 
 import msgspec
 
-from stowplan_scheduler.objects import Pod, PodCondition
+from stowplan_scheduler.objects import PersistentVolume, PersistentVolumeClaim, Pod, PodCondition
 
 UNKNOWN: Final = 0
 """Status of an answer that never came: the request may have been carried out, may not, or may still be."""
@@ -87,6 +87,16 @@ class DeletePod(Request, frozen=True, kw_only=True):
 
     key: str
     uid: str
+
+
+class PatchStorage(Request, frozen=True, kw_only=True):
+    """Write a volume's claimRef or a claim's selected node, with the object's resource version as a precondition.
+
+    `uid`: of the pod for which it is done.
+    """
+
+    uid: str
+    changed: PersistentVolume | PersistentVolumeClaim
 
 
 class EmitEvent(Request, frozen=True, kw_only=True):

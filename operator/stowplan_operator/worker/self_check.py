@@ -64,7 +64,7 @@ class SelfCheck:
             if self._lease.enabled and await is_missing(self._client, self._lease.namespace, self._lease.name):
                 namespace = self._lease.namespace
                 return f"there is no namespace {namespace} for its Lease: kubectl create namespace {namespace}"
-            return may_not("the worker", found.denied) if found.denied else ""
+            return _lacks(found.denied) if found.denied else ""
         if found.failure.is_unknown or found.failure.status >= 500:
             return f"the API server {self._client.connection.server} does not answer: {found.failure.message}"
         if found.failure.status == 401:
@@ -72,6 +72,14 @@ class SelfCheck:
         # Rights cannot be asked about here; what is missing shows when it is needed.
         log.warning("rights cannot be checked", extra={"error": found.failure.message})
         return ""
+
+
+def _lacks(denied: tuple[Right, ...]) -> str:
+    """Which rights are missing. If only those for volumes are, the image was upgraded and the ClusterRole was not."""
+    text = may_not("the worker", denied)
+    if all(right.group == "storage.k8s.io" or right.resource.startswith("persistentvolume") for right in denied):
+        return f"{text}. This version needs them to schedule: after an upgrade, apply the ClusterRole again"
+    return text
 
 
 def rights_with(lease: LeaseSettings) -> tuple[Right, ...]:

@@ -2,7 +2,8 @@
 
 A shadow decides at the moment in which the watch shows that the other scheduler has bound the pod, from the state
 before that bind is taken in. It uses the live view of the cluster and its own memo, start index and random numbers, so
-the decisions of the active profiles are the same with and without it.
+the decisions of the active profiles are the same with and without it. Claims that the other scheduler has just had
+bound for the pod are shown to it unbound (shadow_claims.py).
 
 What is compared, all in whole numbers (ShadowReport):
 
@@ -34,16 +35,11 @@ from stowplan_scheduler.framework.scoring import total_scores
 from stowplan_scheduler.framework.search import nodes_to_find
 from stowplan_scheduler.framework.selection import TieBreak
 from stowplan_scheduler.objects import Pod, controller_of
-from stowplan_scheduler.plugins.volumes_and_devices import (
-    DynamicResources,
-    NodeVolumeLimits,
-    VolumeBinding,
-    VolumeRestrictions,
-    VolumeZone,
-)
+from stowplan_scheduler.plugins.volumes_and_devices import DynamicResources
 from stowplan_scheduler.profiles import build_profiles
 
 from .settings import MachineSettings, Mode
+from .shadow_claims import EarlierClaims
 
 if TYPE_CHECKING:
     from stowplan_scheduler.cache.node_info import NodeInfo
@@ -192,6 +188,7 @@ class Shadows:
         self._third_party = third_party
         self._by_name: dict[str, Shadow] = {}
         self._by_target: dict[str, list[Shadow]] = {}
+        self.claims = EarlierClaims(scheduler.stores)
         names = {p.scheduler_name: p.shadow_of for p in settings.profiles if p.mode is Mode.SHADOW}
         if not names:
             return
@@ -212,6 +209,7 @@ class Shadows:
     def rebuilt(self, settings: MachineSettings) -> Shadows:
         """The shadows of other settings; those configured as before go on counting. Raises ConfigurationError."""
         new = Shadows(settings, self._scheduler, self._third_party)
+        new.claims = self.claims
         targets = {shadow: target for target, shadows in self._by_target.items() for shadow in shadows}
         for target, shadows in new._by_target.items():
             for index, shadow in enumerate(shadows):
@@ -227,6 +225,7 @@ class Shadows:
             return
         known = old if old is not None and old.metadata.uid == new.metadata.uid else None
         if not new.spec.node_name:
+            self.claims.expect(new)
             if known is not None and _is_unschedulable(new) and not _is_unschedulable(known):
                 for shadow in shadows:
                     shadow.rejected(new)
@@ -234,8 +233,10 @@ class Shadows:
             for shadow in shadows:
                 shadow.report.missed += 1
         elif not known.spec.node_name:
-            for shadow in shadows:
-                shadow.bound(known, new.spec.node_name)
+            with self.claims.rewound(known):
+                for shadow in shadows:
+                    shadow.bound(known, new.spec.node_name)
+            self.claims.forget(known)
 
     def reports(self) -> dict[str, ShadowReport]:
         """By scheduler name of the shadow."""
@@ -256,12 +257,7 @@ def _is_unschedulable(pod: Pod) -> bool:
 def _is_refusal(failure: FitFailure) -> bool:
     """Whether the pod was turned away for what it uses, and not for want of a node (see volumes_and_devices.py)."""
     diagnosis = failure.diagnosis
-    return bool(diagnosis.pre_filter_message) and diagnosis.absent.plugin in _REFUSING
-
-
-_REFUSING: Final = frozenset(
-    plugin.name for plugin in (VolumeRestrictions, NodeVolumeLimits, VolumeBinding, VolumeZone, DynamicResources)
-)
+    return bool(diagnosis.pre_filter_message) and diagnosis.absent.plugin == DynamicResources.name
 
 
 def _fullness(node: NodeInfo, pod: PodInfo) -> int:

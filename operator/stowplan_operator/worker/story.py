@@ -13,7 +13,7 @@ import msgspec
 
 from stowplan_scheduler.objects import Pod
 
-from .requests import Answer, BindPod, PatchPod, ReadPod, Request
+from .requests import Answer, BindPod, PatchPod, PatchStorage, ReadPod, Request
 from .settings import ProfileSettings
 
 
@@ -145,6 +145,8 @@ class Teller:
                 what, node = "read back", ""
             case PatchPod():
                 what, node = _patch_text(request), request.nominated_node_name or ""
+            case PatchStorage():
+                what, node = f"patch {type(request.changed).__name__} {request.changed.metadata.name}", ""
             case _:
                 what, node = "delete", ""
         self._asked[request.id] = (pod, what)

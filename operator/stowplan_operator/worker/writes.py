@@ -1,4 +1,4 @@
-"""The other writes: conditions and nominations of pods, and the end of victims.
+"""The other writes: conditions and nominations of pods, their volumes and claims, and the end of victims.
 
 A pod's status is patched one request at a time, so that patches cannot overtake each other; while one is under way, the
 newest wish waits and the ones before it are forgotten. A bind of the pod waits too (`is_busy`): PodScheduled=False that
@@ -18,10 +18,10 @@ from typing import Final
 
 import msgspec
 
-from stowplan_scheduler.effects import DONE, DeleteVictim, Outcome, PatchPodStatus, Result
-from stowplan_scheduler.objects import Pod, PodCondition
+from stowplan_scheduler.effects import DONE, DeleteVictim, Outcome, PatchPodStatus, PreBind, Result
+from stowplan_scheduler.objects import PersistentVolume, PersistentVolumeClaim, Pod, PodCondition
 
-from .requests import UNKNOWN, Answer, DeletePod, PatchPod, Request
+from .requests import UNKNOWN, Answer, DeletePod, PatchPod, PatchStorage, Request
 from .retries import MAX_TRIES, delay
 
 DISRUPTION_TARGET: Final = "DisruptionTarget"
@@ -82,10 +82,21 @@ class Eviction(Job, eq=False):
         return PatchPod(id=request_id, key=key, uid=uid, condition=self.condition, nominated_node_name=None)
 
 
-class EvictionDone(msgspec.Struct, frozen=True):
-    """The answer to a DeleteVictim effect."""
+class StorageWrites(Job, eq=False):
+    """The volumes and claims of a PreBind effect, written one after the other."""
 
-    effect: DeleteVictim
+    effect: PreBind
+    left: list[PersistentVolume | PersistentVolumeClaim]
+
+    def request(self, request_id: int) -> Request:
+        """What is to be sent next."""
+        return PatchStorage(id=request_id, uid=self.effect.pod.metadata.uid, changed=self.left[0])
+
+
+class EvictionDone(msgspec.Struct, frozen=True):
+    """The answer to a DeleteVictim or PreBind effect."""
+
+    effect: DeleteVictim | PreBind
     outcome: Outcome
 
 
@@ -98,17 +109,17 @@ class PodWrites:
         self._next_id = next_id
         self._send = send
         self._wishes: dict[str, Wish] = {}
-        self._ready: deque[Wish | Eviction] = deque()
-        self._waiting: list[tuple[int, int, Wish | Eviction]] = []
+        self._ready: deque[Wish | Eviction | StorageWrites] = deque()
+        self._waiting: list[tuple[int, int, Wish | Eviction | StorageWrites]] = []
         """A heap by the end of the wait, and by number."""
         self._waits = 0
-        self._by_request: dict[int, Wish | Eviction] = {}
-        self._evictions: dict[int, Eviction] = {}
-        """By the id of the effect."""
+        self._by_request: dict[int, Wish | Eviction | StorageWrites] = {}
+        self._by_effect: dict[int, Eviction | StorageWrites] = {}
+        """The jobs whose outcome the core waits for, by the id of the effect."""
 
     def __len__(self) -> int:
         """How many writes are under way."""
-        return len(self._wishes) + len(self._evictions)
+        return len(self._wishes) + len(self._by_effect)
 
     @property
     def in_flight(self) -> int:
@@ -158,17 +169,24 @@ class PodWrites:
             last_transition_time=_kept_time(victim, DISRUPTION_TARGET, "True"),
             observed_generation=victim.metadata.generation,
         )
-        job = self._evictions[effect.id] = Eviction(effect, None if _has(victim, condition) else condition)
+        job = self._by_effect[effect.id] = Eviction(effect, None if _has(victim, condition) else condition)
+        self._ready.append(job)
+
+    def prepare(self, effect: PreBind) -> None:
+        """A pod's volumes and claims are to be written."""
+        job = self._by_effect[effect.id] = StorageWrites(effect, [*effect.volumes, *effect.claims])
         self._ready.append(job)
 
     # ---- answers -----------------------------------------------------------------------------------
 
     def answered(self, answer: Answer, now: int, *, leading: bool) -> EvictionDone | None:
-        """An answer; an eviction's outcome, if that ends one."""
+        """An answer; an effect's outcome, if that ends one."""
         job = self._by_request.pop(answer.id)
         job.is_sent = False
         if isinstance(job, Eviction):
             return self._evicted(job, answer, now, leading=leading)
+        if isinstance(job, StorageWrites):
+            return self._written(job, answer, now, leading=leading)
         self._patched(job, answer, now, leading=leading)
         return None
 
@@ -198,19 +216,34 @@ class PodWrites:
             return None
         return self._end(job, Outcome(Result.FAILED, answer.message or "this worker does not lead any more"))
 
-    def _wait(self, job: Wish | Eviction, answer: Answer, now: int) -> None:
+    def _written(self, job: StorageWrites, answer: Answer, now: int, *, leading: bool) -> EvictionDone | None:
+        """A conflict is final: the choice rests on a version that is gone. The pod is then tried again."""
+        if answer.is_success:
+            del job.left[0]
+            job.tries = 0
+            if not job.left:
+                return self._end(job, DONE)
+            if leading:
+                self._ready.append(job)
+                return None
+        elif leading and (answer.is_retriable or answer.status == UNKNOWN) and job.tries < MAX_TRIES:
+            self._wait(job, answer, now)
+            return None
+        return self._end(job, Outcome(Result.FAILED, answer.message or "this worker does not lead any more"))
+
+    def _wait(self, job: Wish | Eviction | StorageWrites, answer: Answer, now: int) -> None:
         self._waits += 1
         heappush(self._waiting, (now + delay(max(job.tries, 1), answer.retry_after), self._waits, job))
 
-    def _end(self, job: Eviction, outcome: Outcome) -> EvictionDone:
+    def _end(self, job: Eviction | StorageWrites, outcome: Outcome) -> EvictionDone:
         job.is_dropped = True
-        del self._evictions[job.effect.id]
+        del self._by_effect[job.effect.id]
         return EvictionDone(job.effect, outcome)
 
     def gone(self, uid: str) -> list[EvictionDone]:
         """The watch shows that a pod is deleted: nothing more needs to be sent about it."""
         self.forget(uid)
-        jobs = list(self._evictions.values())
+        jobs = [job for job in self._by_effect.values() if isinstance(job, Eviction)]
         return [self._end(job, GONE) for job in jobs if job.effect.victim.metadata.uid == uid and not job.is_sent]
 
     def follow(self) -> list[EvictionDone]:
@@ -218,7 +251,7 @@ class PodWrites:
         for uid in list(self._wishes):
             self.forget(uid)
         outcome = Outcome(Result.FAILED, "this worker does not lead any more")
-        ended = [self._end(job, outcome) for job in list(self._evictions.values()) if not job.is_sent]
+        ended = [self._end(job, outcome) for job in list(self._by_effect.values()) if not job.is_sent]
         self._ready.clear()
         self._waiting.clear()
         return ended
@@ -229,8 +262,8 @@ class PodWrites:
 
     # ---- what leaves -------------------------------------------------------------------------------
 
-    def run(self, now: int, is_wanted: Callable[[DeleteVictim], bool]) -> list[EvictionDone]:
-        """Send what may be sent now; returns the evictions that nobody needs any more, by `is_wanted`."""
+    def run(self, now: int, is_wanted: Callable[[DeleteVictim | PreBind], bool]) -> list[EvictionDone]:
+        """Send what may be sent now; returns the effects that nobody needs any more, by `is_wanted`."""
         ended: list[EvictionDone] = []
         while self._waiting and self._waiting[0][0] <= now:
             self._ready.append(heappop(self._waiting)[2])
@@ -238,8 +271,9 @@ class PodWrites:
             job = self._ready.popleft()
             if job.is_dropped:
                 continue
-            if isinstance(job, Eviction) and not is_wanted(job.effect):
-                ended.append(self._end(job, Outcome(Result.FAILED, NOT_WANTED)))
+            if not isinstance(job, Wish) and not is_wanted(job.effect):
+                why = NOT_WANTED if isinstance(job, Eviction) else "the pod does not wait any more"
+                ended.append(self._end(job, Outcome(Result.FAILED, why)))
                 continue
             job.tries += 1
             job.is_sent = True

@@ -7,11 +7,11 @@ from msgspec.structs import replace
 
 from stowplan_operator.worker.requests import UNKNOWN, BindPod, DeletePod, EmitEvent, PatchPod, Request
 from stowplan_operator.worker.retries import MAX_TRIES
-from stowplan_scheduler.objects import PersistentVolumeClaimVolumeSource, Pod, PodCondition, PodResourceClaim, Volume
+from stowplan_scheduler.objects import Pod, PodCondition, PodResourceClaim
 from support.builders import node
 from support.machines import SECOND, Desk, of, settings, small, the, waiting
 
-REFUSED = "0/1 nodes are available: the pod uses {}, which Stowplan does not decide yet."
+REFUSED = "0/1 nodes are available: the pod uses resource claims, which Stowplan does not decide yet."
 
 
 def with_condition(pod: Pod, condition: PodCondition) -> Pod:
@@ -71,34 +71,14 @@ def test_what_the_pod_says_already_is_not_written_again() -> None:
     assert of(PatchPod, desk.settle(desk.now + 5 * SECOND)) == [], "the patch before is still under way"
 
 
-@pytest.mark.parametrize(
-    ("pod", "what"),
-    [
-        (
-            replace(
-                waiting(),
-                spec=replace(
-                    waiting().spec,
-                    volumes=(
-                        Volume(name="v", persistent_volume_claim=PersistentVolumeClaimVolumeSource(claim_name="c")),
-                    ),
-                ),
-            ),
-            "volumes",
-        ),
-        (
-            replace(waiting(), spec=replace(waiting().spec, resource_claims=(PodResourceClaim(name="gpu"),))),
-            "resource claims",
-        ),
-    ],
-)
-def test_a_pod_that_is_not_decided_yet_says_so_in_plain_words_and_is_never_bound(pod: Pod, what: str) -> None:
+def test_a_pod_that_is_not_decided_yet_says_so_in_plain_words_and_is_never_bound() -> None:
+    pod = replace(waiting(), spec=replace(waiting().spec, resource_claims=(PodResourceClaim(name="gpu"),)))
     desk = Desk(small(), pod)
     requests = desk.tick()
     condition = the(PatchPod, requests).condition
     assert condition is not None
     assert condition.reason == "Unschedulable"
-    assert condition.message.startswith(REFUSED.format(what))
+    assert condition.message.startswith(REFUSED)
     assert of(BindPod, requests + desk.settle(1000 * SECOND)) == []
 
 

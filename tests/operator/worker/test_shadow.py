@@ -14,7 +14,7 @@ from stowplan_scheduler.cache.node_view import NodeView
 from stowplan_scheduler.config import load_configuration
 from stowplan_scheduler.framework.handle import PluginHandle
 from stowplan_scheduler.framework.interface import ScorePlugin, Scores
-from stowplan_scheduler.objects import PersistentVolumeClaimVolumeSource, Pod, PodCondition, Volume
+from stowplan_scheduler.objects import Pod, PodCondition, PodResourceClaim
 from stowplan_scheduler.profiles import plugin_traits
 from support.builders import pod
 from support.machines import CONFIG, SECOND, Desk, of, profile, small, the, waiting
@@ -127,8 +127,8 @@ def test_a_pod_that_the_real_scheduler_refuses_and_it_would_place_is_counted_onc
 
 def test_what_it_cannot_decide_is_counted_as_failed_and_not_as_pending() -> None:
     desk = Desk(small(), given=packing())
-    volume = Volume(name="v", persistent_volume_claim=PersistentVolumeClaimVolumeSource(claim_name="c"))
-    bound_by_it(desk, replace(other("p1"), spec=replace(other("p1").spec, volumes=(volume,))), "n1")
+    claims = (PodResourceClaim(name="gpu"),)
+    bound_by_it(desk, replace(other("p1"), spec=replace(other("p1").spec, resource_claims=claims)), "n1")
     bound_by_it(desk, other("p2"), "not-known")
     assert figures(desk) == {"decided": 2, "failed": 2}
 

@@ -86,6 +86,13 @@ def test_leases_are_asked_about_by_name_and_only_if_one_is_needed() -> None:
                 f"stowplan-worker-dense in the own namespace; {ROLES}"
             ),
         ),
+        (
+            {"denied": {("watch", "csinodes"), ("patch", "persistentvolumeclaims")}},
+            (
+                f"the worker may not: watch csinodes.storage.k8s.io, patch persistentvolumeclaims; {ROLES}. "
+                "This version needs them to schedule: after an upgrade, apply the ClusterRole again"
+            ),
+        ),
         ({"has_namespace": False}, "there is no namespace system for its Lease: kubectl create namespace system"),
         (
             {"failure": NO_ANSWER},
