@@ -10,10 +10,11 @@ from .assembling import report_of, write_comparison
 from .cell import Cell, CellResult
 from .comparison import ComparisonReport, read_comparison
 from .dask import DaskExecutor
+from .directory import claim
 from .executor import Done, Executor, ExecutorError, Listener, WorkerLostError
 from .local import LocalExecutor
 from .plan import Plan, plan_of
-from .running import Failures, claim, compare
+from .running import Failures, compare
 
 __all__ = [
     "Cell",

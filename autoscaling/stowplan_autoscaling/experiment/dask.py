@@ -20,6 +20,7 @@ from uuid import uuid4
 
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.results import FolderSink
+from stowplan_autoscaling.results.folder import replace_file
 from stowplan_autoscaling.results.records import SUMMARY_FILE
 from stowplan_scheduler import __version__
 
@@ -216,7 +217,7 @@ def _kept(files: Files, folder: str, result: CellResult) -> CellResult:
         for name in sorted(files, key=lambda name: (name == SUMMARY_FILE, name)):
             path = Path(folder, name)
             path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_bytes(zlib.decompress(files[name]))
+            replace_file(path, zlib.decompress(files[name]))
     except InputError as error:
         return CellResult(FAILED, str(error))
     except OSError as error:

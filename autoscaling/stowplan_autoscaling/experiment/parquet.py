@@ -5,6 +5,7 @@ from __future__ import annotations
 from importlib import import_module
 from pathlib import Path
 
+from stowplan_autoscaling.inputs.atomic import replacing
 from stowplan_autoscaling.results.parquet import write_parquet
 from stowplan_autoscaling.results.records import SUMMARY_FILE, TABLES
 
@@ -28,7 +29,8 @@ def write_comparison_parquet(report: ComparisonReport, root: str) -> None:
         "value": arrow.float64(),
     }
     read = csv.read_csv(path, convert_options=csv.ConvertOptions(column_types=types, strings_can_be_null=False))
-    parquet.write_table(read, path.with_suffix(".parquet"), compression="zstd")
+    with replacing(path.with_suffix(".parquet")) as file:
+        parquet.write_table(read, file, compression="zstd")
 
 
 def _is_there(folder: Path) -> bool:

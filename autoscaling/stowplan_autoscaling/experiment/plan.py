@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from itertools import pairwise, permutations
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
@@ -22,6 +22,8 @@ from .workload_metrics import member_names
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.manifests import Manifest
     from stowplan_scheduler.framework.handle import PluginFactory
+
+MAX_RUNS: Final = 10_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -99,6 +101,9 @@ def plan_of(
     count = spec.seeds if seeds is None else seeds
     if spec.seed > MAX_SEED - count + 1:
         raise InputError(source, "", "spec.seed", f"{spec.seed}: the last of {count} seeds would be too large")
+    if (runs := count * len(spec.candidates)) > MAX_RUNS:
+        message = f"{count:,} seeds for {len(spec.candidates)} candidates are {runs:,} runs: at most {MAX_RUNS:,}"
+        raise InputError(source, "", "spec.seeds", message)
     numbers = tuple(range(spec.seed, spec.seed + count))
     loaded = {
         candidate.name: load_simulation(

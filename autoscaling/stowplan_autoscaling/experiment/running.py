@@ -6,12 +6,11 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
 from pathlib import Path
 
-from stowplan_autoscaling.inputs.errors import InputError
-
 from .assembling import report_of, write_comparison
 from .backtest import backtest_of
 from .cell import COMPLETE, FAILED, Cell, finished, folder_of
-from .comparison import COMPARISON_FILE, RUNS_FOLDER, ComparisonReport
+from .comparison import ComparisonReport
+from .directory import claimed
 from .executor import Executor, Listener
 from .measuring import Measures, read_measures
 from .plan import Plan
@@ -39,8 +38,13 @@ def compare(
     It is not complete if `stop` said yes. Raises Failures for runs that cannot be finished, and what the executor
     raises; what is finished is in the folder in every case. Raises InputError for a folder of something else.
     """
-    claim(root)
-    listener = listener or _Silent()
+    with claimed(root):
+        return _compare(plan, root, executor, stop, listener or _Silent())
+
+
+def _compare(
+    plan: Plan, root: str, executor: Executor, stop: Callable[[], bool], listener: Listener
+) -> ComparisonReport:
     found: dict[Cell, Measures] = {}
     stopped: dict[Cell, str] = {}
     missing = list(_missing(plan, root, found, listener))
@@ -75,20 +79,6 @@ class _Silent:
 
     def note(self, text: str) -> None:
         """Not shown."""
-
-
-def claim(root: str) -> None:
-    """Makes the folder of a comparison. Raises InputError for one that holds something else."""
-    folder = Path(root)
-    try:
-        folder.mkdir(parents=True, exist_ok=True)
-        names = sorted(path.name for path in folder.iterdir())
-    except (FileExistsError, NotADirectoryError):
-        raise InputError(root, "", "", "is no folder") from None
-    except OSError as error:
-        raise InputError(root, "", "", f"cannot be written: {error.strerror}") from None
-    if names and RUNS_FOLDER not in names and COMPARISON_FILE not in names:
-        raise InputError(root, "", "", f"holds {names[0]} and no earlier comparison: name an empty or a new folder")
 
 
 def _missing(plan: Plan, root: str, found: dict[Cell, Measures], listener: Listener) -> Iterator[Cell]:

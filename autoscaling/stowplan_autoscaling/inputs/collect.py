@@ -324,6 +324,7 @@ class Collector:
         owners = self._owners()
         pods: list[Pod] = []
         made: list[ReplicaSet] = []
+        self._check_replicas(owners)
         for entry in self._entries:
             obj = entry.obj
             if isinstance(obj, Pod):
@@ -335,6 +336,15 @@ class Collector:
             if len(pods) > MAX_PODS:
                 raise InputError(str(entry.place), "", "", f"too many pods: at most {MAX_PODS:,} are allowed")
         return tuple(pods), made
+
+    def _check_replicas(self, owners: set[tuple[str, str]]) -> None:
+        """Refuses too many before any is made. Raises InputError."""
+        count = 0
+        for entry in self._entries:
+            if not entry.dumped and (entry.kind, key_of(entry.obj.metadata)) not in owners:
+                count += getattr(getattr(entry.obj, "spec", None), "replicas", None) or 0
+            if count > MAX_PODS:
+                raise InputError(str(entry.place), "", "", f"too many pods: at most {MAX_PODS:,} are allowed")
 
     def _owners(self) -> set[tuple[str, str]]:
         """The workloads whose pods, or whose ReplicaSets, are in the input themselves."""

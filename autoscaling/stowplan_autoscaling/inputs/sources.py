@@ -13,6 +13,7 @@ import zlib
 from abc import abstractmethod
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from enum import Enum
 from pathlib import Path
@@ -127,6 +128,19 @@ def size_of(name: str) -> int:
         return 0
 
 
+_max_input: ContextVar[int | None] = ContextVar("max_input", default=None)
+
+
+@contextmanager
+def input_limit(max_bytes: int | None) -> Iterator[None]:
+    """Within the block this limit replaces that of every file that is opened: --max-input."""
+    token = _max_input.set(max_bytes)
+    try:
+        yield
+    finally:
+        _max_input.reset(token)
+
+
 @contextmanager
 def open_source(name: str, *, max_bytes: int | None, stdin: BinaryIO | None, progress: Progress) -> Iterator[Opened]:
     """Opens a file for reading, decompressed. Reading it may raise InputError (too large, corrupt, unreadable).
@@ -176,7 +190,7 @@ def _opened(stream: io.BufferedReader, name: str, max_bytes: int | None) -> Open
     if b"\0" in start:
         raise InputError(name, "", "", "is a binary file: YAML, JSON, or OpenB CSV in UTF-8 is expected")
     kind = _format(start, name.removesuffix(".gz"))
-    limit = _LIMITS[kind] if max_bytes is None else max_bytes
+    limit = _max_input.get() or (_LIMITS[kind] if max_bytes is None else max_bytes)
     bounded = io.BufferedReader(_Bounded(stream, name, kind, limit), _BUFFER)
     return Opened(name=name, format=kind, stream=cast("BinaryIO", bounded))
 

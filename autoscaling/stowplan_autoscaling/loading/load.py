@@ -43,9 +43,9 @@ from stowplan_scheduler.config import (
 )
 
 from .autoscaler_groups import with_node_groups
-from .checks import references
+from .checks import references, totals
 from .dumps import resumed
-from .loads import Clock, Load, job_of, load_of
+from .loads import Clock, Load, job_of
 from .manifests import Files, Manifest, Manifests
 from .node_groups import nodes_of
 from .patching import other_work, patched
@@ -252,6 +252,7 @@ def _loaded(
     """`length`: before when everything must happen that is planned. `base`: spec without the candidate's changes."""
     spec = simulation.spec
     manifests = Manifests(files, source)
+    totals.check_nodes(spec)
     _add_objects(manifests, spec)
     manifests.objects, warnings = resumed(manifests.objects)
     if candidate is not None:
@@ -286,7 +287,8 @@ def _loaded(
     warnings.extend(unusable_pools(pools, manifests.objects, spec.demand))
     if spec.supply.cluster_autoscaler is not None:
         warnings.extend(groups_over_zones(pools, manifests.objects, spec.demand))
-    loads = {entry.name: load_of(entry, clock, f"spec.demand[{index}]") for index, entry in enumerate(spec.demand)}
+    totals.check_workloads(spec, manifests.objects)
+    loads = totals.loads_of(spec, clock)
     warnings.extend(note for load in loads.values() for note in load.notes)
     storage = storage_of(manifests.objects, spec.demand, loads.values(), pools)
     warnings.extend(storage.warnings)

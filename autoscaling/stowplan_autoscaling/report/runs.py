@@ -35,7 +35,7 @@ class CandidateRuns:
 
 
 def load_runs(comparison: ComparisonReport, folder: Path) -> tuple[CandidateRuns, ...]:
-    """All candidates. A run that did not begin, or whose summary cannot be read, is left out."""
+    """All candidates. A run that did not begin, cannot be read, or is of other input is left out."""
     found = {candidate.name: _runs_of(candidate, folder) for candidate in comparison.candidates}
     seed = shown_seed(comparison, {name: tuple(run.seed for run in runs) for name, runs in found.items()})
     loaded: list[CandidateRuns] = []
@@ -54,7 +54,7 @@ def _runs_of(candidate: CandidateReport, folder: Path) -> tuple[RunFolder, ...]:
             summary = read_summary(str(path))
         except (OSError, msgspec.MsgspecError):
             continue
-        if entry.is_complete:
+        if entry.is_complete and summary.inputs.digest == entry.digest:
             runs.append(RunFolder(entry.seed, path, summary))
     return tuple(runs)
 

@@ -11,15 +11,17 @@ simulation and its seed alone.
 
 from __future__ import annotations
 
-import os
+from contextlib import ExitStack
 from pathlib import Path
 from typing import BinaryIO, Final, Self
 
 import msgspec
 
+from stowplan_autoscaling.inputs.atomic import replacing
 from stowplan_autoscaling.inputs.errors import InputError
 
 from .lines import event_lines_of, lines_of
+from .locking import locked
 from .records import EVENTS_FILE, MEASURES_FILE, SUMMARY_FILE, TABLES, EventRecord, Row, header
 from .report import SCHEMA, RunReport, report_bytes
 
@@ -39,7 +41,11 @@ class FolderSink:
 
     def __init__(self, folder: str) -> None:
         self._folder = Path(folder)
-        _claim(self._folder)
+        with ExitStack() as stack:
+            stack.enter_context(locked(self._folder))
+            _claim(self._folder)
+            self._held = stack.pop_all()
+            """The lock and the open files."""
         self._files: dict[str, BinaryIO] = {}
         self._rows: dict[type[Row], list[Row]] = {table: [] for table in TABLES}
         """By table: those that are not written yet."""
@@ -52,7 +58,7 @@ class FolderSink:
     def _open(self, name: str) -> BinaryIO:
         path = self._folder / name
         path.parent.mkdir(parents=True, exist_ok=True)
-        file = path.open("wb", buffering=_BUFFER)
+        file = self._held.enter_context(path.open("wb", buffering=_BUFFER))
         self._files[name] = file
         return file
 
@@ -93,14 +99,13 @@ class FolderSink:
 
     def finish(self, report: RunReport) -> None:
         """The same, and the files are closed."""
+        self.checkpoint(report)
         self.close()
-        self._summarise(report)
 
     def close(self) -> None:
         """Closes the files; the summary stays as it is. Does nothing after `finish`."""
-        self._write_all()
-        for file in self._files.values():
-            file.close()
+        with self._held:
+            self._write_all()
 
     def __enter__(self) -> Self:
         return self
@@ -114,18 +119,13 @@ class FolderSink:
 
 def replace_file(path: Path, data: bytes) -> None:
     """In one step: a reader finds the old file or the new one, also after a power cut. Raises OSError."""
-    draft = path.with_name(f"{path.name}.part")
-    with draft.open("wb") as file:
+    with replacing(path) as file:
         file.write(data)
-        file.flush()
-        os.fsync(file.fileno())
-    draft.replace(path)
 
 
 def _claim(folder: Path) -> None:
-    """Makes the folder, and removes an earlier result from it. Raises InputError."""
+    """Removes an earlier result from the folder. Raises InputError."""
     try:
-        folder.mkdir(parents=True, exist_ok=True)
         found = sorted(path.name for path in folder.iterdir() if path.name not in _DRAFTS)
         if found and not _is_result(folder):
             raise InputError(
@@ -135,8 +135,6 @@ def _claim(folder: Path) -> None:
         replace_file(folder / SUMMARY_FILE, msgspec.json.encode({"schema": SCHEMA, "complete": False}))
         for name in {*_OURS, *_PARQUET, *_DRAFTS} - {SUMMARY_FILE}:
             (folder / name).unlink(missing_ok=True)
-    except (FileExistsError, NotADirectoryError):
-        raise InputError(str(folder), "", "", "is no folder") from None
     except OSError as error:
         raise InputError(str(folder), "", "", f"cannot be written: {error.strerror}") from None
 

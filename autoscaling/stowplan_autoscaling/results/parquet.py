@@ -7,6 +7,8 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
+from stowplan_autoscaling.inputs.atomic import replacing
+
 from .records import TABLES, Row, Waiting
 
 
@@ -24,7 +26,8 @@ def write_parquet(folder: str) -> list[str]:
         types = _column_types(table)
         read = csv.read_csv(path, convert_options=csv.ConvertOptions(column_types=types, strings_can_be_null=False))
         target = str(path.with_suffix(".parquet"))
-        parquet.write_table(read, target, compression="zstd")
+        with replacing(Path(target)) as file:
+            parquet.write_table(read, file, compression="zstd")
         written.append(target)
     return written
 

@@ -6,6 +6,7 @@ import click
 
 from .options import duration as duration_option
 from .options import folder as folder_option
+from .options import max_input_option
 
 OUTPUTS = ("table", "json", "yaml", "markdown")
 
@@ -46,6 +47,7 @@ OUTPUTS = ("table", "json", "yaml", "markdown")
     "--require-limits", is_flag=True,
     help="Exit with 3 if no candidate meets the limits of all goals: for pipelines.",
 )  # fmt: skip
+@max_input_option
 @click.option("-q", "--quiet", is_flag=True, help="No progress and no warnings.")
 @click.pass_context
 def compare(

@@ -51,8 +51,8 @@ def run_comparison(arguments: CompareArguments) -> int:
 
     Returns the exit code: 0, 3 without a candidate within the limits, or that of a signal.
     """
-    from .compare_progress import compare_progress
-    from .stopping import stop_on_signals
+    from stowplan_autoscaling.experiment.directory import claimed
+    from stowplan_autoscaling.inputs import InputError
 
     if arguments.parquet:
         check_parquet()
@@ -64,6 +64,18 @@ def run_comparison(arguments: CompareArguments) -> int:
         _warn(plan)
         if arguments.results is None:
             click.echo(f"stowplan: results go to {root}; --results DIR names another folder", err=True)
+    try:
+        # The report is made from the runs on disk, so the lock is held until it is written.
+        with claimed(root):
+            return _run(plan, root, executor, arguments)
+    except InputError as error:
+        raise BadInput(str(error)) from None
+
+
+def _run(plan: Plan, root: str, executor: Executor, arguments: CompareArguments) -> int:
+    from .compare_progress import compare_progress
+    from .stopping import stop_on_signals
+
     with compare_progress(len(plan.cells), quiet=arguments.quiet) as listener, stop_on_signals() as stop:
         report, failures = _compared(plan, root, executor, stop, listener)
     if failures or not report.is_complete:
@@ -184,7 +196,8 @@ def _write_report(report: ComparisonReport, arguments: CompareArguments, root: s
     try:
         write_report(report, root, path)
     except OSError as error:
-        raise Failure(f"--report: {path}: cannot be written: {error.strerror}") from None
+        option = "--report: " if arguments.report else ""
+        raise Failure(f"{option}{path}: cannot be written: {error.strerror}") from None
     except ValueError:
         damage = _damage(report, root)
         if not damage:

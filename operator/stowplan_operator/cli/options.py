@@ -22,6 +22,20 @@ def size(ctx: click.Context, param: click.Parameter, value: str | None) -> int |
     return count
 
 
+def _max_input(ctx: click.Context, param: click.Parameter, value: str | None) -> None:
+    if value is not None:
+        from stowplan_autoscaling.inputs.sources import input_limit
+
+        ctx.with_resource(input_limit(size(ctx, param, value)))
+
+
+max_input_option = click.option(
+    "--max-input", callback=_max_input, expose_value=False, metavar="SIZE",
+    help="Largest file that is read, after decompression, as in 2Gi. Default: 50M to 1G, by kind of file.",
+)  # fmt: skip
+"""For every command that reads users' files."""
+
+
 def duration(ctx: click.Context, param: click.Parameter, value: str | None) -> int | None:
     """Callback of an option: nanoseconds, more than none, of a duration such as 90m or 24h."""
     from stowplan_autoscaling.spec.values import parse_duration

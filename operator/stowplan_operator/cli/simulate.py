@@ -15,7 +15,7 @@ from .application import BadInput, Failure
 from .documents import print_yaml
 from .options import duration as duration_option
 from .options import folder as folder_option
-from .options import size
+from .options import max_input_option
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -80,10 +80,7 @@ if TYPE_CHECKING:
     "--seed", type=click.IntRange(0), default=0, show_default=True, metavar="NUMBER",
     help="For what is random: --tie-break random, --load, candidates of preemption. With -f: instead of spec.seed.",
 )  # fmt: skip
-@click.option(
-    "--max-input", callback=size, metavar="SIZE",
-    help="Largest file that is read, after decompression, as in 2Gi. Default: YAML and CSV 50M, JSON 1G.",
-)  # fmt: skip
+@max_input_option
 @click.option("--timing", is_flag=True, help="Put the times into JSON and YAML, too; they differ from run to run.")
 @click.option("-q", "--quiet", is_flag=True, help="No progress bar and no warnings.")
 @click.pass_context
@@ -103,7 +100,6 @@ def simulate(
     load: int | None,
     tie_break: str,
     seed: int,
-    max_input: int | None,
     timing: bool,
     quiet: bool,
 ) -> None:
@@ -163,7 +159,7 @@ def simulate(
     # From here on objects live as long as the program.
     relax_collector()
     with progress(quiet=quiet) as report:
-        data = _inflated(_read_cluster(cluster, max_input, report), load, seed)
+        data = _inflated(_read_cluster(cluster, report), load, seed)
         options = PlacementOptions(
             reschedule_all=reschedule_all,
             seed=seed,
@@ -178,7 +174,7 @@ def simulate(
 
 
 _OF_RUN = ("results", "parquet", "duration", "candidate")
-_OF_BOTH = ("cluster", "file", "output", "seed", "quiet", *_OF_RUN)
+_OF_BOTH = ("cluster", "file", "output", "seed", "quiet", "max_input", *_OF_RUN)
 
 
 def _check_mode(ctx: click.Context, cluster: tuple[str, ...], file: str | None) -> None:
@@ -207,13 +203,12 @@ def _about(what: str, report: Progress | None) -> Callable[[int, int], None] | N
 # ---- input -------------------------------------------------------------------------------------------------------
 
 
-def _read_cluster(sources: tuple[str, ...], max_input: int | None, report: Progress | None) -> ClusterInput:
+def _read_cluster(sources: tuple[str, ...], report: Progress | None) -> ClusterInput:
     from stowplan_autoscaling.inputs import InputError, load_cluster
 
     try:
         return load_cluster(
             sources,
-            max_input_bytes=max_input,
             stdin=None if sys.stdin is None else sys.stdin.buffer,
             progress=_about("reading", report),
         )

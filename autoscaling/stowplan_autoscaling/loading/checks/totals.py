@@ -1,0 +1,89 @@
+"""Limits on the sums of counts. Each count is limited by itself too, but a thousand large ones would never finish."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Any, Final
+
+from stowplan_autoscaling.demand.series import Piecewise, Repeated, Series, Total
+from stowplan_autoscaling.inputs.errors import FieldError
+from stowplan_autoscaling.loading.loads import Clock, Load, load_of
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.spec.simulation import Bounds, SimulationSpec
+
+MAX_NODES: Final = 100_000
+MAX_ROWS: Final = 500_000_000
+MAX_POINTS: Final = 50_000_000
+"""Points of series and single arrivals: about 1.6 GB."""
+
+_REPLICATED: Final = ("Deployment", "StatefulSet", "ReplicaSet", "ReplicationController")
+
+
+def check_nodes(spec: SimulationSpec) -> None:
+    """Before any node is made. Raises FieldError."""
+    if (count := _nodes(spec)) > MAX_NODES:
+        field = "spec.cluster.nodeGroups" if spec.cluster.node_groups else "spec.nodePools"
+        raise FieldError(field, f"node groups and pools start with {count:,} nodes in all: at most {MAX_NODES:,}")
+
+
+def check_workloads(spec: SimulationSpec, objects: Sequence[Manifest]) -> None:
+    """The pods that the run starts with, and the rows that it writes. Raises FieldError."""
+    nodes = sum(each.kind == "Node" for each in objects) + sum(pool.first_count for pool in spec.node_pools)
+    counts: dict[tuple[str, str], int] = {}
+    for each in objects:
+        given = each.value.get("spec") or {}
+        if each.value["metadata"].get("ownerReferences"):
+            continue
+        if each.kind in _REPLICATED:
+            name, count = each.name, _number(given.get("replicas"))
+        elif each.kind == "Job":
+            name, count = each.name, min(_number(given.get("parallelism")), _number(given.get("completions"), 2**31))
+        elif each.kind == "DaemonSet":
+            # One with a selector may run on few of the nodes.
+            pod = (given.get("template") or {}).get("spec") or {}
+            name, count = each.name, 0 if pod.get("nodeSelector") or pod.get("affinity") else nodes
+        elif each.kind in {"HorizontalPodAutoscaler", "ScaledObject"}:
+            name = str((given.get("scaleTargetRef") or {}).get("name"))
+            count = _number(given.get("minReplicas", given.get("minReplicaCount")))
+        else:
+            continue
+        counts[each.namespace, name] = max(count, counts.get((each.namespace, name), 0))
+    # A lower bound is for stopping a run early, with its results so far.
+    most = max(spec.bounds.pods, Bounds.model_fields["pods"].default)
+    if (pods := sum(counts.values())) > most:
+        raise FieldError("spec.workloads", f"{pods:,} pods in all: at most {most:,}; spec.bounds.pods changes that")
+    if (rows := spec.duration // spec.sampling.period * len(counts)) > MAX_ROWS:
+        message = f"{rows:,} rows for {len(counts):,} workloads: at most {MAX_ROWS:,}; choose a longer period"
+        raise FieldError("spec.sampling.period", message)
+
+
+def loads_of(spec: SimulationSpec, clock: Clock) -> dict[str, Load]:
+    """The load of each entry of spec.demand, by name. Raises FieldError as soon as they are too large together."""
+    loads: dict[str, Load] = {}
+    points = 0
+    for index, entry in enumerate(spec.demand):
+        load = loads[entry.name] = load_of(entry, clock, f"spec.demand[{index}]")
+        points += _points(() if load.curve is None else [load.curve])
+        points += 0 if load.arrivals is None else len(load.arrivals.times)
+        if points > MAX_POINTS:
+            message = f"with this entry the demand has {points:,} points and arrivals: at most {MAX_POINTS:,} in all"
+            raise FieldError(f"spec.demand[{index}]", message)
+    return loads
+
+
+def _nodes(spec: SimulationSpec) -> int:
+    return sum(group.count for group in spec.cluster.node_groups) + sum(pool.first_count for pool in spec.node_pools)
+
+
+def _number(value: Any, absent: int = 1) -> int:
+    return value if isinstance(value, int) else absent
+
+
+def _points(curves: Iterable[Series]) -> int:
+    count = 0
+    for curve in curves:
+        if isinstance(curve, Total):
+            count += _points(curve.parts)
+        elif isinstance(base := curve.base if isinstance(curve, Repeated) else curve, Piecewise):
+            count += len(base.times)
+    return count

@@ -1,0 +1,48 @@
+"""Keeps two processes from writing to one results directory."""
+
+from __future__ import annotations
+
+import os
+import sys
+import threading
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+
+from stowplan_autoscaling.inputs.errors import InputError
+
+_held: set[tuple[int, Path]] = set()
+"""Thread and directory of each lock of this process, so that a caller can lock around a function that locks too."""
+
+
+@contextmanager
+def locked(directory: Path) -> Iterator[None]:
+    """Creates the directory and locks it. The lock ends with the process, so a crash leaves none. Raises InputError."""
+    try:
+        directory.mkdir(parents=True, exist_ok=True)
+    except (FileExistsError, NotADirectoryError):
+        raise InputError(str(directory), "", "", "is no folder") from None
+    except OSError as error:
+        raise InputError(str(directory), "", "", f"cannot be written: {error.strerror}") from None
+    key = threading.get_ident(), directory.resolve()
+    with ExitStack() as stack:
+        if key not in _held:
+            _lock(directory, stack)
+            _held.add(key)
+            stack.callback(_held.discard, key)
+        yield
+
+
+def _lock(directory: Path, stack: ExitStack) -> None:
+    if sys.platform != "win32":
+        import fcntl
+
+        # Some network file systems cannot lock a directory; that is no reason to refuse them.
+        with suppress(OSError):
+            descriptor = os.open(directory, os.O_RDONLY)
+            stack.callback(os.close, descriptor)
+            try:
+                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                message = "is in use by another run of stowplan: wait for it, or name another directory"
+                raise InputError(str(directory), "", "", message) from None

@@ -1,0 +1,135 @@
+"""Results directories are ours alone, sums are limited, and a failed write leaves no partial file."""
+
+import errno
+import json
+import os
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from click.testing import CliRunner
+
+from autoscaling.cosim.scenes import deployment, node
+from stowplan_autoscaling.experiment import read_comparison
+from stowplan_autoscaling.experiment.directory import MARKER_FILE
+from stowplan_autoscaling.loading.checks import totals
+from stowplan_autoscaling.report.runs import load_runs
+from stowplan_autoscaling.results.folder import replace_file
+from stowplan_autoscaling.results.locking import locked
+from stowplan_operator.cli import cli
+from support.simulations import small, write
+
+
+def stowplan(*arguments):
+    return CliRunner().invoke(cli, [str(each) for each in arguments])
+
+
+def simulation(folder, **spec):
+    value = small()
+    value["spec"] |= {"duration": "1m", "seeds": 1, "candidates": [{"name": "today"}], **spec}
+    return write(folder, value)
+
+
+def compare(file, results):
+    return stowplan("compare", "-f", file, "--results", results, "-j1", "--no-report", "-q")
+
+
+@pytest.mark.parametrize("name", ["runs/mine/seed-0/summary.json", "comparison.json", "report.html"])
+def test_a_directory_that_only_looks_like_ours_is_left_alone(tmp_path, name):
+    (path := tmp_path / "mine" / name).parent.mkdir(parents=True)
+    path.write_text('{"schema": "mine"}')
+    result = compare(simulation(tmp_path), tmp_path / "mine")
+    assert (result.exit_code, "and no earlier comparison" in result.stderr) == (2, True)
+    assert [each for each in (tmp_path / "mine").rglob("*") if each.is_file()] == [path]
+
+
+def test_a_killed_comparison_of_the_first_release_is_resumed(tmp_path):
+    file, results = simulation(tmp_path), tmp_path / "out"
+    assert compare(file, results).exit_code == 0
+    for name in (MARKER_FILE, "comparison.json"):
+        (results / name).unlink()
+    assert compare(file, results).exit_code == 0
+
+
+@pytest.mark.parametrize("command", ["compare", "simulate"])
+def test_a_directory_in_use_is_refused_until_the_other_run_ends(tmp_path, command):
+    arguments = command, "-f", simulation(tmp_path), "--results", tmp_path / "out", "-q"
+    with locked(tmp_path / "out"), ThreadPoolExecutor(1) as other:
+        result = other.submit(stowplan, *arguments).result()
+    assert (result.exit_code, "is in use by another run" in result.stderr) == (2, True)
+    assert list((tmp_path / "out").iterdir()) == []
+    assert stowplan(*arguments, *(["--no-report", "-j1"] if command == "compare" else [])).exit_code == 0
+
+
+def test_a_report_leaves_out_a_run_of_another_simulation(tmp_path):
+    assert compare(simulation(tmp_path), tmp_path / "a").exit_code == 0
+    assert compare(simulation(tmp_path, duration="2m"), tmp_path / "b").exit_code == 0
+    comparison = read_comparison((tmp_path / "a/comparison.json").read_bytes())
+    assert [len(load_runs(comparison, tmp_path / name)[0].runs) for name in "ab"] == [1, 0]
+
+
+def test_a_failed_write_leaves_the_old_file_and_no_draft(tmp_path, monkeypatch):
+    def full(_):
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    (path := tmp_path / "report.html").write_text("before")
+    monkeypatch.setattr(os, "fsync", full)
+    with pytest.raises(OSError, match="No space"):
+        replace_file(path, b"after")
+    assert [(each.name, each.read_text()) for each in tmp_path.iterdir()] == [("report.html", "before")]
+
+
+def groups(count, each):
+    capacity = {"cpu": "4", "memory": "8Gi"}
+    return {"nodeGroups": [{"name": f"g{number}", "count": each, "capacity": capacity} for number in range(count)]}
+
+
+def workloads(objects):
+    return {"workloads": {"objects": objects}, "demand": []}
+
+
+@pytest.mark.parametrize(
+    ("spec", "message"),
+    [
+        ({"cluster": groups(50, 100_000)}, "5,000,000 nodes in all: at most 100,000"),
+        (workloads([deployment(f"d{number}", 600_000) for number in range(2)]), "1,200,000 pods in all"),
+        (
+            {**workloads([deployment(f"d{n}") for n in range(60)]), "duration": "2500h", "sampling": {"period": "1s"}},
+            "540,000,000 rows for 60 workloads",
+        ),
+        (
+            {"seeds": 1000, "candidates": [{"name": f"c{number}"} for number in range(11)]},
+            "11,000 runs: at most 10,000",
+        ),
+    ],
+)
+def test_counts_are_limited_in_sum(tmp_path, spec, message):
+    result = compare(simulation(tmp_path, **spec), tmp_path / "out")
+    assert (result.exit_code, message in result.stderr) == (2, True), result.stderr
+
+
+def test_demand_is_limited_in_sum(tmp_path, monkeypatch):
+    monkeypatch.setattr(totals, "MAX_POINTS", 1000)
+    template = {"spec": {"template": {"spec": {"restartPolicy": "Never", "containers": [{"name": "a", "image": "a"}]}}}}
+    jobs = {"arrivals": "Even", "runTime": {"median": "1s"}, "template": template}
+    demand = [{"name": name, "series": {"constant": {"value": 10}}, "jobs": jobs} for name in "ab"]
+    result = compare(simulation(tmp_path, demand=demand), tmp_path / "out")
+    assert (result.exit_code, "spec.demand[1]: with this entry" in result.stderr) == (2, True), result.stderr
+
+
+def test_a_static_run_counts_its_pods_before_it_makes_them(tmp_path):
+    items = [node("one"), deployment("a", 1_000_000), deployment("b", 1_000_001)]
+    (path := tmp_path / "cluster.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+    result = stowplan("simulate", path)
+    assert (result.exit_code, "too many pods: at most 2,000,000" in result.stderr) == (2, True), result.stderr
+
+
+@pytest.mark.parametrize("command", ["compare", "simulate"])
+def test_max_input_works_where_the_message_recommends_it(tmp_path, command):
+    arguments = command, "-f", simulation(tmp_path), "--results", tmp_path / "out", "-q"
+    result = stowplan(*arguments, "--max-input", "100")
+    assert (result.exit_code, "larger than 100 bytes" in result.stderr, "--max-input" in result.stderr) == (
+        2,
+        True,
+        True,
+    )
+    assert stowplan(*arguments, "--max-input", "1M", *(["--no-report"] if command == "compare" else [])).exit_code == 0
