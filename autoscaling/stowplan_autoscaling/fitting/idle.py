@@ -14,8 +14,8 @@ import numpy as np
 
 from .history import Floats
 
-_SIDE: Final = 150
-"""Seconds on either side of a scale-down that are compared."""
+_SIDE: Final = 90
+"""Seconds on either side of a scale-down that are compared. More would reach back to the fall that caused it."""
 _FEWEST_EVENTS: Final = 3
 _SPREAD: Final = 0.06
 """How much the idle share of a pod's CPU is assumed to differ between workloads (standard deviation)."""
@@ -42,15 +42,22 @@ def evidence_of(cpu: Floats, replicas: Floats, step: int, rate_window: int) -> E
     around = events[(events + offsets[0] >= 0) & (events + offsets[-1] < len(cpu))][:, None] + offsets
     trend = np.column_stack([np.ones(len(offsets)), offsets])
     without_trend = np.eye(len(offsets)) - trend @ np.linalg.pinv(trend)
+    # The pods as the rate saw them: the mean over its window.
+    window = np.r_[0.5, np.ones(skipped - 1), 0.5] / skipped
+    seen = np.convolve(np.r_[np.full(skipped, np.nan), replicas], window, "valid")
     # A scale-up nearby would bring in the load step that caused it.
-    calm = (np.diff(replicas[around], axis=1) <= 0).all(axis=1) & ~np.isnan(cpu[around]).any(axis=1)
+    calm = (np.diff(replicas[around], axis=1) <= 0).all(axis=1) & ~np.isnan((cpu + seen)[around]).any(axis=1)
     if calm.sum() < _FEWEST_EVENTS:
         return None
-    pods, cores = replicas[around[calm]] @ without_trend, cpu[around[calm]] @ without_trend
+    pods, cores = seen[around[calm]] @ without_trend, cpu[around[calm]] @ without_trend
     weights, products = (pods * pods).sum(axis=1), (pods * cores).sum(axis=1)
     per_pod = float(np.nanmean(cpu) / np.nanmean(replicas))
     if not per_pod > 0:
         return None
+    # An event during which the load was restless counts for less.
+    noise = np.maximum((cores * cores).sum(axis=1) - products**2 / weights, 0.0)
+    trust = 1 / (noise + np.median(noise) + 1e-12)
+    weights, products = weights * trust, products * trust
     slope = products.sum() / weights.sum()
     # Events count as independent, the samples of one event do not; the correction is for few events.
     count = len(weights)
