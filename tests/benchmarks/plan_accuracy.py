@@ -47,19 +47,31 @@ def loads(rng, minutes):
 def played(cluster, demand, idle, hpas):
     """The oracle's timeline."""
     objects = {
-        "nodes": [{**each, "metadata": {"name": each["metadata"]["name"]}} for each in cluster.objects if each["kind"] == "Node"],
+        "nodes": [
+            {**each, "metadata": {"name": each["metadata"]["name"]}}
+            for each in cluster.objects
+            if each["kind"] == "Node"
+        ],
         "deployments": [_bare(each) for each in cluster.objects if each["kind"] == "Deployment"],
         "hpas": [_bare(each) for each in hpas],
     }
     workloads = {
-        name: {"cpu": {"demand": [[60 * at, round(1000 * value)] for at, value in enumerate(cores)], "linear": True, "idle": idle[name]}}
+        name: {
+            "cpu": {
+                "demand": [[60 * at, round(1000 * value)] for at, value in enumerate(cores)],
+                "linear": True,
+                "idle": idle[name],
+            }
+        }
         for name, cores in demand.items()
     }
     scenario = {"id": "plan", "objects": objects, "workloads": workloads, "until": LEAD + cluster.length, "sample": 15}
     scenario |= {"kubelet": {"startup": 4.2, "ready": 6.3, "terminate": 3.1}, "cycle": 0.001, "hpaStart": 33}
     scenario |= {"metrics": {"interval": 15, "phase": 2, "delay": 1.2, "window": 15, "warmup": 10}}
-    command = [program_path("controllers"), "cluster"]
-    return json.loads(subprocess.run(command, input=json.dumps(scenario), text=True, capture_output=True, check=True).stdout)
+    command = [program_path("cluster"), "cluster"]
+    return json.loads(
+        subprocess.run(command, input=json.dumps(scenario), text=True, capture_output=True, check=True).stdout
+    )
 
 
 def _bare(value):
@@ -111,10 +123,23 @@ def errors(seed, hours, folder):
     snapshot, history = cluster.write(folder)
     (folder / "change.yaml").write_text("\n---\n".join(map(json.dumps, change)))
     with serving(history, folder / "prometheus") as url:
-        arguments = ["plan", "--snapshot", snapshot, "--prometheus-url", url, *cluster.window, "-f", folder / "change.yaml"]
+        arguments = [
+            "plan",
+            "--snapshot",
+            snapshot,
+            "--prometheus-url",
+            url,
+            *cluster.window,
+            "-f",
+            folder / "change.yaml",
+        ]
         arguments += ["--results", folder / "out", "--seeds", "1", "--no-report", "-q", "-o", "json"]
-        done = subprocess.run([sys.executable, "-c", CLI, *arguments], stdout=subprocess.PIPE, env=environment(), check=True)
-    predicted = {each["name"]: each["metrics"]["replicaHours"]["median"] for each in json.loads(done.stdout)["candidates"]}
+        done = subprocess.run(
+            [sys.executable, "-c", CLI, *arguments], stdout=subprocess.PIPE, env=environment(), check=True
+        )
+    predicted = {
+        each["name"]: each["metrics"]["replicaHours"]["median"] for each in json.loads(done.stdout)["candidates"]
+    }
     return {name: predicted[name] / truth[name] - 1 for name in truth}
 
 

@@ -1,0 +1,218 @@
+"""The client against a server that misbehaves, and credentials against the real Prometheus."""
+
+import hashlib
+import hmac
+import json
+import subprocess
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from urllib.parse import parse_qsl, quote, urlsplit
+
+import numpy as np
+import pytest
+
+from stowplan_operator.prometheus import Client, Credentials, PrometheusError, SettingsError, direct_endpoint
+from stowplan_operator.prometheus.discovery import candidates_of
+from support.prometheus import PROMETHEUS, free_port, program, serving
+
+TOKEN = "s3cr3t-t0ken"
+JSON = {"Content-Type": "application/json"}
+
+
+def answer(values=((1, "1"),), **more):
+    result = [{"metric": {"a": "b"}, "values": values}]
+    return 200, JSON, json.dumps({"status": "success", "data": {"result": result}, **more})
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.server.seen.append(self)
+        self.query = dict(parse_qsl(urlsplit(self.path).query))
+        reply = self.server.reply(self)
+        if reply is None:
+            self.server.is_over.wait()
+            return
+        status, headers, body = reply
+        self.send_response(status)
+        for name, value in headers.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+    def log_message(self, *_):
+        """Quiet."""
+
+
+@pytest.fixture
+def server():
+    """`reply(request)` gives status, headers and body; None never answers."""
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as made:
+        made.seen, made.is_over, made.reply = [], threading.Event(), lambda _: answer()
+        made.url = f"http://127.0.0.1:{made.server_port}"
+        thread = threading.Thread(target=made.serve_forever, args=(0.01,))
+        thread.start()
+        yield made
+        made.is_over.set()
+        made.shutdown()
+        thread.join()
+
+
+def client_of(url, timeout=30, **credentials):
+    return Client(direct_endpoint(url, Credentials(**credentials)), timeout=timeout, backoff=0)
+
+
+@pytest.mark.parametrize(
+    ("reply", "said", "requests"),
+    [
+        ((200, {"Content-Type": "text/html"}, "<html>Sign in</html>"), "a login page.*pass a token", 1),
+        ((302, {"Location": "/login"}, ""), "a login page", 1),
+        ((200, JSON, '{"status":"success","data":[]}'), "not from a Prometheus query API", 1),
+        ((200, JSON, '{"status":"success","data":{"result":[{"metric":{}}]}}'), "not from a Prometheus", 1),
+        (
+            (401, {"Content-Type": "text/plain"}, f"bad token {TOKEN}\n"),
+            r"401 \(bad token \*\*\*\): check the token",
+            1,
+        ),
+        ((404, {}, ""), "404: check the path", 1),
+        ((400, JSON, '{"status":"error","error":"parse \\u001b[2J"}'), "400 .parse .*refused a query", 1),
+        ((503, {}, ""), "503: it is down or overloaded", 3),
+    ],
+)
+def test_each_wrong_answer_has_its_own_message(server, reply, said, requests):
+    server.reply = lambda _: reply
+    with client_of(server.url, token=TOKEN) as client, pytest.raises(PrometheusError, match=said) as raised:
+        client.at("up", [1])
+    assert TOKEN not in str(raised.value)
+    assert str(raised.value).isprintable()
+    assert len(server.seen) == requests
+
+
+def test_a_server_that_is_down_is_named_without_the_password():
+    url = f"http://me:{TOKEN}@127.0.0.1:{free_port()}"
+    with client_of(url) as client, pytest.raises(PrometheusError, match=r"http://127.*Connection refused") as raised:
+        client.at("up", [1])
+    assert TOKEN not in str(raised.value)
+
+
+def test_a_slow_server_times_out(server):
+    server.reply = lambda _: None
+    with client_of(server.url, 0.05) as client, pytest.raises(PrometheusError, match="raise --prometheus-timeout"):
+        client.at("up", [1])
+
+
+def test_a_passing_failure_is_retried(server):
+    server.reply = lambda _: answer() if len(server.seen) > 2 else (429, {}, "")
+    with client_of(server.url) as client:
+        assert client.at("up", [1])[0].values.tolist() == [1]
+
+
+def test_warnings_are_kept_and_unusable_values_counted(server):
+    values = [(1, "NaN"), (2, "-1"), (3, "+Inf"), (4, "2")]
+    server.reply = lambda _: answer(values, warnings=["store 2 is down"], isPartial=True)
+    with client_of(server.url) as client:
+        (series,) = client.at("up", [1])
+    assert (series.times.tolist(), client.discarded) == ([4], 3)
+    assert list(client.warnings) == ["store 2 is down", "some storage nodes did not answer"]
+
+
+def test_a_range_is_split_until_the_server_takes_it(server):
+    def reply(request):
+        times = range(int(request.query["start"]), int(request.query["end"]) + 1, 30)
+        refusal = {"status": "error", "error": "query processing would load too many samples into memory"}
+        return answer([(time, "1") for time in times]) if len(times) < 200 else (422, JSON, json.dumps(refusal))
+
+    server.reply, times = reply, np.arange(1200) * 30.0
+    with client_of(server.url) as client:
+        assert client.over("up", times, 30)[0].times.tolist() == times.tolist()
+
+
+def test_token_and_headers_are_sent_and_netrc_is_not(server, tmp_path, monkeypatch):
+    (tmp_path / "netrc").write_text("machine 127.0.0.1 login other password other\n")
+    monkeypatch.setenv("NETRC", str(tmp_path / "netrc"))
+    with client_of(f"{server.url}/prometheus/api/v1/", token=TOKEN, headers={"X-Scope-OrgID": "team"}) as client:
+        client.at("up", [1])
+    (request,) = server.seen
+    assert (request.headers["Authorization"], request.headers["X-Scope-OrgID"]) == (f"Bearer {TOKEN}", "team")
+    assert request.path.startswith("/prometheus/api/v1/query?")
+
+
+def test_a_sigv4_signature_is_the_one_that_aws_would_compute(server, monkeypatch, tmp_path):
+    monkeypatch.delenv("AWS_PROFILE", raising=False)
+    settings = {"ACCESS_KEY_ID": "AKID", "SECRET_ACCESS_KEY": TOKEN, "SESSION_TOKEN": "session"}
+    settings |= {
+        "EC2_METADATA_DISABLED": "true",
+        "CONFIG_FILE": tmp_path / "none",
+        "SHARED_CREDENTIALS_FILE": tmp_path / "none",
+    }
+    for name, value in settings.items():
+        monkeypatch.setenv(f"AWS_{name}", str(value))
+    with client_of(f"{server.url}/workspaces/ws", sigv4_region="eu-west-1") as client:
+        client.at('sum by (a) (up{b=~"c|d"}) * 0 + 1', [1])
+    (request,) = server.seen
+    names, date = ("host", "x-amz-date", "x-amz-security-token"), request.headers["X-Amz-Date"]
+    query = "&".join(f"{name}={quote(value, safe='')}" for name, value in sorted(request.query.items()))
+    headers = "".join(f"{name}:{request.headers[name]}\n" for name in names)
+    lines = ["GET", "/workspaces/ws/api/v1/query", query, headers, ";".join(names), hashlib.sha256().hexdigest()]
+    scope = [date[:8], "eu-west-1", "aps", "aws4_request"]
+    text = ["AWS4-HMAC-SHA256", date, "/".join(scope), hashlib.sha256("\n".join(lines).encode()).hexdigest()]
+    key = f"AWS4{TOKEN}".encode()
+    for part in (*scope, "\n".join(text)):
+        key = hmac.digest(key, part.encode(), "sha256")
+    assert request.headers["Authorization"].endswith(f"Signature={key.hex()}")
+
+
+@pytest.mark.parametrize(
+    ("url", "credentials", "said"),
+    [
+        (f"me:{TOKEN}@127.0.0.1:9090", {}, "must look like http"),
+        (f"http://me:{TOKEN}/x@127.0.0.1", {}, "must look like http"),
+        (f"http://127.0.0.1/?token={TOKEN}", {}, "must have no"),
+        ("http://127.0.0.1", {"token": f"{TOKEN}\nmore"}, "one line of ASCII"),
+        ("http://127.0.0.1", {"token": TOKEN, "user": "me"}, "only one of"),
+        ("http://127.0.0.1", {"headers": {f"Bearer {TOKEN}": ""}}, "must look like"),
+        ("http://127.0.0.1", {"ca": __file__}, "not PEM"),
+    ],
+)
+def test_unusable_settings_are_refused_without_repeating_them(url, credentials, said):
+    with pytest.raises(SettingsError, match=said) as raised:
+        direct_endpoint(url, Credentials(**credentials))
+    assert TOKEN not in str(raised.value)
+
+
+def test_the_real_prometheus_with_tls_a_client_certificate_and_basic_auth(tmp_path):
+    certificate, key = str(tmp_path / "cert.pem"), str(tmp_path / "key.pem")
+    command = [program("openssl"), "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
+    command += ["-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate, "-keyout", key]
+    subprocess.run(command, check=True, capture_output=True)
+    tls = {"cert_file": certificate, "key_file": key, "client_ca_file": certificate}
+    web = {
+        "tls_server_config": {**tls, "client_auth_type": "RequireAndVerifyClientCert"},
+        # bcrypt of "open sesame".
+        "basic_auth_users": {"me": "$2b$04$abcdefghijklmnopqrstuu/LVz6MZlItEy42I2juLihZ66HnQx/cy"},
+    }
+    (tmp_path / "web.yml").write_text(json.dumps(web))
+    with serving(None, tmp_path, PROMETHEUS, f"--web.config.file={tmp_path}/web.yml") as plain:
+        url = plain.replace("http:", "https:")
+        right = {"ca": certificate, "certificate": certificate, "key": key, "user": "me", "password": "open sesame"}
+        # It answers 503 until its storage is open.
+        with Client(direct_endpoint(url, Credentials(**right)), backoff=2) as client:
+            assert client.at("vector(7)", [1])[0].values.tolist() == [7]
+        for wrong, said in (({"ca": ""}, "TLS failed .certificate verify failed"), ({"password": "no"}, "HTTP 401")):
+            with client_of(url, **right | wrong) as client, pytest.raises(PrometheusError, match=said):
+                client.at("vector(7)", [1])
+
+
+def test_services_are_ranked_by_their_labels():
+    def service(name, labels, *ports):
+        listed = [{"name": each, "port": port} for each, port in ports]
+        return {"metadata": {"name": name, "namespace": "m", "labels": labels}, "spec": {"ports": listed}}
+
+    assert candidates_of(
+        [
+            service("vm", {"app.kubernetes.io/name": "vmselect"}, ("http", 8481)),
+            service("thanos", {"app.kubernetes.io/name": "thanos-query"}, ("grpc", 10901), ("http", 9090)),
+            service("exporter", {"app": "prometheus-node-exporter"}, ("http", 9100)),
+            service("stack", {"app": "kube-prometheus-stack-prometheus"}, ("reloader-web", 8080), ("http-web", 9090)),
+            service("external", {"app": "prometheus-server"}),
+        ]
+    ) == ["m/stack:9090", "m/thanos:9090", "m/vm:8481/select/0/prometheus"]
