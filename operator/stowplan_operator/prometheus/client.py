@@ -138,7 +138,7 @@ class Client:
         try:
             return ask()
         except requests.exceptions.SSLError as error:
-            reason = re.search(r"certificate verify failed: [^(]*|\[SSL: \w+\]|hostname .* doesn't match", str(error))
+            reason = re.search(r"certificate verify failed: [^(]*|\[SSL: (?!CERT)\w+\]", str(error))
             cause = reason[0].strip() if reason else "handshake"
             raise PrometheusError(
                 f"{self.name}: TLS failed ({cause}): check --prometheus-ca, --prometheus-cert and the URL's scheme"
