@@ -55,7 +55,10 @@ def _running(command, folder, ready):
     """Another process may take the free port first; then it is tried again."""
     for _ in range(3):
         address = f"127.0.0.1:{free_port()}"
-        with (folder / "log").open("w") as log, subprocess.Popen([*command, address], stdout=log, stderr=log) as process:
+        with (
+            (folder / "log").open("w") as log,
+            subprocess.Popen([*command, address], stdout=log, stderr=log) as process,
+        ):
             try:
                 while process.poll() is None:
                     if _answers(f"http://{address}{ready}"):

@@ -26,7 +26,10 @@ class Life(NamedTuple):
 
 
 def hpa(name, target=70, metrics=None, **spec):
-    cpu = {"type": "Resource", "resource": {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": target}}}
+    cpu = {
+        "type": "Resource",
+        "resource": {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": target}},
+    }
     reference = {"apiVersion": "apps/v1", "kind": "Deployment", "name": name}
     return {
         "apiVersion": "autoscaling/v2",
@@ -103,7 +106,9 @@ class RecordedCluster:
         owner = self.add({"apiVersion": "apps/v1", "kind": kind, "metadata": meta, "spec": spec})
         if kind == "Deployment":
             meta = {"name": f"{name}-abc", "namespace": NAMESPACE, "labels": {"app": name}}
-            owner = self.add({"apiVersion": "apps/v1", "kind": "ReplicaSet", "metadata": meta, "spec": spec}, owner=owner)
+            owner = self.add(
+                {"apiVersion": "apps/v1", "kind": "ReplicaSet", "metadata": meta, "spec": spec}, owner=owner
+            )
             labels = {"replicaset": f"{name}-abc", "owner_kind": kind, "owner_name": name}
             self.series("kube_replicaset_owner", 1, namespace=NAMESPACE, **labels)
         seconds = np.arange(-_LEAD, self.length + 1)
