@@ -6,12 +6,14 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
+from stowplan_autoscaling.results.findings.reference import findings_text
 from stowplan_autoscaling.spec.measures import measures_text
 from stowplan_autoscaling.spec.schema import reference_text
 
 FOLDER: Final = Path(__file__).with_name("reference")
 PAGES: Final[dict[str, tuple[str, Callable[[], str]]]] = {
     "simulation-fields.md": ("Simulation fields", reference_text),
+    "findings.md": ("Findings", findings_text),
     "measures.md": ("Comparison metrics", measures_text),
 }
 """File name: title, and the function that returns the body."""

@@ -10,6 +10,7 @@ from stowplan_autoscaling.kernel import LivelockError
 from stowplan_autoscaling.results import INTERRUPTED, Recorder, ResultSink, RunHeader, RunReport, UnfinishedError
 
 from .assembly import Assembly
+from .diagnosis.diagnosis import Diagnosis
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -47,6 +48,7 @@ class Run:
         self._stop = stop
         self.recorder = Recorder(RunHeader.of(simulation, loop_reports(simulation)), sink)
         self.assembly = Assembly(simulation, self.recorder, self._sampled)
+        self._diagnosis = Diagnosis(self.assembly)
 
     def go(self) -> RunReport:
         """All of it."""
@@ -65,6 +67,7 @@ class Run:
 
     def _sampled(self, seconds: float) -> None:
         self.recorder.reached(seconds)
+        self._diagnosis.sampled(seconds)
         if self._progress is not None:
             self._progress(seconds)
 
@@ -80,7 +83,7 @@ class Run:
         self.recorder.reached(seconds)
         self.assembly.availability.finish()
         self.assembly.observations.rest()
-        return self.recorder.finish(seconds, stopped=stopped)
+        return self.recorder.finish(seconds, stopped=stopped, diagnose=self._diagnosis.findings)
 
     def _unfinished(self, stopped: str, message: str) -> UnfinishedError:
         return UnfinishedError(message, self._finish(stopped))

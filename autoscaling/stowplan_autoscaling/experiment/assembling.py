@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.results.folder import replace_file
+from stowplan_autoscaling.results.lines import text_cell
 from stowplan_autoscaling.results.recorder import KUBERNETES
 from stowplan_autoscaling.results.records import shown
 from stowplan_autoscaling.results.report import report_bytes
@@ -329,5 +330,5 @@ def _table(report: ComparisonReport) -> str:
             values = () if found is None else found.values
             known = [(seed, value) for seed, value in zip(report.seeds, values, strict=False) if value is not None]
             for (seed, _), cell in zip(known, shown(value for _, value in known), strict=True):
-                writer.writerow((candidate.name, seed, metric.name, metric.unit, cell))
+                writer.writerow((text_cell(candidate.name), seed, metric.name, text_cell(metric.unit), cell))
     return text.getvalue()

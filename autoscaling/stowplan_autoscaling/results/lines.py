@@ -1,7 +1,7 @@
 """Rows of the results as lines of CSV, a batch at a time: what a column holds is decided once, not cell by cell.
 
 Numbers without a fraction have no point, others go to the microsecond or millionth; None is an empty cell. Texts are
-quoted as the csv module quotes them. Events are lines of JSON.
+quoted as the csv module quotes them, and never read as a formula by a spreadsheet. Events are lines of JSON.
 """
 
 from __future__ import annotations
@@ -21,6 +21,9 @@ from .records import EventRecord, Row, Waiting, shown
 
 _QUOTED: Final = (",", '"', "\n", "\r")
 """A text with none of these stands in its cell as it is."""
+_FORMULA: Final = ("=", "+", "-", "@", "\t", "\r")
+"""A spreadsheet evaluates a cell that begins with one of these."""
+_SPECIAL: Final = (*_QUOTED, *(f"\0{each}" for each in _FORMULA))
 _PLACES: Final = 1e6
 _LARGEST: Final = 2.0**43
 """Up to here a number of millionths is exact to a thousandth of one."""
@@ -62,11 +65,17 @@ def _cells(values: Sequence[Any]) -> list[str]:
     return [""] * len(values) if kind is NoneType else list(map(str, values))
 
 
+def text_cell(text: str) -> str:
+    """The text with a leading apostrophe if a spreadsheet would take it for a formula."""
+    return f"'{text}" if text.startswith(_FORMULA) else text
+
+
 def _texts(values: Sequence[str]) -> list[str]:
-    whole = "".join(values)
-    if not any(character in whole for character in _QUOTED):
+    distinct = dict.fromkeys(values)
+    whole = "\0" + "\0".join(distinct)
+    if not any(each in whole for each in _SPECIAL):
         return list(values)
-    cells = {value: _quoted(value) for value in dict.fromkeys(values)}
+    cells = {value: _quoted(text_cell(value)) for value in distinct}
     return [cells[value] for value in values]
 
 

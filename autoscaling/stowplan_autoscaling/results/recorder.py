@@ -26,6 +26,7 @@ from stowplan_scheduler.timestamps import format_time
 
 from .clues import Clues
 from .findings import finding, rank, sentence
+from .hpa_history import HpaHistory
 from .levels import Integrals, rounded
 from .outages import Outage
 from .records import (
@@ -66,7 +67,7 @@ from .tallies import (
     WaitingTally,
     WorkloadTally,
 )
-from .workload_findings import autoscaler_findings, outage_findings, workload_findings
+from .workload_findings import outage_findings, workload_findings
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -293,6 +294,10 @@ class Recorder:
         """No pool can ever take a pod that was made at that second; `reasons` by pool."""
         self._supply.cannot_take(pod, workload, created, reasons)
 
+    def hpa_history(self, autoscaler: str) -> HpaHistory:
+        """What the syncs of an autoscaler in the last report come to."""
+        return self._autoscalers[autoscaler].history
+
     def loop_ran(self, loop: str) -> None:
         """A control loop has looked at the cluster."""
         if loop in self._loops:
@@ -431,7 +436,7 @@ class Recorder:
             cost=self._cost.report(seconds),
             loops=tuple(tally.report() for tally in self._loops.values()),
         )
-        return _with_findings(report, [*self._findings(workloads, seconds), *autoscaler_findings(autoscalers)])
+        return _with_findings(report, self._findings(workloads, seconds))
 
     def _findings(self, workloads: Sequence[WorkloadReport], seconds: float) -> Iterator[Finding]:
         """Those that the rows and events so far show."""

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from functools import reduce
 from operator import add, gt, lt, sub
 
+from .hpa_history import HpaHistory
 from .levels import Counted, Curve, Held, Lasting, Share, Values, rounded
 from .outages import Outage, split_outages
 from .records import (
@@ -256,13 +257,19 @@ class AutoscalerTally:
         self._syncs = self._ups = self._downs = 0
         self._desired = Held()
         self._reasons: Counter[str] = Counter()
+        self.history = HpaHistory()
 
     def take(self, rows: Sequence[AutoscalerSample]) -> None:
         """Syncs in their order."""
         self._syncs += len(rows)
-        times, _, current, _, desired, *_, reasons = zip(*rows, strict=True)
-        self._ups += sum(map(gt, desired, current))
-        self._downs += sum(map(lt, desired, current))
+        times, _, current, proposed, desired, *_, reasons = zip(*rows, strict=True)
+        has_scaled = current != desired
+        if has_scaled:
+            self._ups += sum(map(gt, desired, current))
+            self._downs += sum(map(lt, desired, current))
+        history = self.history
+        history.most_proposed = max(history.most_proposed, *filter(None, proposed), 0)
+        history.take(rows, set(reasons), has_scaled=has_scaled)
         self._desired.follow(times, desired)
         self._reasons.update(filter(None, reasons))
 

@@ -8,12 +8,8 @@ from typing import Final
 
 from .findings import finding
 from .outages import Outage
-from .report import AutoscalerReport, Finding, FindingCost, WorkloadReport
+from .report import Finding, FindingCost, WorkloadReport
 from .supply_findings import STUCK
-
-BLIND_SHARE: Final = 0.1
-BLIND_SYNCS: Final = 20
-"""An autoscaler is a finding without metrics in this share of its syncs, and in so many: each has none at first."""
 
 _VOLUNTARY: Final = frozenset({"expiry", "consolidation", "drift", "scale-down"})
 
@@ -59,19 +55,3 @@ def workload_findings(
             yield finding("replicas-not-ready", [name], cost, seconds=each.unavailable_seconds)
         if each.oom_kills:
             yield finding("oom-killed", [name], kills=each.oom_kills)
-
-
-def autoscaler_findings(autoscalers: Sequence[AutoscalerReport]) -> Iterator[Finding]:
-    """Autoscalers without metrics."""
-    for each in autoscalers:
-        if _failed(each) >= max(BLIND_SYNCS, BLIND_SHARE * each.syncs):
-            objects = [f"HorizontalPodAutoscaler {each.autoscaler}"]
-            yield finding("hpa-failing", objects, failed=_failed(each), syncs=each.syncs, error="")
-
-
-def _failed(autoscaler: AutoscalerReport) -> int:
-    return sum(
-        count
-        for reason, count in autoscaler.stopped_by.items()
-        if reason.startswith("FailedGet") and reason.endswith("Metric")
-    )

@@ -3,9 +3,15 @@
 from __future__ import annotations
 
 import os
-from typing import IO, Final
+import re
+from collections.abc import Iterable
+from typing import IO, Any, Final
 
-from rich.console import Console
+from rich.console import Console, ConsoleOptions, RenderableType
+from rich.segment import Segment
+from rich.text import Text
+
+from stowplan_autoscaling.one_line import one_line
 
 WIDTH: Final = 120
 """Columns where the output is no terminal and COLUMNS does not say otherwise."""
@@ -14,13 +20,33 @@ WIDTH: Final = 120
 LEAST: Final = 40
 """With less, names would vanish from tables; lines wrap instead."""
 
+_CONTROLS: Final = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
+"""Characters that a terminal acts on, other than tabs and line breaks."""
+
 
 class PipeConsole(Console):
-    """One whose reader may leave: that is no failure, as `Application.main` has it for all output."""
+    """One whose reader may leave: that is no failure, as `Application.main` has it for all output.
+
+    Names and messages come from users' files, so it shows control characters in any text instead of sending them.
+    """
+
+    def render_str(self, text: str, **options: Any) -> Text:
+        """See Console; table cells pass through here before they are measured."""
+        return super().render_str(_visible(text), **options)
+
+    def render(self, renderable: RenderableType, options: ConsoleOptions | None = None) -> Iterable[Segment]:
+        """See Console."""
+        if isinstance(renderable, Text) and _CONTROLS.search(renderable.plain):
+            renderable = renderable.blank_copy(_visible(renderable.plain))
+        return super().render(renderable, options)
 
     def on_broken_pipe(self) -> None:
         """Not rich's: that ends the program with 1."""
         raise BrokenPipeError
+
+
+def _visible(text: str) -> str:
+    return _CONTROLS.sub(lambda found: one_line(found[0]), text)
 
 
 def console_of(file: IO[str]) -> Console:

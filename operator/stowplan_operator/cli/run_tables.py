@@ -10,7 +10,9 @@ from rich.box import SIMPLE_HEAD
 from rich.table import Table
 from rich.text import Text
 
-from stowplan_autoscaling.results.report import CostReport, Level, RunReport, WaitingReport, WorkloadReport
+from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.results.findings import top
+from stowplan_autoscaling.results.report import CostReport, Finding, Level, RunReport, WaitingReport, WorkloadReport
 
 from .console import console_of
 from .run_progress import clock
@@ -24,6 +26,7 @@ NARROW_NAME: Final = 12
 MOST_ROWS: Final = 20
 MOST_EVENTS: Final = 8
 MOST_SCALED: Final = 3
+MOST_FINDINGS: Final = 10
 
 SPARKS: Final = " ▁▂▃▄▅▆▇█"
 PLAIN_SPARKS: Final = " .:-=+*#@"
@@ -55,8 +58,29 @@ def print_run(report: RunReport, file: IO[str]) -> None:
         if table is not None:
             console.print(table)
     console.print(_facts(report))
-    for finding in report.findings:
-        console.print(Text.assemble(("finding: ", "bold yellow"), finding))
+    if report.findings:
+        console.print(Text("\nFindings, the costliest first", style="bold"))
+        console.print(_findings(report))
+
+
+def _findings(report: RunReport) -> Table:
+    """Of a long list, the costliest, and never many of one kind. A stored run may have only the sentences."""
+    table = Table(box=None, show_header=False, pad_edge=False, padding=(0, 1, 0, 0))
+    table.add_column(justify="right", no_wrap=True)
+    table.add_column(overflow="fold")
+    found = report.finding_details
+    shown = found if len(found) <= MOST_FINDINGS else top(found, MOST_FINDINGS)
+    texts = [_finding(each) for each in shown] or [Text(one_line(each)) for each in report.findings]
+    for number, text in enumerate(texts, 1):
+        table.add_row(f"{number}.", text)
+    if len(shown) < len(found):
+        table.add_row("", f"{len(found) - len(shown):,} more; -o json shows them all")
+    return table
+
+
+def _finding(finding: Finding) -> Text:
+    code = f"{finding.code}/{finding.cause}" if finding.cause else finding.code
+    return Text.assemble(one_line(finding.message), (f"  [{code}]", "dim"), ("\nFix: ", "bold"), one_line(finding.fix))
 
 
 def _title(report: RunReport) -> str:
@@ -178,10 +202,10 @@ def _objectives(report: RunReport, room: _Room) -> Table | None:
     table = _table(
         room,
         (objective.name for objective in report.objectives),
-        ("objective", "left"),
+        ("SLO", "left"),
         ("", "left"),
-        ("wanted", "right"),
-        ("held", "right"),
+        ("target", "right"),
+        ("attained", "right"),
         ("missed for", "right"),
     )
     for objective in report.objectives:
@@ -201,7 +225,7 @@ def _pools(report: RunReport, room: _Room) -> Table | None:
     if not any(pool.started or pool.ended or pool.failed for pool in report.pools) and report.cost is None:
         return None
     # Names need the room that a long currency would take.
-    cost = "cost" if report.cost is None else f"cost {report.cost.currency}"
+    cost = "cost" if report.cost is None else f"{'est. ' * report.cost.estimated}cost {report.cost.currency}"
     table = _table(
         room,
         (pool.pool or "(none)" for pool in report.pools),
@@ -210,9 +234,9 @@ def _pools(report: RunReport, room: _Room) -> Table | None:
         ("min", "right"),
         ("mean", "right"),
         ("max", "right"),
-        ("came", "right"),
-        ("went", "right"),
-        ("never came", "right"),
+        ("added", "right"),
+        ("removed", "right"),
+        ("failed", "right"),
         ("cpu requested", "right"),
         ("node hours", "right"),
         (cost, "right"),
@@ -256,7 +280,7 @@ def _rows(report: RunReport) -> Iterator[tuple[str, str]]:
     yield "memory requested, used", f"{_percent(cluster.memory_requested)}, {_percent(cluster.memory_used)}"
     if report.cost is not None:
         yield "cost", _cost(report.cost)
-    yield "pods that wait", _waiting(report.waiting)
+    yield "time to ready", _waiting(report.waiting)
     yield "", _split(report.waiting)
     for workload in _scaled(report):
         yield f"  {workload.workload}", _split(workload.waiting)
@@ -294,7 +318,7 @@ def _rows(report: RunReport) -> Iterator[tuple[str, str]]:
 
 def _cost(cost: CostReport) -> str:
     kinds = ", ".join(f"{name} {part:,.2f}" for name, part in cost.by_capacity_type.items())
-    text = f"{cost.total:,.2f} {cost.currency} for {cost.node_hours:,.1f} node hours"
+    text = f"{cost.total:,.2f} {cost.currency}{' (estimate)' * cost.estimated} for {cost.node_hours:,.1f} node hours"
     text += f" ({kinds})" if len(cost.by_capacity_type) > 1 else ""
     if cost.commitments:
         text += f"; commitments {cost.commitments:+,.2f}"

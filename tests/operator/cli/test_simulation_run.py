@@ -120,7 +120,10 @@ def test_pools_and_their_cost_are_shown(tmp_path: Path) -> None:
         curve=(1.0, 2.0),
     )
     screen = StringIO()
-    print_run(msgspec.structs.replace(report, pools=(pool,), cost=cost, findings=("nodes come and go",)), screen)
+    print_run(
+        msgspec.structs.replace(report, pools=(pool,), cost=cost, findings=("nodes come and go",), finding_details=()),
+        screen,
+    )
     shown = screen.getvalue()
     row = next(line.split() for line in shown.splitlines() if line.startswith(" general "))
     assert row[2:] == ["1", "1.5", "2", "7", "6", "1", "50.0", "%", "3.0", "1.24"]
@@ -128,7 +131,7 @@ def test_pools_and_their_cost_are_shown(tmp_path: Path) -> None:
         "1.24 USD for 3.0 node hours (on-demand 1.00, spot 0.24); commitments -0.25; 1.50 an hour, at most 2.00"
         in " ".join(shown.split())
     )
-    assert shown.endswith("finding: nodes come and go\n")
+    assert shown.rstrip().endswith("1. nodes come and go")
 
 
 def run_report(folder: Path) -> RunReport:
@@ -251,7 +254,7 @@ def test_facts_say_what_happened(tmp_path: Path) -> None:
         "nodes 1 to 3 (mean 2.0); in use 2 cpu",
         "cpu requested, used 50.0 % (at most 75.0 %), 25.0 % (at most 37.5 %) of allocatable",
         "memory requested, used 62.5 % (at most 87.5 %), 12.5 % (at most 100.0 %)",
-        "pods that wait p50 1.0 s, p90 2.0 s, p99 3.0 s, at most 4.0 s; without 5 that were never ready",
+        "time to ready p50 1.0 s, p90 2.0 s, p99 3.0 s, at most 4.0 s; without 5 that were never ready",
         "on average: queue 250 ms, node 40.0 s",
         "scheduling attempts 9: 4 placed, 3 found no node, 2 errors, 1 preemptions",
         "filtered (M) 2.0, in all 18; scored (K) 1.5, in all 8",

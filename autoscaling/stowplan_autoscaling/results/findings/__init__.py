@@ -56,12 +56,12 @@ def rank(found: Finding) -> tuple[object, ...]:
 
 
 def top(found: Iterable[_Found], count: int) -> list[_Found]:
-    """The costliest `count`, with at most two of one code, so that many of one kind do not hide the others."""
-    seen: Counter[str] = Counter()
+    """The costliest `count`, with at most two of one code and cause, so that one kind does not hide the others."""
+    seen: Counter[tuple[str, str]] = Counter()
     chosen = []
     for each in sorted(found, key=rank):
-        seen[each.code] += 1
-        if seen[each.code] <= _MOST_PER_CODE or not each.code:
+        seen[each.code, each.cause] += 1
+        if seen[each.code, each.cause] <= _MOST_PER_CODE or not each.code:
             chosen.append(each)
     return chosen[:count]
 

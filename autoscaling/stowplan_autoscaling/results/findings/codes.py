@@ -67,6 +67,84 @@ _OUTAGE_CAUSES: Final = {
     ),
 }
 
+_SOFT: Final = "remove the preference, or set Karpenter's preferencePolicy to Ignore"
+_SAFE_TO_EVICT: Final = "cluster-autoscaler.kubernetes.io/safe-to-evict"
+
+_KEPT_CAUSES: Final = {
+    "pdb": Cause(
+        "{objects} allows no eviction{detail: of %}",
+        "let the PDB allow one eviction: set maxUnavailable: 1, or run more ready replicas than minAvailable",
+    ),
+    "pdb-overlap": Cause(
+        "{objects} select the same pods{detail: of %}, which forbids their eviction",
+        "change the selectors so that one PDB selects each pod",
+    ),
+    "do-not-disrupt": Cause(
+        "of the annotation karpenter.sh/do-not-disrupt on {objects}",
+        "remove the annotation, or give such pods a node pool of their own",
+    ),
+    "safe-to-evict": Cause(
+        f"the annotation {_SAFE_TO_EVICT} forbids evicting {{objects}}",
+        "remove the annotation, or give such pods a node pool of their own",
+    ),
+    "scale-down-disabled": Cause(
+        "of the annotation cluster-autoscaler.kubernetes.io/scale-down-disabled on {objects}", "remove the annotation"
+    ),
+    "local-storage": Cause(
+        "of local storage (emptyDir or hostPath) in {objects}",
+        f'if the data may be lost, annotate the pods with {_SAFE_TO_EVICT}: "true", or set '
+        "--skip-nodes-with-local-storage=false",
+    ),
+    "kube-system-pod": Cause(
+        "of kube-system pods without a PDB: {objects}",
+        "add a PodDisruptionBudget for them, or set --skip-nodes-with-system-pods=false",
+    ),
+    "no-controller": Cause(
+        "no built-in controller would recreate {objects}",
+        f'run the pods in a Deployment or a Job, or annotate them with {_SAFE_TO_EVICT}: "true"',
+    ),
+    "min-replica-count": Cause("of too few replicas in {objects}", "lower --min-replica-count"),
+    "preferred-anti-affinity": Cause("Karpenter honors the preferred pod anti-affinity of {objects}", _SOFT),
+    "preferred-affinity": Cause("Karpenter honors the preferred pod affinity of {objects}", _SOFT),
+    "preferred-node-affinity": Cause("Karpenter honors the preferred node affinity of {objects}", _SOFT),
+    "preferred-spread": Cause(
+        "Karpenter honors the ScheduleAnyway topology spread constraint of {objects}", f"raise maxSkew, {_SOFT}"
+    ),
+    "required-affinity": Cause(
+        "of the required pod anti-affinity or affinity of {objects}",
+        "run fewer replicas, allow smaller instance types, or replace the rule with a topology spread constraint",
+    ),
+    "required-spread": Cause(
+        "of the DoNotSchedule topology spread constraint of {objects}", "raise maxSkew, or allow smaller instance types"
+    ),
+    "host-port": Cause("of the hostPort of {objects}", "use a Service instead of the hostPort, or run fewer replicas"),
+    "disruption-budget": Cause(
+        "a disruption budget of {objects} allows 0 nodes",
+        "raise the budget, shorten its schedule, or limit it to the reason Drifted",
+    ),
+    "consolidation-disabled": Cause("consolidateAfter is Never in {objects}", "set consolidateAfter to a duration"),
+    "when-empty": Cause(
+        "consolidationPolicy is WhenEmpty in {objects}", "set consolidationPolicy to WhenEmptyOrUnderutilized"
+    ),
+    "consolidate-after": Cause(
+        "consolidateAfter{detail: (%)} of {objects} has not passed since the last pod came or went",
+        "lower consolidateAfter, or move short-lived pods to a node pool of their own",
+    ),
+    "scale-down-off": Cause("scale-down is disabled for {objects}", "set --scale-down-enabled=true"),
+    "pool-minimum": Cause("of the minimum size{detail: (%)} of {objects}", "lower the pool's minimum"),
+    "utilization-threshold": Cause(
+        "requests are above the scale-down utilization threshold{detail: (%)} in {objects}",
+        "raise --scale-down-utilization-threshold",
+    ),
+    "unneeded-time": Cause(
+        "scaleDownUnneededTime{detail: (%)} has not passed in {objects}", "lower --scale-down-unneeded-time"
+    ),
+    "scale-down-delay": Cause(
+        "each scale-up pauses scale-down in {objects} for scaleDownDelayAfterAdd{detail: (%)}",
+        "lower --scale-down-delay-after-add",
+    ),
+}
+
 CODES: Final[Mapping[str, Code]] = {
     # ---- workloads ---------------------------------------------------------------------------
     "no-ready-pod": Code(
@@ -112,13 +190,87 @@ CODES: Final[Mapping[str, Code]] = {
         message="{jobs:Job} failed or got replaced before finishing",
         fix="see pods.csv for how their pods ended, then add capacity or raise backoffLimit or activeDeadlineSeconds",
     ),
+    "requests-failed": Code(
+        when="At least 1% of a workload's requests failed, and no other finding accounts for most of them.",
+        message="{object} failed {share:percent} of its requests: {cause}",
+        causes={
+            "throttled": Cause(
+                "its pods did not get the CPU they needed", "raise its CPU limit or request, or add replicas"
+            ),
+            "overloaded": Cause(
+                "more arrived than its ready pods could serve in time",
+                "add replicas, or scale earlier with a higher minReplicas or a lower HPA target",
+            ),
+        },
+    ),
     # ---- HPAs --------------------------------------------------------------------------------
+    "hpa-at-max": Code(
+        when="A metric asked for more than maxReplicas (KEDA: maxReplicaCount) for five minutes or more in all.",
+        message="{metric} ({value}{unit} against a target of {target}{unit}) held {object} at maxReplicas "
+        "({replicas}) for {seconds:duration}: {cause}",
+        causes={
+            "load": Cause("the load asked for up to {wanted:replica}", "raise maxReplicas"),
+            "not-falling": Cause(
+                "it does not fall with more replicas",
+                "remove {metric} from the HPA, or raise the request or the target above what an idle pod shows",
+            ),
+            "pods-not-ready": Cause(
+                "more replicas would not help, since not all of these are ready",
+                "add node capacity or repair the pods before raising maxReplicas",
+            ),
+            "downstream": Cause(
+                "more replicas would not help, since a downstream limit leaves work for only {useful}",
+                "raise the downstream limit (partitions, connections or quota)",
+            ),
+        },
+    ),
+    "hpa-at-min": Code(
+        when="minReplicas is 4 or more, and for a run of 30 minutes or more the metrics asked for half of it at most.",
+        message="{object} stayed at minReplicas ({replicas}): {metric} asked for at most {wanted:replica}",
+        fix="lower minReplicas, unless it is headroom for load that this run does not have",
+    ),
     "hpa-failing": Code(
-        when="An HPA could not compute a replica count in at least 20 syncs and 10% of all syncs.",
-        message="{object} failed in {failed} of {syncs:sync}{error:: %}",
-        fix="restore the metric: check metrics-server or the metrics adapter, and the metric's name and selector",
+        when="An HPA could not compute a replica count in at least 20 syncs and 10% of all syncs, or in every sync of "
+        "two minutes or more.",
+        message="{object} failed in {failed} of {syncs:sync}: {cause}",
+        causes={
+            "missing-request": Cause(
+                "{error}", "give every container that request, or scale on a ContainerResource metric"
+            ),
+            "selector": Cause("{error}", "let only one HPA select these pods"),
+            "target": Cause("{error}", "correct scaleTargetRef"),
+            "no-metric": Cause(
+                "{error}", "check metrics-server or the metrics adapter, and the metric's name and selector"
+            ),
+        },
+    ),
+    "hpa-flapping": Code(
+        when="An HPA reversed direction within 15 minutes at least 6 times, and 4 times an hour, by 15% or more of its "
+        "replicas on average.",
+        message="{object} is flapping between {low} and {high:replica}, with {reversals:reversal}: {cause}",
+        causes={
+            "short-window": Cause(
+                "its scale-down stabilization window is only {window:duration}",
+                "raise behavior.scaleDown.stabilizationWindowSeconds to 300 or more",
+            ),
+            "start-up": Cause(
+                "starting pods use extra CPU, which the HPA takes for load",
+                "keep pods unready until they have warmed up, or set behavior.scaleUp.stabilizationWindowSeconds",
+            ),
+            "metric": Cause(
+                "{metric} swings more slowly than the stabilization window of {window:duration}",
+                "raise behavior.scaleDown.stabilizationWindowSeconds above the period of the swings, or minReplicas",
+            ),
+        },
     ),
     # ---- nodes -------------------------------------------------------------------------------
+    "node-kept": Code(
+        when="Nodes could be removed, or replaced by cheaper ones, but for this cause. See "
+        "[Find out why a node stays](../why-a-node-stays.md).",
+        message="{nodes:node} ({names}) cannot be scaled down because {cause}",
+        causes=_KEPT_CAUSES,
+        is_collective=True,
+    ),
     "no-capacity": Code(
         when="Pods waited while the provider had no capacity for any node pool.",
         message="no node pool could launch an instance for {seconds:duration}, first at {first:duration} into the run; "
@@ -140,5 +292,28 @@ CODES: Final[Mapping[str, Code]] = {
         when="Six nodes or more, throughout the run, expired within an hour of their launch.",
         message="{object} had {nodes:node} expire within an hour of launch, {unready} of them before becoming ready",
         fix="raise expireAfter",
+    ),
+    # ---- risks -------------------------------------------------------------------------------
+    "no-room-after-loss": Code(
+        when="At the run's highest requests, the pods of the largest node or of a zone would fit neither on the other "
+        "nodes nor on nodes that a node autoscaler may launch.",
+        message="losing {cause} would leave {pods:pod} or more Pending, of {objects}",
+        causes={
+            "node": Cause("the largest node ({place})", "add a spare node, or use more and smaller nodes"),
+            "zone": Cause(
+                "zone {place}", "add capacity or raise pool limits in the other zones; replicate data on zonal volumes"
+            ),
+        },
+        is_collective=True,
+    ),
+    "replicas-not-spread": Code(
+        when="At the end of the run, workloads with several replicas have all of them on one node or in one zone, "
+        "although the cluster has others.",
+        message="losing {cause} would take down all replicas of {objects}",
+        causes={
+            "node": Cause("one node ({places})", "add a topologySpreadConstraint on kubernetes.io/hostname"),
+            "zone": Cause("one zone ({places})", "add a topologySpreadConstraint on topology.kubernetes.io/zone"),
+        },
+        is_collective=True,
     ),
 }

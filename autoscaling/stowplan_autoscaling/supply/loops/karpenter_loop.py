@@ -90,7 +90,7 @@ class KarpenterLoop:
         self._provider = provider
         self._pools = {pool.name: pool for pool in pools}
         self._drift = PoolDrift(kernel, pools, start=start, on_change=self._pool_changed, log=log)
-        self._node_pools = self._drift.node_pools
+        self.node_pools = self._drift.node_pools
         self._types = {(pool.name, machine.name): machine for pool in pools for machine in pool.all_types}
         self._log = log
         self.engine = Engine(options_of(spec, pools))
@@ -103,9 +103,9 @@ class KarpenterLoop:
         self.state = ClusterState(self.engine.shapes, storage)
         self.queue = DisruptionQueue(self.state)
         self._disruption = DisruptionController(self.queue)
-        self._hindrances = Hindrances(self._node_pools.values(), log)
+        self._hindrances = Hindrances(self.node_pools.values(), log)
         self._columns = CandidateColumns()
-        self._shelf = Shelf(self.engine, pools, self._node_pools)
+        self._shelf = Shelf(self.engine, pools, self.node_pools)
         self._asking = Asking(kernel, server, informers, self.engine.options, self._provision)
         self._claims = Claims(kernel, server, provider, self.state, self._shelf, self._drift)
         self._terminating: dict[str, NodeTermination] = {}
@@ -121,7 +121,7 @@ class KarpenterLoop:
         for key, namespace in self._server.all("Namespace").items():
             self.state.namespaces[key] = namespace.metadata.labels
         for machine in list(self._provider.machines.values()):
-            self._claim(machine, self._node_pools[machine.pool.name])
+            self._claim(machine, self.node_pools[machine.pool.name])
             self._claims.label(machine.node, REGISTERED, INITIALIZED)
             self._claims.initialized(machine)
             if machine.node in machine.pool.given:
@@ -279,7 +279,7 @@ class KarpenterLoop:
             kind, offer = self._types[pool.name, name], Offer(zone, capacity_type, price)
             if self._provider.is_in_stock(pool.name, name, zone, capacity_type):
                 machine = self._provider.request(pool, kind, offer, began)
-                self._claim(machine, self._node_pools[pool.name])
+                self._claim(machine, self.node_pools[pool.name])
                 return machine
             self._out_of_stock(pool, kind, offer)
         return None

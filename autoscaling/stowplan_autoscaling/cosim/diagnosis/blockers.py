@@ -1,0 +1,211 @@
+"""What forbids each node autoscaler to remove a node, whether or not its pods would fit elsewhere."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
+
+from stowplan_autoscaling.kernel import MINUTE
+from stowplan_autoscaling.spec.values import format_duration
+from stowplan_autoscaling.supply.cluster_autoscaler.decisions import DOWN_IN_COOLDOWN
+from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import GroupConfig
+from stowplan_autoscaling.supply.cluster_autoscaler.pods import gpu_resource
+from stowplan_autoscaling.supply.cluster_autoscaler.scale_down import RemainingBudgets, drain_rules
+from stowplan_autoscaling.supply.cluster_autoscaler.scale_down.eligibility import is_disabled
+from stowplan_autoscaling.supply.cluster_autoscaler.scale_down.utilization import UtilizationRule
+from stowplan_autoscaling.supply.karpenter.disruption.budgets import allowed
+from stowplan_autoscaling.supply.karpenter.disruption.commands import EMPTY, UNDERUTILIZED
+from stowplan_autoscaling.supply.karpenter.labels import DO_NOT_DISRUPT, TRUE
+from stowplan_autoscaling.supply.karpenter.node_pools import WHEN_EMPTY
+from stowplan_autoscaling.supply.karpenter.pods import is_disruptable, is_evictable
+from stowplan_autoscaling.supply.loops.hindrances import LASTING
+from stowplan_autoscaling.supply.pools import SPOT
+from stowplan_scheduler.objects import key_of
+from stowplan_scheduler.selectors import LabelQuery
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.cluster.objects.policy import PodDisruptionBudget
+    from stowplan_autoscaling.cosim.world import World
+    from stowplan_autoscaling.supply.loops.autoscaler_loop import AutoscalerLoop
+    from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
+    from stowplan_autoscaling.supply.machines import Machine
+    from stowplan_scheduler.framework.pod_info import PodInfo, PodShape
+
+    from .what_if import WhatIf
+
+_USUAL_TIMER: Final = 10 * MINUTE
+"""The Cluster Autoscaler's default. A node that waits for a timer up to this long is merely on its way out."""
+
+_BY_DRAIN_RULE: Final = {
+    drain_rules.LOCAL_STORAGE: "local-storage",
+    drain_rules.NOT_SAFE_TO_EVICT: "safe-to-evict",
+    drain_rules.SYSTEM_POD: "kube-system-pod",
+    drain_rules.NOT_REPLICATED: "no-controller",
+    drain_rules.CONTROLLER_NOT_FOUND: "no-controller",
+    drain_rules.MIN_REPLICAS_REACHED: "min-replica-count",
+}
+
+
+class Blocker(NamedTuple):
+    """A cause of node-kept and the object to change. `is_passing`: it is likely to go away by itself soon."""
+
+    cause: str
+    object: str
+    detail: str = ""
+    is_passing: bool = False
+
+
+class Rules(Protocol):
+    """The rules of one node autoscaler at one moment."""
+
+    heeds_preferences: bool
+
+    def blockers(self, machine: Machine) -> Iterator[Blocker]:
+        """All that keeps the node."""
+
+    def minimum(self, machine: Machine) -> int:
+        """The fewest nodes that its pool may have."""
+
+    def may_replace(self, machine: Machine) -> bool:
+        """Whether the autoscaler would swap the node for a cheaper one."""
+
+
+class _Budgets:
+    """The PodDisruptionBudgets of this moment."""
+
+    def __init__(self, world: World, what_if: WhatIf) -> None:
+        self._now = world.kernel.now
+        self._what_if = what_if
+        self._by_namespace: dict[str, list[tuple[LabelQuery, PodDisruptionBudget]]] = {}
+        self._matching: dict[PodShape, list[PodDisruptionBudget]] = {}
+        for budget in world.server.all("PodDisruptionBudget").values():
+            query = LabelQuery.of(budget.spec.selector)
+            self._by_namespace.setdefault(budget.metadata.namespace, []).append((query, budget))
+
+    def blockers(self, pod: PodInfo, *, with_overlaps: bool) -> Iterator[Blocker]:
+        """Those that allow no eviction of the pod. The API server evicts no pod that two budgets select."""
+        shape = pod.shape
+        matching = self._matching.get(shape)
+        if matching is None:
+            near = self._by_namespace.get(shape.namespace, ())
+            matching = self._matching[shape] = [budget for query, budget in near if query.matches(shape.labels)]
+        for budget in matching:
+            name, status = f"PodDisruptionBudget {key_of(budget.metadata)}", budget.status
+            if with_overlaps and len(matching) > 1:
+                yield Blocker("pdb-overlap", name, self._what_if.owner(pod))
+            elif status.disruptions_allowed < 1:
+                since = max((each.last_transition_time for each in status.conditions), default=self._now)
+                is_passing = status.current_healthy < status.expected_pods and self._now - since < LASTING
+                yield Blocker("pdb", name, self._what_if.owner(pod), is_passing)
+
+
+class KarpenterRules:
+    """See Rules."""
+
+    def __init__(self, world: World, what_if: WhatIf, loop: KarpenterLoop) -> None:
+        self._now = world.kernel.now
+        self._what_if = what_if
+        self._loop = loop
+        self._budgets = _Budgets(world, what_if)
+        self.heeds_preferences = not loop.engine.options.ignore_preferences
+
+    def blockers(self, machine: Machine) -> Iterator[Blocker]:
+        """See Rules."""
+        what_if, now, name = self._what_if, self._now, machine.node
+        for pod in what_if.info(name).pods:
+            if not is_disruptable(pod.pod, now):
+                yield Blocker("do-not-disrupt", what_if.owner(pod))
+            found = list(self._budgets.blockers(pod, with_overlaps=True))
+            if found and is_evictable(pod.pod, now):
+                yield from found
+        if not machine.is_leaving:
+            if what_if.nodes[name].metadata.annotations.get(DO_NOT_DISRUPT) == TRUE:
+                yield Blocker("do-not-disrupt", f"Node {name}")
+            yield from self._of_pool(machine, is_empty=not what_if.movable[name])
+
+    def _of_pool(self, machine: Machine, *, is_empty: bool) -> Iterator[Blocker]:
+        pool = self._loop.node_pools[machine.pool.name]
+        name, after = f"NodePool {pool.name}", pool.disruption.consolidate_after
+        state = self._loop.state.claim(machine.node)
+        since = None if state is None or state.claim is None else state.claim.consolidatable
+        if after is None:
+            yield Blocker("consolidation-disabled", name)
+        elif pool.disruption.policy == WHEN_EMPTY and not is_empty:
+            yield Blocker("when-empty", name)
+        elif since is None:
+            yield Blocker("consolidate-after", name, format_duration(after), is_passing=after <= _USUAL_TIMER)
+        if not allowed(pool, 1, EMPTY if is_empty else UNDERUTILIZED, self._now):
+            yield Blocker("disruption-budget", name)
+
+    def minimum(self, machine: Machine) -> int:
+        """See Rules."""
+        return 0
+
+    def may_replace(self, machine: Machine) -> bool:
+        """See Rules. Spot nodes are left out: their replacement has conditions of its own."""
+        return machine.offer.capacity_type != SPOT
+
+
+class AutoscalerRules:
+    """See Rules."""
+
+    heeds_preferences = False
+
+    def __init__(self, world: World, what_if: WhatIf, loop: AutoscalerLoop) -> None:
+        self._now = world.kernel.now
+        self._what_if = what_if
+        self._result = loop.result
+        self._autoscaler = autoscaler = loop.autoscaler
+        self._config = GroupConfig(autoscaler.options)
+        self._budgets = _Budgets(world, what_if)
+        self._remaining = RemainingBudgets(autoscaler.observation.budgets)
+        ignores = autoscaler.options.ignore_mirror_pods_utilization
+        self._utilization = UtilizationRule(autoscaler.observation, ignore_mirrors=ignores)
+
+    def blockers(self, machine: Machine) -> Iterator[Blocker]:
+        """See Rules."""
+        what_if, name, pool = self._what_if, machine.node, f"NodePool {machine.pool.name}"
+        if not self._autoscaler.options.scale_down_enabled:
+            yield Blocker("scale-down-off", pool)
+            return
+        if is_disabled(what_if.nodes[name]):
+            yield Blocker("scale-down-disabled", f"Node {name}")
+        for pod in what_if.movable[name]:
+            yield from self._of_pod(pod)
+        group = self._autoscaler.table.groups[machine.pool.name]
+        used = self._utilization.of(
+            what_if.info(name), self._now, ignore_daemons=self._config.ignores_daemon_sets(group)
+        )
+        threshold = self._config.utilization_threshold(group, gpu=gpu_resource(what_if.nodes[name]) is not None)
+        if used is not None and used > threshold:
+            yield Blocker("utilization-threshold", pool, f"{threshold:g}")
+        yield from self._timer(name, pool)
+
+    def _of_pod(self, pod: PodInfo) -> Iterator[Blocker]:
+        moves = self._autoscaler.scale_down.rules.pods_to_move((pod,), self._remaining, self._now)
+        if moves.on_completion:
+            yield Blocker("safe-to-evict", self._what_if.owner(pod))
+        elif moves.reason == drain_rules.NOT_ENOUGH_BUDGET:
+            yield from self._budgets.blockers(pod, with_overlaps=False)
+        elif moves.reason:
+            yield Blocker(_BY_DRAIN_RULE[moves.reason], self._what_if.owner(pod))
+
+    def _timer(self, name: str, pool: str) -> Iterator[Blocker]:
+        unneeded = self._autoscaler.scale_down.planner.unneeded.by_name.get(name)
+        if unneeded is None:
+            return
+        if unneeded.since + unneeded.threshold >= self._now:
+            cause, length = "unneeded-time", unneeded.threshold
+        elif self._result is not None and self._result.scale_down.result == DOWN_IN_COOLDOWN:
+            cause, length = "scale-down-delay", self._autoscaler.options.scale_down_delay_after_add
+        else:
+            return
+        yield Blocker(cause, pool, format_duration(length), is_passing=length <= _USUAL_TIMER)
+
+    def minimum(self, machine: Machine) -> int:
+        """See Rules."""
+        return self._autoscaler.table.groups[machine.pool.name].min_size
+
+    def may_replace(self, machine: Machine) -> bool:
+        """See Rules."""
+        return False

@@ -1,0 +1,115 @@
+"""Checks the cluster a few times in a run, and completes the findings at its end."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Final
+
+from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.report import Finding, FindingCost, RunReport
+from stowplan_autoscaling.supply.loops.autoscaler_loop import AutoscalerLoop
+from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
+
+from .blockers import AutoscalerRules, KarpenterRules, Rules
+from .hpas import HpaDiagnosis
+from .kept_nodes import KeptNodes
+from .resilience import concentrations, losses
+from .sizes import Sizes
+from .what_if import WhatIf
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.cosim.assembly import Assembly
+
+_MOST_CHECKS: Final = 8
+_LEAST_GAP: Final = 1800.0
+_USUAL_GAP: Final = 7200.0
+_GROWTH: Final = 1.1
+"""The loss of a node or a zone is tried again when requests have grown by this factor."""
+_FAILED_SHARE: Final = 0.01
+_NORMAL_FOR_PLACEHOLDERS: Final = frozenset({"no-ready-pod", "pods-pending", "replicas-not-ready"})
+
+
+class Diagnosis:
+    """The one of a run. The checks are evenly spaced, and the last is at the end."""
+
+    def __init__(self, assembly: Assembly) -> None:
+        self._assembly = assembly
+        self._world = assembly.world
+        duration = self._world.spec.duration / SECOND
+        checks = min(max(int(duration // _USUAL_GAP), 1 + (duration >= 2 * _LEAST_GAP)), _MOST_CHECKS)
+        self._due = [duration * number / checks for number in range(checks - 1, 0, -1)]
+        self._sizes = Sizes()
+        self._kept = KeptNodes(self._sizes)
+        self._losses: Sequence[Finding] = ()
+        self._requested = -1.0
+        """Milli cores at which the losses were tried."""
+
+    def sampled(self, seconds: float) -> None:
+        """Check the cluster if that is due."""
+        if self._due and seconds >= self._due[-1]:
+            self._due.pop()
+            self._check()
+
+    def findings(self, report: RunReport) -> list[Finding]:
+        """The report's own findings and those that need the cluster. A run that was stopped gets no last check."""
+        placeholders = self._placeholders()
+        found = [
+            each
+            for each in report.finding_details
+            if each.code not in _NORMAL_FOR_PLACEHOLDERS or each.objects[0] not in placeholders
+        ]
+        if report.complete:
+            found += concentrations(self._check())
+        cost = report.cost
+        prices = FindingCost() if cost is None else FindingCost(currency=cost.currency, is_estimate=cost.estimated)
+        found += [*self._kept.findings(prices), *self._losses, *self._of_hpas(report)]
+        return [*found, *self._other_failures(report, found)]
+
+    def _check(self) -> WhatIf:
+        assembly, world = self._assembly, self._world
+        what_if = WhatIf(world, assembly.book, assembly.stores)
+        rules: Rules | None = None
+        if isinstance(assembly.supply, KarpenterLoop):
+            rules = KarpenterRules(world, what_if, assembly.supply)
+        elif isinstance(assembly.supply, AutoscalerLoop):
+            rules = AutoscalerRules(world, what_if, assembly.supply)
+        if rules is not None and assembly.provider is not None:
+            self._kept.check(what_if, rules, assembly.provider.machines, world.kernel.now)
+        requested = sum(count.cpu for count in assembly.book.nodes.values())
+        if requested > _GROWTH * self._requested:
+            self._requested = requested
+            self._losses = list(losses(what_if, () if rules is None else world.simulation.pools, self._sizes))
+        return what_if
+
+    def _placeholders(self) -> set[str]:
+        """Workloads with a negative priority and no demand: they exist to be preempted."""
+        assembly, pods = self._assembly, self._world.server.all("Pod")
+        low = (life.workload for key, life in assembly.book.lives.items() if (pods[key].spec.priority or 0) < 0)
+        return {each.name for each in low if each is not None and each.replicas} - assembly.loads.groups.keys()
+
+    def _of_hpas(self, report: RunReport) -> Iterator[Finding]:
+        assembly = self._assembly
+        for each in report.autoscalers:
+            hpa = self._world.server.find("HorizontalPodAutoscaler", each.autoscaler)
+            if hpa is not None:
+                yield from HpaDiagnosis(self._world, assembly.book, assembly.loads, hpa, each).findings(report.reached)
+
+    def _other_failures(self, report: RunReport, found: Sequence[Finding]) -> Iterator[Finding]:
+        """Failed requests that the other findings leave unexplained."""
+        targets = dict(self._world.recorder.header.targets)
+        offered, failed = Counter[str](), Counter[str]()
+        for service in report.services:
+            if service.demand in targets:
+                offered[targets[service.demand]] += round(service.offered)
+                failed[targets[service.demand]] += round(service.failed)
+        for workload in report.workloads:
+            name = workload.workload
+            if not failed[name] or failed[name] < _FAILED_SHARE * offered[name]:
+                continue
+            rest = failed[name] - sum(each.cost.unserved for each in found if name in each.objects)
+            if rest > failed[name] / 2:
+                cause = "throttled" if workload.throttled_core_seconds else "overloaded"
+                share = failed[name] / max(offered[name], failed[name])
+                yield finding("requests-failed", [name], FindingCost(unserved=rest), cause=cause, share=share)

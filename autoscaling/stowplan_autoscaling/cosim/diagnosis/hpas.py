@@ -1,0 +1,153 @@
+"""Why an HPA is at a limit, failing or flapping."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.hpa_history import AT_MIN, HpaHistory
+from stowplan_autoscaling.results.report import AutoscalerReport, Finding, FindingCost
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.cosim.load_engine import LoadEngine
+    from stowplan_autoscaling.cosim.pods import PodBook
+    from stowplan_autoscaling.cosim.world import World
+    from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
+    from stowplan_autoscaling.results import AutoscalerSample
+
+_KIND: Final = "HorizontalPodAutoscaler"
+_AT_MAX_SECONDS: Final = 300.0
+_FAILED_SYNCS: Final = 20
+_FAILED_SHARE: Final = 0.1
+"""Every HPA is without metrics for its first syncs."""
+_USUAL_WINDOW: Final = 300.0
+_FLAT: Final = 0.05
+"""A metric that changes by less than this while the replicas grow by half does not depend on them."""
+
+
+class HpaDiagnosis:
+    """That of one HPA at the end of a run."""
+
+    def __init__(
+        self, world: World, book: PodBook, loads: LoadEngine, hpa: HorizontalPodAutoscaler, report: AutoscalerReport
+    ) -> None:
+        self._world = world
+        self._hpa = hpa
+        self._report = report
+        self._history: HpaHistory = world.recorder.hpa_history(report.autoscaler)
+        target = hpa.spec.scale_target_ref
+        self._target = f"{target.kind} {hpa.metadata.namespace}/{target.name}"
+        self._objects = (f"{_KIND} {report.autoscaler}", self._target)
+        self._workload = book.workloads.get(self._target)
+        group = loads.groups.get(self._target)
+        self._models = [] if group is None else [entry.model for entry in group.entries]
+
+    def findings(self, seconds: float) -> Iterator[Finding]:
+        """Those of a run of that length."""
+        history, report = self._history, self._report
+        failed = history.failing.syncs
+        if failed >= max(_FAILED_SYNCS, _FAILED_SHARE * report.syncs) or (failed == report.syncs and seconds >= 120):
+            yield self._failing()
+        if history.at_max.seconds >= _AT_MAX_SECONDS:
+            yield self._at_max()
+        least, last = self._hpa.spec.min_replicas or 0, history.last
+        is_idle = report.stopped_by.get(AT_MIN, 0) > report.syncs / 2 and history.most_proposed <= least / 2
+        if is_idle and least >= 4 and seconds >= 1800 and last is not None:
+            wanted = max(history.most_proposed, 1)
+            yield finding("hpa-at-min", self._objects, replicas=least, metric=last.metric, wanted=wanted)
+        if history.reversals >= max(6, 4 * seconds / 3600) and history.swing >= 0.15 * history.reversals:
+            yield self._flapping()
+
+    def _cost(self, times: list[tuple[float, float]]) -> FindingCost:
+        return FindingCost(unserved=self._world.recorder.clues.failed(self._target, times) or 0.0)
+
+    def _failing(self) -> Finding:
+        event, failing = self._world.recorder.clues.warnings.get(self._objects[0]), self._history.failing
+        error = "" if event is None else event.message.rpartition("first error is: ")[2]
+        cause = "no-metric"
+        if "missing request" in error:
+            cause, error = "missing-request", error[error.index("missing request") :].partition(" of Pod")[0]
+        elif event is not None and event.reason == "FailedGetScale":
+            cause = "target"
+        elif "more than one HPA" in error:
+            cause = "selector"
+        cost, syncs = self._cost(failing.times), self._report.syncs
+        return finding("hpa-failing", self._objects, cost, cause=cause, failed=failing.syncs, syncs=syncs, error=error)
+
+    # ---- at the maximum ----------------------------------------------------------------------
+
+    def _at_max(self) -> Finding:
+        history = self._history
+        row = history.limited[history.limiting.most_common(1)[0][0]]
+        is_percent = self._is_percent(row.metric)
+        scale, unit = (1, "%") if is_percent else (2**20, "Mi") if row.metric == "memory" else (1, "")
+        useful = min((model.bound.useful for model in self._models if model.bound.useful_by), default=None)
+        cause = "load"
+        if self._is_independent(row, is_percent=is_percent):
+            cause = "not-falling"
+        elif useful is not None and useful < row.desired:
+            cause = "downstream"
+        elif history.at_max.is_open and self._workload is not None and self._workload.states["ready"] < row.desired:
+            cause = "pods-not-ready"
+        return finding(
+            "hpa-at-max",
+            self._objects,
+            self._cost(history.at_max.times),
+            cause=cause,
+            metric=row.metric,
+            value=(row.value or 0.0) / scale,
+            target=(row.target or 0.0) / scale,
+            unit=unit,
+            replicas=row.desired,
+            wanted=history.most_proposed,
+            useful=row.desired if useful is None else min(useful, row.desired),
+            seconds=history.at_max.seconds,
+        )
+
+    def _is_percent(self, metric: str) -> bool:
+        sources = (each.resource or each.container_resource for each in self._hpa.spec.metrics)
+        return any(each and each.name == metric and each.target.average_utilization is not None for each in sources)
+
+    def _is_independent(self, row: AutoscalerSample, *, is_percent: bool) -> bool:
+        """Whether no number of replicas would bring the metric down to its target."""
+        workload, costs = self._workload, [model.model for model in self._models]
+        is_of_pod = any(each.resource and each.resource.name == row.metric for each in self._hpa.spec.metrics)
+        if is_of_pod and workload is not None and workload.active and row.target is not None:
+            if row.metric == "memory":
+                idle, requested = sum(each.memory for each in costs), workload.memory / workload.active
+                if not any(
+                    getattr(each, "memory_per_request", 0) or getattr(each, "memory_per_message", 0) for each in costs
+                ):
+                    return True
+            else:
+                idle, requested = sum(each.idle_cpu for each in costs), workload.cpu / 1000 / workload.active
+            return idle >= (row.target / 100 * requested if is_percent else row.target)
+        if row.metric == "cpu":
+            # Pods at their CPU limit show the same value with any number of replicas that is too small.
+            return False
+        climb = self._history.climb
+        if climb is None or climb.metric != row.metric or not climb.value or row.value is None:
+            return False
+        return row.desired >= 1.5 * climb.current and abs(row.value / climb.value - 1) < _FLAT
+
+    # ---- flapping ----------------------------------------------------------------------------
+
+    def _flapping(self) -> Finding:
+        history, behavior = self._history, self._hpa.spec.behavior
+        own = (
+            None
+            if behavior is None or behavior.scale_down is None
+            else behavior.scale_down.stabilization_window_seconds
+        )
+        window = self._world.spec.controllers.hpa.downscale_stabilization / SECOND if own is None else own
+        metric = "" if history.climb is None else history.climb.metric
+        cause = "metric"
+        if window < _USUAL_WINDOW:
+            cause = "short-window"
+        elif metric == "cpu" and any(model.model.startup.cpu for model in self._models):
+            cause = "start-up"
+        low, high = int(self._report.desired.minimum), int(self._report.desired.maximum)
+        evidence = {"reversals": history.reversals, "low": low, "high": high, "window": window}
+        return finding("hpa-flapping", self._objects, cause=cause, metric=metric, **evidence)

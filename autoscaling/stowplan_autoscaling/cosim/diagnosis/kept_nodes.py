@@ -1,0 +1,234 @@
+"""Why nodes stay: which could go if nothing forbade it, what forbids it, and what that costs.
+
+A blocker on a node that is needed anyway costs nothing and is no finding. So nodes are drained one after the other in
+a copy of the cluster, those that nothing keeps first, and a blocker is charged only for nodes that could go on top of
+these. A node with several causes is charged to each in equal parts. The cost is the mean over all checks of a run.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.kernel import MINUTE
+from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.report import Finding, FindingCost
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.supply.pools import node_of
+
+from .blockers import Blocker, Rules
+from .soft_rules import hardened
+from .what_if import WhatIf, empty_node, fullness
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.supply.machines import Machine
+    from stowplan_scheduler.framework.pod_info import PodInfo
+
+    from .sizes import Sizes
+
+_HOURS_A_MONTH: Final = 730
+_STUCK_DRAIN: Final = 10 * MINUTE
+_MOST_FAILURES: Final = 5
+"""After so many nodes with the same causes could not be drained, fuller ones are not tried."""
+_MOST_TYPES: Final = 3
+"""So many cheaper instance types that are large enough are tried for a node."""
+_NEARLY_EMPTY: Final = 0.25
+"""A required rule is deliberate: it is a finding only where it keeps a node with less than this requested."""
+_HARD_RULES: Final = {
+    "InterPodAffinity": "required-affinity",
+    "PodTopologySpread": "required-spread",
+    "NodePorts": "host-port",
+}
+_TIMERS: Final = frozenset({"consolidate-after", "unneeded-time", "scale-down-delay"})
+
+
+@dataclass(slots=True)
+class _Charge:
+    """What one cause was charged with. `hourly`: by object, summed over the checks. `nodes`: the most in one check."""
+
+    hourly: dict[str, float] = field(default_factory=lambda: defaultdict(float))
+    details: dict[str, str] = field(default_factory=dict)
+    nodes: Sequence[str] = ()
+
+
+class KeptNodes:
+    """Those of a run."""
+
+    def __init__(self, sizes: Sizes) -> None:
+        self._sizes = sizes
+        self._checks = 0
+        self._charges: dict[str, _Charge] = defaultdict(_Charge)
+        self._passing: set[tuple[str, Blocker]] = set()
+        """Blockers that seemed about to pass at the last check; one that is still there counts."""
+
+    def check(self, what_if: WhatIf, rules: Rules, machines: Mapping[str, Machine], now: int) -> None:
+        """Charge what keeps nodes at this moment."""
+        self._checks += 1
+        before, self._passing = self._passing, set()
+        nodes: dict[str, list[str]] = defaultdict(list)
+        with what_if.trial():
+            for name, saving, blockers in _Round(what_if, rules, machines, self._sizes, now).savings():
+                self._passing.update((name, each) for each in blockers if each.is_passing)
+                lasting = [each for each in blockers if not each.is_passing or (name, each) in before]
+                causes = Counter(each.cause for each in lasting)
+                for cause in causes:
+                    nodes[cause].append(name)
+                for each in lasting:
+                    charge = self._charges[each.cause]
+                    charge.hourly[each.object] += saving / len(causes) / causes[each.cause]
+                    charge.details[each.object] = each.detail
+        for cause, names in nodes.items():
+            self._charges[cause].nodes = max(sorted(names), self._charges[cause].nodes, key=len)
+
+    def findings(self, prices: FindingCost) -> Iterator[Finding]:
+        """One per cause. `prices`: the currency, and whether prices are estimates."""
+        for cause, charge in self._charges.items():
+            objects = sorted(charge.hourly, key=lambda name: (-round(charge.hourly[name], 9), name))
+            cost = replace(prices, monthly=sum(charge.hourly.values()) / self._checks * _HOURS_A_MONTH)
+            detail = some_of(list(dict.fromkeys(charge.details[name] for name in objects)))
+            nodes = charge.nodes
+            yield finding(
+                "node-kept", objects, cost, cause=cause, nodes=len(nodes), names=some_of(nodes), detail=detail
+            )
+
+
+class _Round:
+    """One check. It leaves the copy of the cluster changed."""
+
+    def __init__(self, what_if: WhatIf, rules: Rules, machines: Mapping[str, Machine], sizes: Sizes, now: int) -> None:
+        self._what_if = what_if
+        self._snapshot = what_if.snapshot
+        self._rules = rules
+        self._sizes = sizes
+        self._now = now
+        self._machines = {name: machines[name] for name in what_if.nodes if name in machines}
+        self._left = Counter(machine.pool.name for machine in self._machines.values())
+        infos = [what_if.info(name) for name in what_if.nodes]
+        self._free_cpu = sum(info.allocatable.milli_cpu - info.requested.milli_cpu for info in infos)
+        self._free_memory = sum(info.allocatable.memory - info.requested.memory for info in infos)
+        self._fullness = {info.name: fullness(info) for info in infos}
+
+    def savings(self) -> Iterator[tuple[str, float, list[Blocker]]]:
+        """Each node that could go or be cheaper: what that would save per hour, and what prevents it."""
+        blocked = {name: self._blockers(machine) for name, machine in self._machines.items()}
+        failures: Counter[frozenset[str]] = Counter()
+        staying = []
+        for name in sorted(blocked, key=lambda name: self._turn(name, blocked[name])):
+            machine, blockers = self._machines[name], blocked[name]
+            causes = frozenset(each.cause for each in blockers)
+            rules = None
+            if failures[causes] < _MOST_FAILURES and self._may_fit(name):
+                rules = self._drain(name)
+                failures[causes] += rules is None
+            if rules is None:
+                staying.append(name)
+                continue
+            self._left[machine.pool.name] -= 1
+            if self._is_going(machine):
+                continue
+            if self._left[machine.pool.name] < (least := self._rules.minimum(machine)):
+                rules.append(Blocker("pool-minimum", f"NodePool {machine.pool.name}", str(least)))
+            yield name, machine.offer.price, list(dict.fromkeys([*blockers, *rules]))
+        for name in staying:
+            if blocked[name] and (saving := self._cheaper(self._machines[name])):
+                yield name, saving, blocked[name]
+
+    def _is_going(self, machine: Machine) -> bool:
+        """Whether the node is on its way out, and not stuck there."""
+        return machine.is_leaving and (machine.disrupted is None or self._now - machine.disrupted < _STUCK_DRAIN)
+
+    def _blockers(self, machine: Machine) -> list[Blocker]:
+        """A timer is a cause only where nothing else is: it runs anyway."""
+        found = [] if self._is_going(machine) else list(dict.fromkeys(self._rules.blockers(machine)))
+        return [each for each in found if each.cause not in _TIMERS] or found
+
+    def _turn(self, name: str, blockers: Sequence[Blocker]) -> tuple[object, ...]:
+        causes = {each.cause for each in blockers if not each.is_passing}
+        is_staying = not self._machines[name].is_leaving
+        return is_staying, "utilization-threshold" in causes, len(causes), self._fullness[name], name
+
+    def _may_fit(self, name: str) -> bool:
+        """Whether the other nodes together have the CPU and the memory."""
+        cpu, memory = self._room_lost(name)
+        return cpu <= self._free_cpu and memory <= self._free_memory
+
+    def _room_lost(self, name: str) -> tuple[int, int]:
+        """What the node offers to pods that can move."""
+        info = self._what_if.info(name)
+        own = [pod.shape.node_requested for pod in info.pods if not self._what_if.is_movable(pod)]
+        has = info.allocatable
+        return has.milli_cpu - sum(each.milli_cpu for each in own), has.memory - sum(each.memory for each in own)
+
+    # ---- draining ----------------------------------------------------------------------------
+
+    def _drain(self, name: str) -> list[Blocker] | None:
+        """Take the node away, and return the scheduling rules that had to yield. None, and no change, if it cannot go.
+
+        While it drains, the node stays as an empty domain of spread constraints, as both autoscalers have it.
+        """
+        what_if, snapshot = self._what_if, self._snapshot
+        pods = what_if.unbound([pod for pod in what_if.info(name).pods if what_if.is_movable(pod)])
+        cpu, memory = self._room_lost(name)
+        snapshot.fork()
+        snapshot.rewrite(name, empty_node(what_if.nodes[name], cordoned=True))
+        yielded: list[Blocker] = []
+        for pod in pods:
+            causes = self._move(pod, name)
+            if causes is None:
+                snapshot.revert()
+                return None
+            yielded += [Blocker(cause, what_if.owner(pod)) for cause in causes]
+        snapshot.remove(name)
+        snapshot.commit()
+        self._free_cpu -= cpu
+        self._free_memory -= memory
+        return yielded
+
+    def _move(self, pod: PodInfo, source: str) -> list[str] | None:
+        """Put the pod on another node. Returns the rules that this breaks; None if there is no room."""
+        broken = self._preferences_lost(pod, source) if self._rules.heeds_preferences else []
+        if self._snapshot.schedule_anywhere(pod) is not None:
+            return broken
+        if self._fullness[source] < _NEARLY_EMPTY:
+            for plugin, node in self._what_if.objections(pod).items():
+                if plugin in _HARD_RULES and _has_room(self._what_if, pod, node):
+                    self._snapshot.add_pod(pod, node)
+                    return [_HARD_RULES[plugin]]
+        return None
+
+    def _preferences_lost(self, pod: PodInfo, source: str) -> list[str]:
+        """Those that no other node meets, while a new node like this one would: Karpenter then keeps the node."""
+        lost = []
+        for cause, spec in hardened(pod.pod.spec):
+            strict = self._what_if.interner.info(replace(pod.pod, spec=spec))
+            with self._what_if.trial() as snapshot:
+                if snapshot.schedule_anywhere(strict) is None:
+                    snapshot.set_node(source, self._what_if.nodes[source])
+                    if snapshot.check(strict, source).is_success:
+                        lost.append(cause)
+        return lost
+
+    def _cheaper(self, machine: Machine) -> float:
+        """What the cheapest instance type that holds the node's pods would save per hour."""
+        if not self._rules.may_replace(machine):
+            return 0.0
+        what_if, name = self._what_if, machine.node
+        info = what_if.info(name)
+        for kind, offer in self._sizes.cheaper(machine, info.requested)[:_MOST_TYPES]:
+            pods = what_if.unbound(info.pods)
+            with what_if.trial() as snapshot:
+                snapshot.rewrite(name, empty_node(node_of(machine.pool, kind, offer, name, ready=True)))
+                if all(snapshot.schedule(pod, name).is_success for pod in pods):
+                    return machine.offer.price - offer.price
+        return 0.0
+
+
+def _has_room(what_if: WhatIf, pod: PodInfo, node: str) -> bool:
+    """Ports are checked before resources, so a refusal for a port says nothing about room."""
+    info, wanted = what_if.info(node), pod.shape.fit
+    has, used = info.allocatable, info.requested
+    return used.milli_cpu + wanted.milli_cpu <= has.milli_cpu and used.memory + wanted.memory <= has.memory

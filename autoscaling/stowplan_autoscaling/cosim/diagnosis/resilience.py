@@ -1,0 +1,191 @@
+"""Would the cluster survive losing its largest node, or a zone?
+
+Two things can go wrong: all replicas of a workload are in the one place, or the displaced pods find no node. A pod
+that a node autoscaler can launch a node for is taken to be safe, as far as the limits of the pools allow. Placeholder
+pods (negative priority) give way.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from math import inf
+from typing import TYPE_CHECKING, Final
+
+from stowplan_autoscaling.cosim.node_pools import pool_name
+from stowplan_autoscaling.cosim.pods import SCALED_KINDS
+from stowplan_autoscaling.loading.checks.pool_use import problem_of
+from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, node_of
+from stowplan_scheduler.names import ZONE_LABEL
+
+from .sizes import Sizes, amounts
+from .what_if import WhatIf, empty_node
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.results.report import Finding
+    from stowplan_autoscaling.supply.pools import Pool
+    from stowplan_scheduler.framework.pod_info import PodInfo
+
+_MOST_PLACED: Final = 100
+"""More displaced pods than this are not placed one by one: one of each workload is, and the sums must fit."""
+_SERVICES: Final = tuple(f"{kind} " for kind in SCALED_KINDS)
+
+
+def concentrations(what_if: WhatIf) -> Iterator[Finding]:
+    """Workloads with several replicas that are all on one node, or all in one zone, although there are others."""
+    nodes: dict[str, list[str]] = defaultdict(list)
+    for name, pods in what_if.movable.items():
+        for pod in pods:
+            if pod.priority >= 0 and (owner := what_if.owner(pod)).startswith(_SERVICES):
+                nodes[owner].append(name)
+    zone_of = _zones(what_if)
+    has_zones = len(set(zone_of.values()) - {""}) > 1
+    found: dict[str, dict[str, str]] = {"node": {}, "zone": {}}
+    for owner, names in sorted(nodes.items()):
+        if len(names) == 1 or len(what_if.nodes) == 1:
+            continue
+        if len(set(names)) == 1:
+            found["node"][owner] = names[0]
+        elif has_zones and len({zone_of[name] for name in names}) == 1 and zone_of[names[0]]:
+            found["zone"][owner] = zone_of[names[0]]
+    for cause, places in found.items():
+        if places:
+            yield finding("replicas-not-spread", places, cause=cause, places=some_of(sorted(set(places.values()))))
+
+
+def losses(what_if: WhatIf, pools: Sequence[Pool], sizes: Sizes) -> Iterator[Finding]:
+    """The loss of the largest node and of the worst zone, where pods would stay Pending. `pools`: that can grow."""
+    if len(what_if.nodes) < 2:
+        return
+    infos = [what_if.info(name) for name in what_if.nodes]
+    largest = max(
+        infos, key=lambda info: (info.allocatable.milli_cpu, info.allocatable.memory, info.requested.milli_cpu)
+    )
+    zones: dict[str, list[str]] = defaultdict(list)
+    for name, zone in _zones(what_if).items():
+        if zone:
+            zones[zone].append(name)
+    places = {"node": {largest.name: [largest.name]}, "zone": zones if len(zones) > 1 else {}}
+    for cause, options in places.items():
+        stranded = {
+            place: _Loss(what_if, pools, sizes, nodes, zone=place if cause == "zone" else None).stranded()
+            for place, nodes in sorted(options.items())
+        }
+        place = max(stranded, key=lambda each: stranded[each].total(), default="")
+        if place and stranded[place]:
+            objects = [name for name, _ in stranded[place].most_common()]
+            yield finding("no-room-after-loss", objects, cause=cause, place=place, pods=stranded[place].total())
+
+
+def _zones(what_if: WhatIf) -> dict[str, str]:
+    return {name: node.metadata.labels.get(ZONE_LABEL, "") for name, node in what_if.nodes.items()}
+
+
+class _Loss:
+    """Some nodes are gone. `zone`: in which nothing can be launched either."""
+
+    def __init__(
+        self, what_if: WhatIf, pools: Sequence[Pool], sizes: Sizes, lost: Sequence[str], zone: str | None
+    ) -> None:
+        self._what_if = what_if
+        self._sizes = sizes
+        self._lost = lost
+        self._zone = zone
+        self._left = sorted(what_if.nodes.keys() - set(lost))
+        self._source = {pod.key: name for name in lost for pod in what_if.movable[name] if pod.priority >= 0}
+        self._headroom = {pool.name: self._headroom_of(pool) for pool in pools}
+        self._pools = [pool for pool in pools if self._headroom[pool.name] > 0]
+
+    def stranded(self) -> Counter[str]:
+        """By workload: at least so many pods would stay Pending."""
+        what_if = self._what_if
+        pods = what_if.unbound([pod for name in self._lost for pod in what_if.movable[name] if pod.priority >= 0])
+        found: Counter[str] = Counter()
+        with what_if.trial() as snapshot:
+            homeless = [pod for pod in pods if not self._gets_new_node(pod)]
+            if not homeless:
+                return found
+            for name in self._lost:
+                snapshot.remove(name)
+            for name in self._left:
+                for pod in what_if.movable[name]:
+                    if pod.priority < 0:
+                        snapshot.remove_pod(pod, name)
+            at_least = self._short_of_room(homeless)
+            if len(homeless) > _MOST_PLACED:
+                homeless = list({what_if.owner(pod): pod for pod in homeless}.values())[:_MOST_PLACED]
+            survivors = {what_if.owner(pod) for name in self._left for pod in what_if.movable[name]}
+            for pod in homeless:
+                owner = what_if.owner(pod)
+                if snapshot.schedule_anywhere(pod) is None and (owner not in survivors or self._lacks_room(pod)):
+                    found[owner] += 1
+        return max(found, at_least, key=Counter.total)
+
+    def _lacks_room(self, pod: PodInfo) -> bool:
+        """One replica per node or zone is meant to stay Pending until that is back: only a lack of room is a risk."""
+        objections = self._what_if.objections(pod)
+        return "NodeResourcesFit" in objections and not (self._zone is not None and _has_claims(pod))
+
+    def _short_of_room(self, pods: Sequence[PodInfo]) -> Counter[str]:
+        """The fewest pods that must stay behind for the sums of CPU and of memory to fit: the largest ones."""
+        infos = [self._what_if.info(name) for name in self._left]
+        options = []
+        for resource in ("cpu", "memory"):
+            excess = sum(pod.shape.fit.get(resource) for pod in pods)
+            excess -= sum(max(info.allocatable.get(resource) - info.requested.get(resource), 0) for info in infos)
+            behind: Counter[str] = Counter()
+            for pod in sorted(pods, key=lambda pod: -pod.shape.fit.get(resource)) if excess > 0 else ():
+                behind[self._what_if.owner(pod)] += 1
+                excess -= pod.shape.fit.get(resource)
+                if excess <= 0:
+                    break
+            options.append(behind)
+        return max(options, key=Counter.total)
+
+    # ---- new nodes ---------------------------------------------------------------------------
+
+    def _headroom_of(self, pool: Pool) -> float:
+        """Milli cores that the pool may still launch at most, in the zones that are left."""
+        sizes = self._sizes.of(pool)
+        if not any(offer.zone != self._zone for size in sizes for offer in size.type.offers):
+            return 0.0
+        nodes = [self._what_if.nodes[name] for name in self._left]
+        own = [amounts(node.status.capacity) for node in nodes if pool_name(node.metadata.labels) == pool.name]
+        room = inf if pool.spec.max is None else (pool.spec.max - len(own)) * max(size.cpu for size in sizes)
+        limit, _ = amounts(pool.spec.limits)
+        return min(room, limit - sum(cpu for cpu, _ in own)) if limit else room
+
+    def _gets_new_node(self, pod: PodInfo) -> bool:
+        """Whether a pool can launch a node for the pod; it uses up that pool's headroom."""
+        wanted = pod.shape.fit.milli_cpu
+        pools = (pool for pool in self._pools if self._headroom[pool.name] >= wanted and self._takes(pool, pod))
+        pool = next(pools, None)
+        if pool is not None:
+            self._headroom[pool.name] -= wanted
+        return pool is not None
+
+    def _takes(self, pool: Pool, pod: PodInfo) -> bool:
+        """Whether a new node of the pool would do for the pod, in a zone that is left."""
+        source = self._source[pod.key]
+        labels: Mapping[str, str] = self._what_if.nodes[source].metadata.labels
+        if pool_name(labels) != pool.name and problem_of(pod.pod, pool):
+            return False
+        spec = pod.pod.spec
+        is_free = not _has_claims(pod) and ZONE_LABEL not in spec.node_selector
+        if self._zone is None or (is_free and (spec.affinity is None or spec.affinity.node_affinity is None)):
+            return True
+        sizes = self._sizes.of(pool)
+        kind = max(sizes, key=lambda size: (size.type.name == labels.get(INSTANCE_TYPE_LABEL), size.cpu)).type
+        for offer in kind.offers:
+            if offer.zone != self._zone:
+                with self._what_if.trial() as snapshot:
+                    snapshot.rewrite(source, empty_node(node_of(pool, kind, offer, source, ready=True)))
+                    if snapshot.check(pod, source).plugin in {"", "PodTopologySpread", "InterPodAffinity"}:
+                        return True
+        return False
+
+
+def _has_claims(pod: PodInfo) -> bool:
+    return any(volume.persistent_volume_claim is not None for volume in pod.pod.spec.volumes)

@@ -1,0 +1,52 @@
+"""The instance types of node pools by size and price."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, NamedTuple
+
+from stowplan_scheduler.quantity import milli_value, parse_quantity, value
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.supply.machines import Machine
+    from stowplan_autoscaling.supply.pools import MachineType, Offer, Pool
+    from stowplan_scheduler.resources import Resource
+
+
+class Size(NamedTuple):
+    """An instance type with its allocatable milli cores and bytes."""
+
+    cpu: int
+    memory: int
+    type: MachineType
+
+
+class Sizes:
+    """Each pool's are read once, when first asked for."""
+
+    def __init__(self) -> None:
+        self._known: dict[str, tuple[Pool, list[Size]]] = {}
+
+    def of(self, pool: Pool) -> list[Size]:
+        """Those of a pool."""
+        known = self._known.get(pool.name)
+        if known is None or known[0] is not pool:
+            known = self._known[pool.name] = pool, [Size(*amounts(each.allocatable), each) for each in pool.types]
+        return known[1]
+
+    def cheaper(self, machine: Machine, requested: Resource) -> list[tuple[MachineType, Offer]]:
+        """Offers that hold so much and cost less than the instance, in its zone and on its terms; cheapest first."""
+        own = machine.offer
+        found = [
+            (size.type, offer)
+            for size in self.of(machine.pool)
+            if size.cpu >= requested.milli_cpu and size.memory >= requested.memory
+            for offer in size.type.offers
+            if offer.price < own.price and (offer.zone, offer.capacity_type) == (own.zone, own.capacity_type)
+        ]
+        return sorted(found, key=lambda each: (each[1].price, each[0].name))
+
+
+def amounts(quantities: Mapping[str, str]) -> tuple[int, int]:
+    """Milli cores and bytes; 0 for what is not given."""
+    return milli_value(parse_quantity(quantities.get("cpu", 0))), value(parse_quantity(quantities.get("memory", 0)))

@@ -1,0 +1,108 @@
+"""A private copy of the cluster in which nodes can be taken away, to see where their pods would go.
+
+The scheduler core's filters decide, through the snapshot that the Cluster Autoscaler uses for the same question.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+import numpy as np
+from msgspec.structs import replace
+
+from stowplan_autoscaling.cosim.node_pools import state_of
+from stowplan_autoscaling.cosim.pods import READY, STARTING
+from stowplan_autoscaling.supply.cluster_autoscaler.filters import filter_profile
+from stowplan_autoscaling.supply.cluster_autoscaler.pending import without_node
+from stowplan_autoscaling.supply.cluster_autoscaler.snapshot import ClusterSnapshot
+from stowplan_scheduler.cache.node_info import NodeInfo
+from stowplan_scheduler.framework.diagnosis import SchedulingError
+from stowplan_scheduler.framework.pod_info import PodInfo, PodInterner
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.cosim.pods import PodBook
+    from stowplan_autoscaling.cosim.world import World
+    from stowplan_scheduler.framework.cluster import Stores
+    from stowplan_scheduler.objects import Node
+
+
+class WhatIf:
+    """The ready nodes of this moment with their running pods. `movable`: by node, the pods that do not belong to it."""
+
+    def __init__(self, world: World, book: PodBook, stores: Stores) -> None:
+        self._book = book
+        self.interner = PodInterner()
+        self.snapshot = ClusterSnapshot(filter_profile(None, stores), stores)
+        self.nodes: dict[str, Node] = {
+            name: node for name, node in sorted(world.server.all("Node").items()) if state_of(node) != "NotReady"
+        }
+        self.movable: dict[str, list[PodInfo]] = {name: [] for name in self.nodes}
+        infos = {name: empty_node(node) for name, node in self.nodes.items()}
+        pods = world.server.all("Pod")
+        for key, life in book.lives.items():
+            if life.node in infos and life.state in {READY, STARTING}:
+                pod = self.interner.info(pods[key])
+                infos[life.node].add_pod(pod)
+                if not life.is_own:
+                    self.movable[life.node].append(pod)
+        for info in infos.values():
+            self.snapshot.add(info)
+
+    def info(self, node: str) -> NodeInfo:
+        """A node that has not been taken away, with the pods that it has now."""
+        found = self.snapshot.get(node)
+        assert found is not None
+        return found
+
+    def owner(self, pod: PodInfo) -> str:
+        """The pod's workload, or the pod itself, as findings name objects."""
+        workload = self._book.lives[pod.key].workload
+        return f"Pod {pod.key}" if workload is None else workload.name
+
+    def is_movable(self, pod: PodInfo) -> bool:
+        """Whether the pod needs another node when its own goes."""
+        return not self._book.lives[pod.key].is_own
+
+    @contextmanager
+    def trial(self) -> Iterator[ClusterSnapshot]:
+        """Changes within are taken back at the end."""
+        self.snapshot.fork()
+        try:
+            yield self.snapshot
+        finally:
+            self.snapshot.revert()
+
+    def unbound(self, pods: Sequence[PodInfo]) -> list[PodInfo]:
+        """The pods as if they were to be scheduled again: higher priorities first, then larger ones."""
+        ordered = sorted(pods, key=lambda pod: (-pod.priority, -pod.shape.fit.milli_cpu, -pod.shape.fit.memory))
+        return [without_node(self.interner, pod) for pod in ordered]
+
+    def objections(self, pod: PodInfo) -> dict[str, str]:
+        """By filter plugin: the first schedulable node that it is the first to refuse the pod for."""
+        try:
+            search, outcome = self.snapshot.search(pod)
+        except SchedulingError:
+            return {}
+        table, found = self.snapshot.table, dict[str, str]()
+        if outcome.status.is_success:
+            rows = np.flatnonzero(~table.unschedulable)
+            verdicts, firsts = np.unique(search.verdicts(rows), return_index=True)
+            for verdict, first in zip(verdicts.tolist(), firsts.tolist(), strict=True):
+                if verdict:
+                    found.setdefault(self.snapshot.profile.status(verdict).plugin, table.infos[rows[first]].name)
+        return found
+
+
+def empty_node(node: Node, *, cordoned: bool = False) -> NodeInfo:
+    """The node without pods."""
+    info = NodeInfo()
+    info.set_node(replace(node, spec=replace(node.spec, unschedulable=True)) if cordoned else node)
+    return info
+
+
+def fullness(info: NodeInfo) -> float:
+    """The larger of the shares of CPU and memory that are requested."""
+    has, used = info.allocatable, info.requested
+    return max(used.milli_cpu / max(has.milli_cpu, 1), used.memory / max(has.memory, 1))

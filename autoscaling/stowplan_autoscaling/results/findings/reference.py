@@ -1,0 +1,58 @@
+"""The reference page of finding codes."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from string import Formatter
+
+from .codes import CODES, Code
+
+_INTRODUCTION = """\
+`stowplan simulate -f` and `stowplan compare` report findings: problems that a run shows, each with its cause, its cost
+and the change that would address it. With `-o json`, a run has them as data in `findingDetails` and as sentences in
+`findings`. In a comparison, each entry of `candidates[].findings` has the fields below, plus `text` and `seeds`.
+
+| Field | Meaning |
+|---|---|
+| `code`, `cause` | Stable identifiers, listed below. `cause` is empty for a code without causes. |
+| `objects` | The objects concerned, such as `Deployment shop/web`. |
+| `evidence` | The numbers and texts in the message. Times are seconds, shares run from 0 to 1. |
+| `cost.unserved` | Requests that failed meanwhile. |
+| `cost.outageSeconds` | Time without a ready replica. |
+| `cost.waitingSeconds` | Replicas that were wanted and not ready, multiplied by the time. |
+| `cost.monthly`, `cost.currency` | Money per 730 hours. `cost.isEstimate` is true if prices were estimated. |
+| `message`, `fix` | Sentences for people. Their wording may change. |
+
+Findings are ranked by these costs, in this order. A comparison merges the findings of its seeds by code, cause and
+objects: the message shows the range of each number, and `evidence` and `cost` are those of the costliest seed.
+"""
+
+
+def findings_text() -> str:
+    """The body of docs/reference/findings.md."""
+    return "\n".join([_INTRODUCTION, *(line for name, code in CODES.items() for line in _section(name, code))])
+
+
+def _section(name: str, code: Code) -> Iterator[str]:
+    yield from (f"## {name}\n", f"{code.when}\n", f"Message: {_shown(code.message)}.\n")
+    if not code.causes:
+        yield f"Fix: {_shown(code.fix)}.\n"
+        return
+    yield "| Cause | In the message | Fix |\n|---|---|---|"
+    for cause, texts in code.causes.items():
+        yield f"| `{cause}` | {_shown(texts.clause)} | {_shown(texts.fix)} |"
+    yield ""
+
+
+def _shown(template: str) -> str:
+    """The template with each field as its name."""
+    text = ""
+    for literal, field, form, _ in Formatter().parse(template):
+        text += literal
+        if field and form and "%" in form:
+            text += form.replace("%", f"`{field}`")
+        elif field:
+            is_noun = form and not re.fullmatch("duration|percent", form)
+            text += f"`{field}`" + (f" {form}s" if is_noun else "")
+    return text.replace("``", "` `")

@@ -1,0 +1,88 @@
+"""What the syncs of one HPA say about its limits, its failures and its changes of direction."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Sequence
+from typing import Final
+
+from .records import AutoscalerSample
+
+AT_MAX: Final = "TooManyReplicas"
+AT_MIN: Final = "TooFewReplicas"
+REVERSAL_WITHIN: Final = 900.0
+"""Scaling one way within so many seconds of scaling the other way is a reversal."""
+
+_FAILURES: Final = ("FailedGet", "Invalid", "Ambiguous")
+
+
+class Spans:
+    """The times in which something held, each from its first sync to the one after its last."""
+
+    def __init__(self) -> None:
+        self.times: list[tuple[float, float]] = []
+        self.syncs = 0
+        self.is_open = False
+
+    def take(self, seconds: float, *, holds: bool) -> None:
+        """One sync."""
+        if self.is_open:
+            self.times[-1] = (self.times[-1][0], seconds)
+        elif holds:
+            self.times.append((seconds, seconds))
+        self.syncs += holds
+        self.is_open = holds
+
+    @property
+    def seconds(self) -> float:
+        """Their length together."""
+        return sum(end - begin for begin, end in self.times)
+
+
+class HpaHistory:
+    """That of one HPA.
+
+    `limiting`: by metric, in how many syncs it asked for more than maxReplicas; `limited`: the last of these. `climb`:
+    the sync that began the last series of scale-ups. `most_proposed`: the most replicas that the metrics asked for.
+    """
+
+    def __init__(self) -> None:
+        self.at_max = Spans()
+        self.failing = Spans()
+        self.limiting: Counter[str] = Counter()
+        self.limited: dict[str, AutoscalerSample] = {}
+        self.climb: AutoscalerSample | None = None
+        self.last: AutoscalerSample | None = None
+        self.most_proposed = 0
+        self.reversals = 0
+        self.swing = 0.0
+        """Over all reversals: the step, as a share of the larger replica count."""
+        self._scaled: AutoscalerSample | None = None
+
+    def take(self, rows: Sequence[AutoscalerSample], reasons: Collection[str], *, has_scaled: bool) -> None:
+        """Syncs in their order, with the reasons among them. Most batches need no look at their rows."""
+        self.last = rows[-1]
+        if AT_MAX in reasons or self.at_max.is_open:
+            for row in rows:
+                is_limited = row.reason == AT_MAX and (row.proposed or 0) > row.desired
+                self.at_max.take(row.seconds, holds=is_limited)
+                if is_limited:
+                    self.limiting[row.metric] += 1
+                    self.limited[row.metric] = row
+        if self.failing.is_open or any(reason.startswith(_FAILURES) for reason in reasons):
+            for row in rows:
+                self.failing.take(row.seconds, holds=row.reason.startswith(_FAILURES))
+        if has_scaled:
+            for row in rows:
+                if row.desired != row.current:
+                    self._scale(row)
+
+    def _scale(self, row: AutoscalerSample) -> None:
+        before, is_up = self._scaled, row.desired > row.current
+        has_turned = before is not None and (before.desired > before.current) != is_up
+        if is_up and (before is None or has_turned):
+            self.climb = row
+        if before is not None and has_turned and row.seconds - before.seconds <= REVERSAL_WITHIN:
+            self.reversals += 1
+            self.swing += abs(row.desired - row.current) / max(row.desired, row.current)
+        self._scaled = row
