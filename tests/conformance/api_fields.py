@@ -25,11 +25,14 @@ ROOTS: Final = (
     "V1HorizontalPodAutoscaler",
     "V1Job",
     "V1LimitRange",
+    "V1PersistentVolume",
+    "V1PersistentVolumeClaim",
     "V1Pod",
     "V1PodDisruptionBudget",
     "V1ReplicaSet",
     "V1ResourceQuota",
     "V1StatefulSet",
+    "V1StorageClass",
     "V2HorizontalPodAutoscaler",
 )
 

@@ -3,7 +3,9 @@
 # behind a JSON interface, a real control plane (etcd, kube-apiserver, kube-controller-manager, kube-scheduler), and kwok,
 # which plays its nodes and kubelets.
 #
-#   tests/conformance/build.sh [oracle|controllers|bench|rig|kwok]...        (default: all)
+#   tests/conformance/build.sh [oracle|controllers|bench|rig|kwok|karpenter]...   (default: all but karpenter)
+#
+# karpenter only records answers anew; no test needs it. It has dependencies of its own, and may need a newer Go.
 #
 # The programs are written to $STOWPLAN_BUILD/bin, by default to the user's cache folder, never into the tree.
 # The paths of what was built are printed on stdout, progress goes to stderr.
@@ -24,8 +26,9 @@ module_of() {
         controllers) echo "$root/tests/conformance/controllers" ;;
         bench) echo "$root/tests/benchmarks/upstream" ;;
         rig) echo "$root/tests/integration/rig" ;;
+        karpenter) echo "$root/tests/conformance/karpenter" ;;
         kwok) ;;
-        *) echo "build.sh: unknown program '$1': one of oracle, controllers, bench, rig, kwok" >&2; return 2 ;;
+        *) echo "build.sh: unknown program '$1': one of oracle, controllers, bench, rig, kwok, karpenter" >&2; return 2 ;;
     esac
 }
 

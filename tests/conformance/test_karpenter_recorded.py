@@ -17,7 +17,7 @@ from stowplan_autoscaling.conformance.karpenter import run_karpenter
 COUNTS = {"provisioning": (240, 10), "disruption": (123, 7)}
 """How many answers are the one recorded, and how many one of several."""
 
-CARRIED = 291
+CARRIED = {"karpenter": 291, "karpenter-volumes": 375}
 NOT_TOLD: tuple[Any, ...] = (None, "", [], {})
 
 
@@ -74,9 +74,10 @@ def test_our_decisions_are_the_recorded_ones(shared_dir: Path, judge: ModuleType
     assert (len(verdicts["identical"]), len(verdicts["allowed"])) == COUNTS[name]
 
 
-def test_our_decisions_in_crowded_scenarios_are_the_recorded_ones(repository: Path) -> None:
-    """Many rules at once, in which the real program gave one answer in ten runs: also where it is peculiar."""
-    with gzip.open(repository / "tests/conformance/golden/karpenter.jsonl.gz", "rt", encoding="utf-8") as lines:
+@pytest.mark.parametrize("name", CARRIED)
+def test_our_decisions_in_crowded_scenarios_are_the_recorded_ones(repository: Path, name: str) -> None:
+    """Many rules at once, in which the real program gave one answer in all runs: also where it is peculiar."""
+    with gzip.open(repository / f"tests/conformance/golden/{name}.jsonl.gz", "rt", encoding="utf-8") as lines:
         records = [json.loads(line) for line in lines]
     different = [
         record["scenario"]["id"]
@@ -84,4 +85,4 @@ def test_our_decisions_in_crowded_scenarios_are_the_recorded_ones(repository: Pa
         if not same(told(answer(record["scenario"])["result"]), told(record["result"]))
     ]
     assert different == []
-    assert len(records) == CARRIED
+    assert len(records) == CARRIED[name]

@@ -27,10 +27,9 @@ from stowplan_scheduler.objects import (
     StorageClass,
     Volume,
 )
+from stowplan_scheduler.plugins.volumes.topology import reaches
 from stowplan_scheduler.quantity import parse_quantity
 from stowplan_scheduler.selectors import label_selector_matches
-
-from .drivers import reaches
 
 _Pod = TypeVar("_Pod", bound=Pod)
 

@@ -21,11 +21,12 @@ from stowplan_scheduler.objects import (
     VolumeNodeAffinity,
     VolumeSource,
 )
-from stowplan_scheduler.selectors import node_selector_term_matches
 
 HOSTNAME_LABEL: Final = "kubernetes.io/hostname"
 ASSUMED_DRIVER: Final = "assumed.csi.stowplan.io"
 """The provisioner of a class that is not given, where the input names no disk driver."""
+ASSUMED_FILE_DRIVER: Final = "assumed-nfs.csi.stowplan.io"
+"""The same for a class of ReadWriteMany claims."""
 
 EBS: Final = "ebs.csi.aws.com"
 GCE_DISK: Final = "pd.csi.storage.gke.io"
@@ -95,10 +96,9 @@ def terms_of(volume: PersistentVolume) -> tuple[NodeSelectorTerm, ...]:
     return () if affinity is None or affinity.required is None else affinity.required.node_selector_terms
 
 
-def reaches(volume: PersistentVolume, node: Mapping[str, str]) -> bool:
-    """Whether a node with these labels can use the volume."""
-    terms = terms_of(volume)
-    return not terms or any(node_selector_term_matches(term, node, "") for term in terms)
+def is_file_share(claim: PersistentVolumeClaim) -> bool:
+    """Whether the claim asks for what no disk can be: a file system that many nodes write to."""
+    return "ReadWriteMany" in claim.spec.access_modes and claim.spec.volume_mode != "Block"
 
 
 class Provisioner:
@@ -121,8 +121,7 @@ class Provisioner:
             return self._scopes[storage_class.metadata.name]
         if any(part in driver for part in _LOCAL_DRIVERS):
             return HOSTNAME_LABEL
-        is_shared = "ReadWriteMany" in claim.spec.access_modes and driver not in {EBS, GCE_DISK, AZURE_DISK}
-        return "" if is_shared or not is_attached(driver) else ZONE_LABEL
+        return "" if is_file_share(claim) or not is_attached(driver) else ZONE_LABEL
 
     def volume(
         self, name: str, claim: PersistentVolumeClaim, storage_class: StorageClass, node: Mapping[str, str]

@@ -47,7 +47,16 @@ from .claims import (
     wants_default_class,
     with_default_class,
 )
-from .drivers import ASSUMED_DRIVER, ATTACH_LIMITS, Provisioner, csi_name, driver_of, immediate_place
+from .drivers import (
+    ASSUMED_DRIVER,
+    ASSUMED_FILE_DRIVER,
+    ATTACH_LIMITS,
+    Provisioner,
+    csi_name,
+    driver_of,
+    immediate_place,
+    is_file_share,
+)
 from .zone_keys import ZoneKeys
 
 StorageObject = (
@@ -216,12 +225,12 @@ class _Completion:
             self._lacking["classes"]["a default class" if marks else name] = None
             self._classes[name] = StorageClass(
                 metadata=ObjectMeta(name=name, annotations=marks),
-                provisioner=self._driver_for(name),
+                provisioner=self._driver_for(name, is_shared=is_file_share(claim) and not marks),
                 volume_binding_mode=WAIT_FOR_FIRST_CONSUMER,
             )
         return self._classes.get(name)
 
-    def _driver_for(self, name: str) -> str:
+    def _driver_for(self, name: str, *, is_shared: bool) -> str:
         """That of the class's volumes, or the cloud's disk driver: its attach limit is to count."""
         volumes = self._volumes.values()
         seen = [
@@ -230,7 +239,8 @@ class _Completion:
             *map(driver_of, volumes),
         ]
         own = (driver_of(each) for each in volumes if each.class_name == name)
-        return next(filter(None, own), None) or next((each for each in seen if each in ATTACH_LIMITS), ASSUMED_DRIVER)
+        disks = next((each for each in seen if each in ATTACH_LIMITS), ASSUMED_DRIVER)
+        return next(filter(None, own), ASSUMED_FILE_DRIVER if is_shared else disks)
 
     def _warning(self) -> Iterator[str]:
         titles = {"claims": "PersistentVolumeClaim", "volumes": "the PersistentVolume of", "classes": "StorageClass"}

@@ -65,9 +65,14 @@ def _templates(objects: Sequence[Manifest], demands: Sequence[Demand], loads: It
         # A claim template replaces the volume of its name.
         volumes = [each for each in _claim_volumes(_part(spec, "template")) if each.get("name") not in made]
         volumes += [{"ephemeral": {"volumeClaimTemplate": each}} for each in made.values()]
-        if volumes:
+        if not volumes:
+            continue
+        try:
             pod_spec = msgspec.convert(without_nulls({"volumes": volumes}), PodSpec)
-            yield Pod(metadata=ObjectMeta(namespace=namespace), spec=pod_spec)
+        except msgspec.ValidationError:
+            # An object of a trace: it is reported when it is replayed.
+            continue
+        yield Pod(metadata=ObjectMeta(namespace=namespace), spec=pod_spec)
 
 
 def _is_old_revision(manifest: Manifest) -> bool:

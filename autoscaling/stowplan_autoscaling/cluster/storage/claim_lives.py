@@ -39,6 +39,9 @@ class ClaimLives:
         self._going: set[str] = set()
         for pod in server.all("Pod").values():
             self._pod_changed("Pod", None, pod)
+        for key in [key for key, claim in server.all(CLAIM).items() if claim.metadata.deletion_timestamp]:
+            self._going.add(key)
+            self._remove_if_unused(key)
         server.observe(self._pod_changed, "Pod")
         server.observe(self._set_changed, "StatefulSet")
 

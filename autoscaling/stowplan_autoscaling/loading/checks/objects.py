@@ -20,10 +20,12 @@ from stowplan_autoscaling.cluster.objects.quota import LimitRange, ResourceQuota
 from stowplan_autoscaling.cluster.objects.stateful_set import StatefulSet
 from stowplan_autoscaling.inputs.checks import check_labels, check_manifest_spec, check_pod_spec, check_quantities
 from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.inputs.storage_checks import check_storage
 from stowplan_autoscaling.inputs.workloads import check_template
-from stowplan_scheduler.objects import PodSpec
+from stowplan_scheduler.objects import PersistentVolume, PodSpec, StorageClass
 
 _PERCENT: Final = re.compile(r"[0-9]{1,9}%")
+_KEEP_OR_NOT: Final = ("Retain", "Delete")
 
 
 def check_object(found: Any) -> None:
@@ -99,6 +101,9 @@ def _check_stateful_set(found: StatefulSet) -> None:
             raise FieldError("spec.updateStrategy.rollingUpdate.maxUnavailable", "must not be 0")
     if spec.ordinals is not None:
         _at_least("spec.ordinals.start", spec.ordinals.start)
+    field, retention = "spec.persistentVolumeClaimRetentionPolicy", spec.persistent_volume_claim_retention_policy
+    _one_of(f"{field}.whenDeleted", retention.when_deleted, _KEEP_OR_NOT)
+    _one_of(f"{field}.whenScaled", retention.when_scaled, _KEEP_OR_NOT)
 
 
 def _check_daemon_set(found: DaemonSet) -> None:
@@ -139,6 +144,10 @@ def _check_cron_job(found: CronJob) -> None:
     check_labels(f"{field}.metadata.labels", template.metadata.labels)
     check_pod_spec(template.spec, f"{field}.spec")
     check_manifest_spec(template.spec, f"{field}.spec")
+    try:
+        check_storage(spec.job_template)
+    except FieldError as error:
+        raise FieldError(f"spec.jobTemplate.{error.field}", error.message) from None
     _one_of("spec.concurrencyPolicy", spec.concurrency_policy, ("Allow", "Forbid", "Replace"))
     _at_least("spec.startingDeadlineSeconds", spec.starting_deadline_seconds)
     _check_schedule(spec.schedule, spec.time_zone)
@@ -195,4 +204,8 @@ _CHECKS: Final[Mapping[type[Any], Callable[[Any], None]]] = {
     PodDisruptionBudget: _check_budget,
     ResourceQuota: _check_quota,
     LimitRange: _check_limit_range,
+    StorageClass: lambda found: _one_of("reclaimPolicy", found.reclaim_policy, _KEEP_OR_NOT),
+    PersistentVolume: lambda found: _one_of(
+        "spec.persistentVolumeReclaimPolicy", found.spec.persistent_volume_reclaim_policy, (*_KEEP_OR_NOT, "Recycle")
+    ),
 }

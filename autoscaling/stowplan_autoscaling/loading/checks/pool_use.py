@@ -37,7 +37,10 @@ def unusable_pools(pools: Sequence[Pool], objects: Sequence[Manifest], demands: 
 def groups_over_zones(pools: Sequence[Pool], objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[str]:
     """A warning for each pool of the Cluster Autoscaler with several zones whose pods are not free in their choice."""
     wide = [(index, pool) for index, pool in enumerate(pools) if len(pool.spec.zones) > 1]
-    picky = [(name, pod) for name, pod in _pods(objects, demands) if _minds_zones(pod)] if wide else []
+    if not wide:
+        return
+    with_disks = {each.described for each in objects if (each.value.get("spec") or {}).get("volumeClaimTemplates")}
+    picky = [(name, pod) for name, pod in _pods(objects, demands) if name in with_disks or _minds_zones(pod)]
     for index, pool in wide:
         name = next((name for name, pod in picky if not problem_of(pod, pool)), None)
         if name is not None:
@@ -48,7 +51,7 @@ def groups_over_zones(pools: Sequence[Pool], objects: Sequence[Manifest], demand
 
 
 def _minds_zones(pod: Pod) -> bool:
-    """Whether it has a rule about zones that must hold."""
+    """Whether it has a rule about zones that must hold, or a claim, whose volume is likely to be in one."""
     spec, affinity = pod.spec, pod.spec.affinity or Affinity()
     keys = [*(spec.node_selector or ())]
     keys += [
@@ -59,7 +62,7 @@ def _minds_zones(pod: Pod) -> bool:
     nodes = (affinity.node_affinity or NodeAffinity()).required_during_scheduling_ignored_during_execution
     if nodes is not None:
         keys += [each.key for term in nodes.node_selector_terms for each in term.match_expressions]
-    return ZONE_LABEL in keys
+    return ZONE_LABEL in keys or any(each.persistent_volume_claim is not None for each in spec.volumes)
 
 
 def _pods(objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[tuple[str, Pod]]:

@@ -39,11 +39,6 @@ def pending_pods(state: ClusterState, options: Options) -> list[KnownPod]:
         shape = known.shape
         if shape.is_valid is None:
             shape.is_valid = is_valid(shape.spec, options)
-        if shape.is_valid and (not shape.has_volumes or _has_valid_claims(known, state)):
+        if shape.is_valid and (not shape.has_volumes or state.storage.needs(known.pod).is_valid):
             found.append(known)
     return found
-
-
-def _has_valid_claims(known: KnownPod, state: ClusterState) -> bool:
-    needs = state.storage.needs(known.pod)
-    return needs is not None and needs.is_valid

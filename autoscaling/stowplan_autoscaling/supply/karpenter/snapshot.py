@@ -34,7 +34,6 @@ class Snapshot:
         limits: BudgetLimits, census: tuple[Census, Census],
     ) -> None:  # fmt: skip
         self.version = state.version
-        self.storage = state.storage
         self.changes = state.changes
         self.moment = state.changes.moment
         self.pending = pending

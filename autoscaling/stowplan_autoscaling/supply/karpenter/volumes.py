@@ -1,7 +1,8 @@
 """What the claims of a pod ask of its node: a place in their topology, and a free attachment of their driver.
 
 Follows pkg/controllers/provisioning/scheduling/volumetopology.go and pkg/scheduling/volumeusage.go of Karpenter core
-v1.15.0. Left out: the provisioners and topology keys that a cloud provider can declare unsupported.
+v1.15.0. Left out: the provisioners and topology keys that a cloud provider can declare unsupported; and
+that upstream forgets the spread and affinity rules of a running pod whose claim is gone, which no simulation has.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from .instance_types import Column, Mask, TypeTable
 from .labels import HOSTNAME, INSTANCE_TYPE
 from .requirement import Requirement, one_of
 from .requirements import EMPTY, Requirements
-from .state_nodes import KnownPod, StateNode
+from .state_nodes import StateNode
 
 Attached = frozenset[tuple[str, str]]
 """Volumes, each as its CSI driver and the key of its claim."""
@@ -76,7 +77,7 @@ class Storage:
         self._classes = {} if classes is None else classes
         self._csi_nodes = {} if csi_nodes is None else csi_nodes
         self._type_limits = type_limits
-        self._needs: dict[tuple[str, ...], Needs | None] = {}
+        self._needs: dict[tuple[str, ...], Needs] = {}
         self._columns: dict[tuple[str, TypeTable, str], Column] = {}
 
     def changed(self) -> None:
@@ -85,24 +86,20 @@ class Storage:
 
     # ---- pods ------------------------------------------------------------------------------------------------------
 
-    def needs(self, pod: Pod) -> Needs | None:
-        """None if a claim, or its volume or class, is missing: Karpenter leaves such a pod out of its rounds."""
+    def needs(self, pod: Pod) -> Needs:
+        """If a claim, or its volume or class, is missing, the pod is not valid, and any place will do for it."""
         keys = tuple(claim_keys(pod))
         if keys not in self._needs:
             self._needs[keys] = self._needs_of(keys)
         return self._needs[keys]
 
-    def is_known(self, known: KnownPod) -> bool:
-        """Whether the pod takes part in a round."""
-        return not known.shape.has_volumes or self.needs(known.pod) is not None
-
-    def _needs_of(self, keys: Sequence[str]) -> Needs | None:
+    def _needs_of(self, keys: Sequence[str]) -> Needs:
         alternatives, is_valid = [EMPTY], True
         for key in keys:
             claim = self._claims.get(key)
             own = None if claim is None else self._topology(claim)
             if claim is None or own is None:
-                return None
+                return Needs((Place(EMPTY, None),), self._attached(keys), is_valid=False)
             is_valid = is_valid and self._is_valid(claim)
             pairs = [(before, more) for before in alternatives for more in own or (EMPTY,)]
             # Where no two agree, upstream keeps them all, and no node satisfies any.

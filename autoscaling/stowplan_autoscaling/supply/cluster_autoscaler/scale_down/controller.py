@@ -22,6 +22,7 @@ from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import GroupConf
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import Observation, ObservedNode
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
 from stowplan_autoscaling.supply.cluster_autoscaler.snapshot import ClusterSnapshot
+from stowplan_scheduler.objects import VolumeAttachment
 
 from .actuator import ActuationStatus, Actuator
 from .candidates import Candidates
@@ -83,7 +84,9 @@ class ScaleDown:
 
     def _key(self, status: ActuationStatus, *, in_cooldown: bool) -> tuple[object, ...]:
         targets = tuple(self._table.target(group_id) for group_id in self._table.groups)
-        return self._observation.version, targets, status, in_cooldown
+        # A volume that is detached makes room for another one, without any change of a pod or node.
+        attached = len(self._observation.stores.of(VolumeAttachment))
+        return self._observation.version, attached, targets, status, in_cooldown
 
     def _run(
         self,

@@ -52,20 +52,16 @@ class Scene:
         limits = self.snapshot.limits
         moving: list[KnownPod] = []
         for candidate in candidates:
-            if self._all_move(candidate, limits, now):
+            if _all_move(candidate, limits, now):
                 moving.extend(candidate.pods)
             else:
-                moving += [
-                    known
-                    for known in candidate.pods
-                    if limits.is_currently_reschedulable(known, now) and self.state.storage.is_known(known)
-                ]
+                moving += [known for known in candidate.pods if limits.is_currently_reschedulable(known, now)]
         return moving
 
     def _load(self, candidates: Sequence[Candidate], now: int) -> PodLoad:
         """What `moving` demand."""
         limits = self.snapshot.limits
-        if all(self._all_move(candidate, limits, now) for candidate in candidates):
+        if all(_all_move(candidate, limits, now) for candidate in candidates):
             return together([candidate.load for candidate in candidates])
         return load_of(self.moving(candidates, now))
 
@@ -85,9 +81,7 @@ class Scene:
         _, others = self._beside(now)
         limits = self.snapshot.limits
         found = are_hopeless_alone(self.snapshot, self.catalogue, self._columns.of(candidates), others, now)
-        return [
-            hopeless and self._all_move(each, limits, now) for hopeless, each in zip(found, candidates, strict=True)
-        ]
+        return [hopeless and _all_move(each, limits, now) for hopeless, each in zip(found, candidates, strict=True)]
 
     def without(self, candidates: Sequence[Candidate], now: int, *, consolidating: bool) -> Results | None:
         """The scheduling round without the candidates; None if one of them is on its way out already.
@@ -121,8 +115,7 @@ class Scene:
                         results.fail(pod, UNINITIALIZED)
         return results
 
-    def _all_move(self, candidate: Candidate, limits: BudgetLimits, now: int) -> bool:
-        """Whether all pods of the candidate that need another place will leave, and take part in a round."""
-        if self.state.shapes.any_has_volumes and not all(map(self.state.storage.is_known, candidate.pods)):
-            return False
-        return not candidate.is_guarded and (not limits.are_any or limits.all_can_go(candidate.pods, now))
+
+def _all_move(candidate: Candidate, limits: BudgetLimits, now: int) -> bool:
+    """Whether all pods of the candidate that need another place will leave."""
+    return not candidate.is_guarded and (not limits.are_any or limits.all_can_go(candidate.pods, now))
