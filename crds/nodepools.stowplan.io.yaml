@@ -365,7 +365,7 @@ spec:
                           description: How long after each beginning it holds.
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       x-kubernetes-validations:
                       - rule: (has(self.schedule) && self.schedule != '') == has(self.duration)
                         message: schedule and duration must be set together
@@ -385,7 +385,7 @@ spec:
                     description: 'How long a node may take to be emptied before its pods are deleted. Absent: for ever.'
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                 default: {}
               priority:
                 description: 'For the priority expander of the Cluster Autoscaler: pools of the highest value first.'
@@ -403,7 +403,7 @@ spec:
                       2022: 2 s.'
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     default: 2s
                   boot:
                     description: From the launch to the Node object.
@@ -414,7 +414,7 @@ spec:
                           after 22 s.'
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         default: 22s
                       sigma:
                         description: 'Standard deviation of its logarithm: nine of ten below 1.57 times the median.'
@@ -429,26 +429,26 @@ spec:
                         description: Shortest time.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         default: 0s
                       maximum:
                         description: Longest time.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     default: {}
                   initialization:
                     description: 'From the Node object until the node is Ready and its not-ready taint is gone. Default from
                       the same node: 4 s from registration to Ready.'
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     default: 4s
                   shutdown:
                     description: From the request to delete a machine until it is gone and no longer paid for.
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     default: 30s
                   failures:
                     description: Share of machines that never register.
@@ -463,7 +463,7 @@ spec:
                     description: 'Shortest time that is paid for. Default from Amazon EC2: a minute.'
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     default: 60s
                   stockOuts:
                     description: Machines that cannot be had.
@@ -478,12 +478,12 @@ spec:
                           description: When, from the start of the run.
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         duration:
                           description: 'How long. Absent: to the end.'
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         pool:
                           description: Name of a pool.
                           type: string
@@ -521,7 +521,7 @@ spec:
                         description: Time between the notice and the end. Default from Amazon EC2.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         default: 2m
                       discount:
                         description: 'Share taken off the on-demand price where no spot price is known. Absent: 0.6, but a

@@ -72,7 +72,7 @@ spec:
                 description: How much virtual time passes.
                 type: string
                 maxLength: 64
-                pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
               seed:
                 description: 'For everything that is drawn by chance. The same seed gives the same results, byte by byte.
                   Default: 0.'
@@ -89,7 +89,7 @@ spec:
                   without being recorded. 0s: the run begins with their creation. Default: 0s.'
                 type: string
                 maxLength: 64
-                pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
               cluster:
                 description: Nodes, and objects that are there.
                 type: object
@@ -562,7 +562,7 @@ spec:
                                 description: How long after each beginning it holds.
                                 type: string
                                 maxLength: 64
-                                pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             x-kubernetes-validations:
                             - rule: (has(self.schedule) && self.schedule != '') == has(self.duration)
                               message: schedule and duration must be set together
@@ -576,7 +576,7 @@ spec:
                           description: 'How long a node may take to be emptied before its pods are deleted. Absent: for ever.'
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     priority:
                       description: 'For the priority expander of the Cluster Autoscaler: pools of the highest value first.
                         Default: 0.'
@@ -598,7 +598,7 @@ spec:
                             description: When, from the start of the run.
                             type: string
                             maxLength: 64
-                            pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                            pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                           instanceTypes:
                             description: Other types of machines.
                             type: array
@@ -724,7 +724,7 @@ spec:
                           2026.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       expander:
                         description: How one of several pools is chosen (--expander). Default from cluster-autoscaler, main,
                           August 2026.
@@ -756,25 +756,25 @@ spec:
                           main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       maxNodeProvisionTime:
                         description: A node that has not come by then is given up (--max-node-provision-time). Default from
                           cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       initialNodeGroupBackoffDuration:
                         description: First pause of a pool that failed (--initial-node-group-backoff-duration). Default from
                           cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       maxNodeGroupBackoffDuration:
                         description: Longest pause (--max-node-group-backoff-duration). Default from cluster-autoscaler, main,
                           August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       scaleDownEnabled:
                         description: Whether nodes are removed (--scale-down-enabled). Default from cluster-autoscaler, main,
                           August 2026.
@@ -784,13 +784,13 @@ spec:
                           from cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       scaleDownDelayAfterDelete:
                         description: The same after one was removed (--scale-down-delay-after-delete). Default from cluster-autoscaler,
                           main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       scaleDownDelayTypeLocal:
                         description: Apply these two delays to each pool separately, not to the whole cluster (--scale-down-delay-type-local).
                           Default from cluster-autoscaler, main, August 2026.
@@ -800,13 +800,13 @@ spec:
                           main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       scaleDownUnreadyTime:
                         description: The same for a node that is not ready (--scale-down-unready-time). Default from cluster-autoscaler,
                           main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       scaleDownUtilizationThreshold:
                         description: Share of requests up to which a node can be unneeded (--scale-down-utilization-threshold).
                           Default from cluster-autoscaler, main, August 2026.
@@ -833,13 +833,13 @@ spec:
                           cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       nodeDeleteDelayAfterTaint:
                         description: From the taint to the removal (--node-delete-delay-after-taint). Default from cluster-autoscaler,
                           main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       skipNodesWithLocalStorage:
                         description: Keep nodes whose pods have local storage (--skip-nodes-with-local-storage). Default from
                           cluster-autoscaler, main, August 2026.
@@ -868,12 +868,12 @@ spec:
                           Karpenter v1.15.0.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       batchMaxDuration:
                         description: Longest time that a batch stays open (--batch-max-duration). Default from Karpenter v1.15.0.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       preferencePolicy:
                         description: Whether preferences of pods count (--preference-policy). Default from Karpenter v1.15.0.
                         type: string
@@ -895,7 +895,7 @@ spec:
                       2022: 2 s.'
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   boot:
                     description: From the launch to the Node object.
                     type: object
@@ -905,7 +905,7 @@ spec:
                           after 22 s.'
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       sigma:
                         description: 'Standard deviation of its logarithm: nine of ten below 1.57 times the median. Default:
                           0.35.'
@@ -919,23 +919,23 @@ spec:
                         description: 'Shortest time. Default: 0s.'
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       maximum:
                         description: Longest time.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   initialization:
                     description: 'From the Node object until the node is Ready and its not-ready taint is gone. Default from
                       the same node: 4 s from registration to Ready.'
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   shutdown:
                     description: 'From the request to delete a machine until it is gone and no longer paid for. Default: 30s.'
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   failures:
                     description: 'Share of machines that never register. Default: 0.'
                     anyOf:
@@ -948,7 +948,7 @@ spec:
                     description: 'Shortest time that is paid for. Default from Amazon EC2: a minute.'
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   stockOuts:
                     description: Machines that cannot be had.
                     type: array
@@ -962,12 +962,12 @@ spec:
                           description: When, from the start of the run.
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         duration:
                           description: 'How long. Absent: to the end.'
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         pool:
                           description: Name of a pool.
                           type: string
@@ -1005,7 +1005,7 @@ spec:
                         description: Time between the notice and the end. Default from Amazon EC2.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       discount:
                         description: 'Share taken off the on-demand price where no spot price is known. Absent: 0.6, but a
                           pool of spec.nodePools that can buy a type of spec.instanceTypes on demand does not buy it as spot
@@ -1116,7 +1116,7 @@ spec:
                               description: Half of the pods take longer.
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             sigma:
                               description: 'Standard deviation of the logarithm; 0: all take the same time. Default: 0.'
                               anyOf:
@@ -1129,12 +1129,12 @@ spec:
                               description: 'None is shorter. Default: 0s.'
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             maximum:
                               description: 'None is longer. Absent: no limit.'
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         cpu:
                           description: 'Cores that a running pod wants. Absent: what it requests.'
                           anyOf:
@@ -1262,7 +1262,7 @@ spec:
                                     description: When. Times count from the start of the run.
                                     type: string
                                     maxLength: 64
-                                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                   value:
                                     description: The rate from then on.
                                     anyOf:
@@ -1306,12 +1306,12 @@ spec:
                               description: 'When it begins to change. Times count from the start of the run. Default: 0s.'
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             over:
                               description: How long it takes.
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         diurnal:
                           description: A day that repeats.
                           type: object
@@ -1339,12 +1339,12 @@ spec:
                               description: 'Time of day of the highest rate, by the virtual clock in UTC. Default: 14h.'
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             period:
                               description: 'How long a day is. Default: 24h.'
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             noise:
                               description: 'Standard deviation of the noise as a share of the value: each noiseStep has its
                                 own factor, never below 0. Default: 0.'
@@ -1358,7 +1358,7 @@ spec:
                               description: 'How long a factor of the noise holds. Default: 1m.'
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         csv:
                           description: A recorded series from a file.
                           type: object
@@ -1371,9 +1371,18 @@ spec:
                               maxLength: 4096
                               minLength: 1
                             valueColumn:
-                              description: 'Column of the value. Empty: value.'
+                              description: 'The column of the value; in Prometheus JSON, a label of the series. Empty: value,
+                                or the only numeric one.'
                               type: string
                               maxLength: 253
+                            decimalMark:
+                              description: 'The decimal mark in the file. Needed only if no number shows it, as with 1,234.
+                                Default: Auto.'
+                              type: string
+                              enum:
+                              - Auto
+                              - Point
+                              - Comma
                             percentOf:
                               description: 'Values are percent of this. Absent: they are the rate.'
                               anyOf:
@@ -1390,12 +1399,12 @@ spec:
                               description: 'Leave out so much of the beginning. Default: 0s.'
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             length:
                               description: 'Use so much of it. Absent: all.'
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             stretch:
                               description: 'Play it so many times as slowly. Default: 1.'
                               anyOf:
@@ -1408,7 +1417,8 @@ spec:
                               description: 'Start over at the end. Otherwise the last value holds. Default: false.'
                               type: boolean
                             equal:
-                              description: 'Which of several rows with the same time counts. Default: Last.'
+                              description: 'Of values with the same time the last counts, or their sum. Add also sums series,
+                                such as one per pod. Default: Last.'
                               type: string
                               enum:
                               - Last
@@ -1424,7 +1434,7 @@ spec:
                               description: 'Rows that are requests are counted in bins of this length. Default: 1s.'
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             contextCost:
                               description: 'What a context token counts for; with both costs 0, requests are counted. Default:
                                 0.'
@@ -1446,7 +1456,7 @@ spec:
                           description: 'Time that the values are counts of: 1s for requests per second. Default: 1s.'
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         scale:
                           description: 'Multiplies all values. Default: 1.'
                           anyOf:
@@ -1470,17 +1480,17 @@ spec:
                                 description: When it begins. Times count from the start of the run.
                                 type: string
                                 maxLength: 64
-                                pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                               duration:
                                 description: How long it lasts, rise and fall included.
                                 type: string
                                 maxLength: 64
-                                pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                               rise:
                                 description: 'How long it takes to rise, and to fall again. Default: 0s.'
                                 type: string
                                 maxLength: 64
-                                pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                               height:
                                 description: How much it adds, in the unit of the series.
                                 anyOf:
@@ -1554,7 +1564,7 @@ spec:
                                 0s.'
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             factor:
                               description: 'So many times as much at first, at least 1. Default: 1.'
                               anyOf:
@@ -1629,7 +1639,7 @@ spec:
                           description: 'Time of a request that is no cpu: it waits for others. Default: 0s.'
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         memoryPerRequest:
                           description: 'Bytes of each request under way. Default: 0.'
                           anyOf:
@@ -1654,7 +1664,7 @@ spec:
                             and ingress-nginx.
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     worker:
                       description: Items from a queue.
                       type: object
@@ -1712,7 +1722,7 @@ spec:
                                 0s.'
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             factor:
                               description: 'So many times as much at first, at least 1. Default: 1.'
                               anyOf:
@@ -1788,7 +1798,7 @@ spec:
                           description: 'Time of a message that is no cpu. It must take some time in all. Default: 0s.'
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         memoryPerMessage:
                           description: 'Bytes of each message in hand. Default: 0.'
                           anyOf:
@@ -1840,7 +1850,7 @@ spec:
                               description: Half of the pods take longer.
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             sigma:
                               description: 'Standard deviation of the logarithm; 0: all take the same time. Default: 0.'
                               anyOf:
@@ -1853,12 +1863,12 @@ spec:
                               description: 'None is shorter. Default: 0s.'
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             maximum:
                               description: 'None is longer. Absent: no limit.'
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         cpu:
                           description: 'Cores that a running pod wants. Absent: what it requests.'
                           anyOf:
@@ -1898,7 +1908,7 @@ spec:
                           description: 'When the first event happens. Times count from the start of the run. Default: 0s.'
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         stretch:
                           description: 'Make the distances of the events so many times as long. Default: 1.'
                           anyOf:
@@ -1964,7 +1974,7 @@ spec:
                                 0s.'
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             factor:
                               description: 'So many times as much at first, at least 1. Default: 1.'
                               anyOf:
@@ -2077,7 +2087,7 @@ spec:
                                         description: When. Times count from the start of the run.
                                         type: string
                                         maxLength: 64
-                                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                       value:
                                         description: The rate from then on.
                                         anyOf:
@@ -2122,12 +2132,12 @@ spec:
                                     0s.'
                                   type: string
                                   maxLength: 64
-                                  pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                 over:
                                   description: How long it takes.
                                   type: string
                                   maxLength: 64
-                                  pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             diurnal:
                               description: A day that repeats.
                               type: object
@@ -2155,12 +2165,12 @@ spec:
                                   description: 'Time of day of the highest rate, by the virtual clock in UTC. Default: 14h.'
                                   type: string
                                   maxLength: 64
-                                  pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                 period:
                                   description: 'How long a day is. Default: 24h.'
                                   type: string
                                   maxLength: 64
-                                  pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                 noise:
                                   description: 'Standard deviation of the noise as a share of the value: each noiseStep has
                                     its own factor, never below 0. Default: 0.'
@@ -2174,7 +2184,7 @@ spec:
                                   description: 'How long a factor of the noise holds. Default: 1m.'
                                   type: string
                                   maxLength: 64
-                                  pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             csv:
                               description: A recorded series from a file.
                               type: object
@@ -2187,9 +2197,18 @@ spec:
                                   maxLength: 4096
                                   minLength: 1
                                 valueColumn:
-                                  description: 'Column of the value. Empty: value.'
+                                  description: 'The column of the value; in Prometheus JSON, a label of the series. Empty:
+                                    value, or the only numeric one.'
                                   type: string
                                   maxLength: 253
+                                decimalMark:
+                                  description: 'The decimal mark in the file. Needed only if no number shows it, as with 1,234.
+                                    Default: Auto.'
+                                  type: string
+                                  enum:
+                                  - Auto
+                                  - Point
+                                  - Comma
                                 percentOf:
                                   description: 'Values are percent of this. Absent: they are the rate.'
                                   anyOf:
@@ -2206,12 +2225,12 @@ spec:
                                   description: 'Leave out so much of the beginning. Default: 0s.'
                                   type: string
                                   maxLength: 64
-                                  pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                 length:
                                   description: 'Use so much of it. Absent: all.'
                                   type: string
                                   maxLength: 64
-                                  pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                 stretch:
                                   description: 'Play it so many times as slowly. Default: 1.'
                                   anyOf:
@@ -2224,7 +2243,8 @@ spec:
                                   description: 'Start over at the end. Otherwise the last value holds. Default: false.'
                                   type: boolean
                                 equal:
-                                  description: 'Which of several rows with the same time counts. Default: Last.'
+                                  description: 'Of values with the same time the last counts, or their sum. Add also sums
+                                    series, such as one per pod. Default: Last.'
                                   type: string
                                   enum:
                                   - Last
@@ -2240,7 +2260,7 @@ spec:
                                   description: 'Rows that are requests are counted in bins of this length. Default: 1s.'
                                   type: string
                                   maxLength: 64
-                                  pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                 contextCost:
                                   description: 'What a context token counts for; with both costs 0, requests are counted.
                                     Default: 0.'
@@ -2262,7 +2282,7 @@ spec:
                               description: 'Time that the values are counts of: 1s for requests per second. Default: 1s.'
                               type: string
                               maxLength: 64
-                              pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             scale:
                               description: 'Multiplies all values. Default: 1.'
                               anyOf:
@@ -2286,17 +2306,17 @@ spec:
                                     description: When it begins. Times count from the start of the run.
                                     type: string
                                     maxLength: 64
-                                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                   duration:
                                     description: How long it lasts, rise and fall included.
                                     type: string
                                     maxLength: 64
-                                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                   rise:
                                     description: 'How long it takes to rise, and to fall again. Default: 0s.'
                                     type: string
                                     maxLength: 64
-                                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                   height:
                                     description: How much it adds, in the unit of the series.
                                     anyOf:
@@ -2358,7 +2378,7 @@ spec:
                           description: Time for which a request holds a connection.
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     quota:
                       description: Calls per time.
                       type: object
@@ -2377,7 +2397,7 @@ spec:
                           description: 'In this time. Default: 1s.'
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         calls:
                           description: 'Calls that one request needs. Default: 1.'
                           anyOf:
@@ -2411,7 +2431,7 @@ spec:
                         description: Time between two measurements of a container. Default from kubelet v1.37.2, defaultHousekeepingInterval.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       jitter:
                         description: 'A wait is between interval and (1 + jitter) times interval; 0: a fixed rhythm. Default
                           from cAdvisor.'
@@ -2430,19 +2450,19 @@ spec:
                           of metrics-server v0.9.0 (the flag's own is 60s).
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       requestTimeout:
                         description: Time a kubelet has to answer (--kubelet-request-timeout). Default from metrics-server
                           v0.9.0.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       phase:
                         description: 'When the first scrape begins. Absent: drawn from the seed, since it hangs on when metrics-server
                           started.'
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       chance:
                         description: Scrapes of single nodes that fail, rounds that are published late.
                         type: object
@@ -2467,7 +2487,7 @@ spec:
                             description: 'How late. Default: 0s.'
                             type: string
                             maxLength: 64
-                            pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                            pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   prometheus:
                     description: Prometheus.
                     type: object
@@ -2476,12 +2496,12 @@ spec:
                         description: Time between two scrapes of a target. Default from Prometheus' global.scrape_interval.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       lookback:
                         description: A sample that is older counts as missing. Default from Prometheus' --query.lookback-delta.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       chance:
                         description: Scrapes of single targets that fail or are late.
                         type: object
@@ -2506,7 +2526,7 @@ spec:
                             description: 'How late. Default: 0s.'
                             type: string
                             maxLength: 64
-                            pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                            pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   adapter:
                     description: prometheus-adapter.
                     type: object
@@ -2516,13 +2536,13 @@ spec:
                           prometheus-adapter''s --metrics-relist-interval.'
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       maxAge:
                         description: 'How old a series'' newest sample may be for a relist to find it. Absent: the relist
                           interval, as with --metrics-max-age.'
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   sources:
                     description: Custom and external metrics.
                     type: array
@@ -2568,7 +2588,7 @@ spec:
                             needs two samples.'
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         labels:
                           description: Labels of the series, for metric selectors.
                           type: object
@@ -2592,7 +2612,7 @@ spec:
                           description: 'For whenStale Error: the greatest age of a sample. Default: 5m.'
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     maxItems: 1000
                     x-kubernetes-list-type: atomic
                   outages:
@@ -2611,12 +2631,12 @@ spec:
                           description: When it begins, from the start of the run.
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         duration:
                           description: How long it lasts.
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         api:
                           description: 'Resource: that of metrics-server. Custom: custom and external metrics of the adapter.'
                           type: string
@@ -2725,22 +2745,22 @@ spec:
                       2 s.'
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   sandboxMax:
                     description: Longest time; in between all are equally likely. Default from the same.
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   containerStart:
                     description: 'From the image being there until the container runs. Default: 0s.'
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   plegRelist:
                     description: Time between two looks at the containers. Default from kubelet v1.37.2.
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   startups:
                     description: Applications that take time to start. All others answer at once.
                     type: array
@@ -2782,7 +2802,7 @@ spec:
                           description: From the start of the container until it answers; half of the pods take longer.
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         sigma:
                           description: 'Standard deviation of its logarithm; 0: always the same. Default: 0.'
                           anyOf:
@@ -2795,7 +2815,7 @@ spec:
                           description: 'From SIGTERM until it has ended; cut off by the grace period. Default: 0s.'
                           type: string
                           maxLength: 64
-                          pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     maxItems: 1000
                     x-kubernetes-list-type: atomic
               volumes:
@@ -2807,18 +2827,18 @@ spec:
                       p99 4 s.'
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   attach:
                     description: 'Time to attach a volume to a node. Default from the EBS CSI driver''s measurements: mostly
                       1 to 4 s.'
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   detach:
                     description: Time to detach it. Default from the same.
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   sigma:
                     description: 'Standard deviation of the logarithm of these times; 0: always the same. Default from the
                       same.'
@@ -2858,7 +2878,7 @@ spec:
                     description: 'Time from a write until those who watch see it. Default: 0s.'
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   hpa:
                     description: The HPA controller.
                     type: object
@@ -2868,7 +2888,7 @@ spec:
                           kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       tolerance:
                         description: Share of the target within which nothing is done (--horizontal-pod-autoscaler-tolerance).
                           Default from kube-controller-manager v1.37.2.
@@ -2883,19 +2903,19 @@ spec:
                           Default from kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       cpuInitializationPeriod:
                         description: Time after its start in which a pod's cpu may be left out (--horizontal-pod-autoscaler-cpu-initialization-period).
                           Default from kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       downscaleStabilization:
                         description: How far back a higher recommendation prevents scaling down (--horizontal-pod-autoscaler-downscale-stabilization).
                           Default from kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       concurrentSyncs:
                         description: Workers (--concurrent-horizontal-pod-autoscaler-syncs). Default from kube-controller-manager
                           v1.37.2.
@@ -2911,19 +2931,19 @@ spec:
                           v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       monitorGracePeriod:
                         description: Silence after which a node is unreachable (--node-monitor-grace-period). Default from
                           kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       startupGracePeriod:
                         description: The same for a node that has never reported (--node-startup-grace-period). Default from
                           kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       evictionRate:
                         description: Nodes per second whose pods are evicted (--node-eviction-rate). Default from kube-controller-manager
                           v1.37.2.
@@ -2966,7 +2986,7 @@ spec:
                           v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       terminatedPodThreshold:
                         description: Finished pods that are kept (--terminated-pod-gc-threshold). Default from kube-controller-manager
                           v1.37.2.
@@ -2982,7 +3002,7 @@ spec:
                           900 pods a second of one core.
                         type: string
                         maxLength: 64
-                        pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
               faults:
                 description: What goes wrong.
                 type: array
@@ -3003,12 +3023,12 @@ spec:
                       description: When, from the start of the run.
                       type: string
                       maxLength: 64
-                      pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                      pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     duration:
                       description: 'How long. Absent: to the end of the run.'
                       type: string
                       maxLength: 64
-                      pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                      pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     nodeLost:
                       description: 'Nodes fall silent: their kubelets report no more, their pods answer no more.'
                       type: object
@@ -3119,17 +3139,17 @@ spec:
                       description: Requests must be answered within this.
                       type: string
                       maxLength: 64
-                      pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                      pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     queueAge:
                       description: No item may wait longer.
                       type: string
                       maxLength: 64
-                      pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                      pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     pending:
                       description: Pods must be ready within this from their creation.
                       type: string
                       maxLength: 64
-                      pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                      pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     share:
                       description: 'Share of requests, of time or of pods for which it must hold. Default: 0.99.'
                       anyOf:
@@ -3157,6 +3177,14 @@ spec:
                     description: 'Currency of all prices. Empty: that of the price book, or else USD.'
                     type: string
                     maxLength: 8
+                  decimalMark:
+                    description: 'The decimal mark in the price book. Needed only if no number shows it, as with 1,234. Default:
+                      Auto.'
+                    type: string
+                    enum:
+                    - Auto
+                    - Point
+                    - Comma
               candidates:
                 description: What `stowplan compare` compares; nothing else looks at them.
                 type: array
@@ -3346,7 +3374,7 @@ spec:
                     description: 'Time between two rows. Default: 15s.'
                     type: string
                     maxLength: 64
-                    pattern: ^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
               bounds:
                 description: Where a run that never settles is stopped.
                 type: object

@@ -1,14 +1,11 @@
-"""The rows of a demand file: which columns matter, what a time stamp says, what a value may be.
+"""The columns of a demand file: which one is the time, which hold values, and which series each row belongs to.
 
-| dialect | columns | time |
-|---|---|---|
-| plain | timestamp, time, t or ts; value | ISO 8601, `YYYY-MM-DD HH:MM:SS`, seconds or milliseconds (beyond 1e11) |
-| NAB | timestamp, value | `YYYY-MM-DD HH:MM:SS` |
-| Azure LLM | TIMESTAMP, ContextTokens, GeneratedTokens: a row per request | with 7 decimals |
-| VASIM | TIMESTAMP, CPU_USAGE_ACTUAL | `YYYY.MM.DD-HH:MM:SS:ffffff` |
-
-Names of columns in any case and order; a stamp without a zone is UTC. Times are integers of nanoseconds, so that
-differences are exact.
+| layout | columns |
+|---|---|
+| one series | a time and a value, under any names |
+| one column per series | a time and several numeric columns, as Grafana exports them |
+| one row per series and time | a time, a value, and text such as the pod's name |
+| one row per request | TIMESTAMP, ContextTokens, GeneratedTokens (Azure LLM traces) |
 """
 
 from __future__ import annotations
@@ -17,167 +14,200 @@ import math
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta, timezone
-from typing import BinaryIO, Final
+from itertools import pairwise
+from typing import Final, NamedTuple
 
-from stowplan_autoscaling.inputs.csv_lines import csv_lines
+from stowplan_autoscaling.inputs.amounts import PLAIN_NUMBER, is_missing, parse_amount, period_hours, size_factor
 from stowplan_autoscaling.inputs.errors import InputError, shown
+from stowplan_autoscaling.inputs.table import Table, column_key
 
-TIME_COLUMNS: Final = ("timestamp", "time", "t", "ts")
+from .stamps import is_time, parse_time, stamp_of, times_of
+
+TIME_COLUMNS: Final = ("timestamp", "time", "t", "ts", "datetime", "date")
 VALUE_COLUMNS: Final = ("value", "cpu_usage_actual")
 TOKEN_COLUMNS: Final = ("contexttokens", "generatedtokens")
-
-_NANO: Final = 10**9
-_MILLISECONDS_FROM: Final = 10**11
-"""Larger numbers are milliseconds: as seconds they would be beyond the year 5000."""
+KNOWN_COLUMNS: Final = (*TIME_COLUMNS, *VALUE_COLUMNS, *TOKEN_COLUMNS)
+_SERIES_COLUMNS: Final = frozenset("series metric name pod podname container instance node host service".split())
 
 _LARGEST: Final = 1e15
 """Sums over a year of it still have a fraction."""
 
-_NUMBER: Final = re.compile(r"[0-9]{1,15}(?:\.[0-9]{1,9})?")
-_STAMP: Final = re.compile(
-    r"(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?\s?(Z|[+-]\d\d:?\d\d)?)?"
-)
-_VASIM: Final = re.compile(r"(\d{4})\.(\d\d)\.(\d\d)-(\d\d):(\d\d):(\d\d)(?::(\d{1,9}))?()")
-_VALUE: Final = re.compile(r"[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d{1,3})?")
-_TIME_RULE: Final = 'must be a time such as 2026-01-31T08:00:00Z, "2026-01-31 08:00:00", or a number of seconds'
+_PREFIXES: Final = {"k": 1e3, "K": 1e3, "M": 1e6, "Mil": 1e6, "G": 1e9, "Bil": 1e9, "m": 1e-3}
+_PREFIXED: Final = re.compile(r"(Mil|Bil|[kKMGm])(?: +|$|(?=req|ops|rps|cores?|CPU|/))(.*)")
+_RATE: Final = re.compile(r"(.*?) ?(?:/|\bper )\s*(\w+)")
+_RATE_NAMES: Final = {"rps": 1.0, "qps": 1.0, "rpm": 60.0, "qpm": 60.0}
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Columns:
-    """The positions of the columns that matter, and the names of those that do not."""
-
-    time: int
-    values: tuple[int, ...]
-    names: tuple[str, ...]
-    """The header's names for time and values, for messages."""
-    tokens: bool
-    """One row per request, values are its context and generated tokens."""
-    ignored: tuple[str, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class Row:
-    """One row: its line, its time in nanoseconds (since 1970, or since whatever its seconds count from), its values."""
+class Row(NamedTuple):
+    """One sample: its line, its time in nanoseconds, its values (NaN: missing), and the name of its series."""
 
     line: int
     time: int
     values: tuple[float, ...]
+    series: str = ""
 
 
-def read_rows(stream: BinaryIO, source: str, value_column: str = "") -> tuple[Columns, list[Row]]:
-    """All rows of a file. `value_column` names another column for the value. Raises InputError with file and line."""
-    # Line by line, so that an error in the encoding has its line.
-    lines = csv_lines((line.decode("utf-8") for line in stream), source)
-    first = next(lines, None)
-    if first is None:
-        raise InputError(source, "", "", "the file is empty: a header such as timestamp,value and rows are expected")
-    columns = _columns(first[1], f"{source}: line {first[0]}", value_column)
-    rows = [_row(line, cells, columns, first[1], source) for line, cells in lines]
-    if not rows:
-        raise InputError(source, "", "", "there are no rows after the header")
-    return columns, rows
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Samples:
+    """The rows of a file in its order."""
+
+    rows: list[Row]
+    time_name: str
+    tokens: bool
+    """One row per request, values are its context and generated tokens."""
+    per: float | None
+    """The seconds that a value counts for, if its unit says so."""
 
 
-def _columns(header: Sequence[str], place: str, value_column: str) -> Columns:
-    names = [name.strip().lower() for name in header]
-    twice = [name for name in names if names.count(name) > 1]
-    if twice:
-        raise InputError(place, "", "", f"two columns are called {shown(twice[0])}")
-    time = next((name for name in TIME_COLUMNS if name in names), None)
-    if time is None:
-        expected = ", ".join(TIME_COLUMNS)
-        raise InputError(place, "", "", f"no column for the time: the header must have one of {expected}")
-    tokens = not value_column and set(TOKEN_COLUMNS) <= set(names)
-    wanted = TOKEN_COLUMNS if tokens else (_value_column(names, place, value_column),)
-    used = {time, *wanted}
-    return Columns(
-        time=names.index(time),
-        values=tuple(names.index(name) for name in wanted),
-        names=tuple(header[names.index(name)].strip() for name in (time, *wanted)),
-        tokens=tokens,
-        ignored=tuple(name.strip() for name in header if name.strip().lower() not in used),
-    )
+def read_samples(table: Table, value_column: str = "", *, add: bool = False) -> Samples:
+    """`value_column`: the user's choice. `add`: take all numeric columns if there is none. Raises InputError."""
+    if all(is_time(name) or PLAIN_NUMBER.fullmatch(name) for name in table.header.cells):
+        raise table.error(table.header, None, "the header is missing: add a first line such as timestamp,value")
+    if not table.rows:
+        raise InputError(table.source, "", "", "there are no rows after the header")
+    time = _time_columns(table)
+    tokens = [] if value_column else [found for name in TOKEN_COLUMNS if (found := table.column(name)) is not None]
+    is_tokens = len(tokens) == len(TOKEN_COLUMNS)
+    values = tokens if is_tokens else _value_columns(table, time, value_column, add=add)
+    times, reader = times_of(table, time), _Values(table)
+    columns = [reader.read(column, may_miss=not is_tokens) for column in values]
+    labels = [] if is_tokens else _label_columns(table, [*time, *values], times)
+    names = [" ".join(row.cells[column] for column in labels) for row in table.rows]
+    lines = [row.line for row in table.rows]
+    if is_tokens or len(values) == 1:
+        rows = list(map(Row, lines, times, zip(*columns, strict=True), names))
+    else:
+        rows = [
+            Row(line, moment, (value,), f"{name} {column}")
+            for column, numbers in zip(values, columns, strict=True)
+            for line, moment, value, name in zip(lines, times, numbers, names, strict=True)
+        ]
+    if ignored := table.unused([*time, *values, *labels]):
+        table.notes.append(f"{table.source}: columns that are not needed were ignored: {listed(ignored)}")
+    return Samples(rows=rows, time_name=table.header.cells[time[-1]], tokens=is_tokens, per=reader.per)
 
 
-def _value_column(names: Sequence[str], place: str, wanted: str) -> str:
+def listed(names: Sequence[str]) -> str:
+    """The first few names, for a message."""
+    text = ", ".join(name[:80] for name in names[:8])
+    return f"{text} and {len(names) - 8} more" if len(names) > 8 else text
+
+
+def _time_columns(table: Table) -> list[int]:
+    """The column of the time; before it that of the date, if they are apart."""
+    first = table.rows[0].cells
+    stamps = {index: parts for index, cell in enumerate(first) if (parts := stamp_of(cell))}
+    dates = [index for index, parts in stamps.items() if "year" in parts and not parts["hour"]]
+    clocks = [index for index, parts in stamps.items() if "year" not in parts]
+    named = table.column(*TIME_COLUMNS)
+    if dates and clocks and named in {None, dates[0], clocks[0]}:
+        return [dates[0], clocks[0]]
+    if named is not None:
+        return [named]
+    names = table.header.cells
+    numbers = [index for index, cell in enumerate(first) if names[index] and is_time(cell)]
+    unnamed = [index for index in numbers if column_key(names[index]) not in map(column_key, VALUE_COLUMNS)]
+    found = list(stamps) or [index for index in unnamed if parse_time(first[index]) >= 10**18]
+    if not found and len(numbers) > 1 and unnamed:
+        found = unnamed
+        table.notes.append(f"{table.source}: column {shown(names[found[0]])} was taken as the time since the start")
+    if not found:
+        message = f"no column for the time among {listed(names)}: call it timestamp or time"
+        raise table.error(table.header, None, message)
+    return found[:1]
+
+
+def _value_columns(table: Table, time: Sequence[int], wanted: str, *, add: bool) -> list[int]:
+    names = table.header.cells
+    if (found := table.column(wanted) if wanted else table.column(*VALUE_COLUMNS)) is not None:
+        return [found]
     if wanted:
-        if wanted.strip().lower() not in names:
-            raise InputError(place, "", "", f"no column {shown(wanted)}: there are {', '.join(names)}")
-        return wanted.strip().lower()
-    found = next((name for name in VALUE_COLUMNS if name in names), None)
-    if found is None:
-        expected = "value, CPU_USAGE_ACTUAL, or ContextTokens and GeneratedTokens"
-        raise InputError(place, "", "", f"no column for the value: the header must have {expected}, or name the column")
-    return found
+        raise table.error(table.header, None, f"valueColumn: no column {shown(wanted)}: there are {listed(names)}")
+    others = [index for index, name in enumerate(names) if name and index not in time]
+    numeric = others if len(others) == 1 else [index for index in others if _is_numeric(table, index)]
+    if len(numeric) == 1 or (numeric and add):
+        return numeric
+    if not numeric:
+        raise table.error(table.header, None, f"no column for the value: none of {listed(names)} holds numbers")
+    message = (
+        f"{len(numeric)} columns hold values ({listed([names[index] for index in numeric])}): "
+        "choose one with `valueColumn`, or sum them with `equal: Add`"
+    )
+    raise table.error(table.header, None, message)
 
 
-def _row(line: int, cells: list[str], columns: Columns, header: Sequence[str], source: str) -> Row:
-    place = f"{source}: line {line}"
-    if len(cells) != len(header):
-        raise InputError(place, "", "", f"has {len(cells)} columns, the header has {len(header)}")
+def _is_numeric(table: Table, column: int) -> bool:
+    """By its first cell that has a value."""
+    first = next((row.cells[column] for row in table.rows if not is_missing(row.cells[column])), "")
     try:
-        time = parse_time(cells[columns.time])
-    except ValueError as error:
-        raise InputError(place, "", columns.names[0], str(error)) from None
-    values = []
-    for position, name in zip(columns.values, columns.names[1:], strict=True):
-        try:
-            values.append(parse_value(cells[position]))
-        except ValueError as error:
-            raise InputError(place, "", name, str(error)) from None
-    return Row(line, time, tuple(values))
+        parse_amount(first, table.mark(column) or ".")
+    except ValueError:
+        return False
+    return True
 
 
-def parse_value(text: str) -> float:
-    """A number of at least 0. Raises ValueError that says so."""
-    text = text.strip()
-    if not text:
-        raise ValueError("is empty: must be a number of at least 0")
-    number = float(text) if _VALUE.fullmatch(text) else math.nan
-    if not (math.isfinite(number) and number >= 0):
-        raise ValueError(f"{shown(text)}: must be a number of at least 0")
-    if number > _LARGEST:
-        raise ValueError(f"{shown(text)}: must be at most {_LARGEST:g}")
-    return number
+def _label_columns(table: Table, used: Sequence[int], times: Sequence[int]) -> list[int]:
+    """The columns that tell series apart: by their name, or because rows of one time differ in them."""
+    others = [index for index, name in enumerate(table.header.cells) if name and index not in used]
+    varying = [index for index in others if len({row.cells[index] for row in table.rows}) > 1]
+    found = [index for index in varying if column_key(table.header.cells[index]) in _SERIES_COLUMNS]
+    for index in sorted(varying, key=lambda index: _is_numeric(table, index)):
+        keys = [(time, *(row.cells[each] for each in found)) for time, row in zip(times, table.rows, strict=True)]
+        if len({(key, row.cells[index]) for key, row in zip(keys, table.rows, strict=True)}) > len(set(keys)):
+            found.append(index)
+    return sorted(found)
 
 
-def parse_time(text: str) -> int:
-    """A time stamp in nanoseconds. Raises ValueError that says what a stamp may be."""
-    text = text.strip()
-    if _NUMBER.fullmatch(text):
-        return _seconds(text)
-    match = _STAMP.fullmatch(text) or _VASIM.fullmatch(text)
-    if match is None:
-        raise ValueError(f"{shown(text)}: {_TIME_RULE}")
-    year, month, day, hour, minute, second, fraction, zone = match.groups()
-    try:
-        moment = datetime(
-            int(year), int(month), int(day), int(hour or 0), int(minute or 0), int(second or 0), tzinfo=_zone(zone)
-        )
-    except ValueError as error:
-        raise ValueError(f"{shown(text)}: {error}") from None
-    whole = (moment - datetime(1970, 1, 1, tzinfo=UTC)) // timedelta(seconds=1)
-    return whole * _NANO + int((fraction or "0").ljust(9, "0"))
+class _Values:
+    """Reads columns of values, which must all have the same unit apart from its prefix."""
+
+    def __init__(self, table: Table) -> None:
+        self._table = table
+        self._factors = {"": 1.0}
+        self._unit: tuple[str, float | None] | None = None
+        self.per: float | None = None
+
+    def read(self, column: int, *, may_miss: bool) -> list[float]:
+        """The values of a column; NaN for those that are missing."""
+        table, values = self._table, []
+        for row in table.rows:
+            amount, text = table.amount(row, column), row.cells[column]
+            if amount is None and may_miss:
+                values.append(math.nan)
+                continue
+            if amount is None or not 0 <= amount.value < math.inf:
+                raise table.error(row, column, f"{shown(text)}: must be a number of at least 0")
+            if amount.unit not in self._factors and not self._learn(amount.unit):
+                raise table.error(row, column, f"{shown(text)}: has another unit than the values before it")
+            values.append(amount.value * self._factors[amount.unit])
+            if values[-1] > _LARGEST:
+                raise table.error(row, column, f"{shown(text)}: must be at most {_LARGEST:g}")
+        name = table.header.cells[column]
+        if re.fullmatch(r"[\w:]+_total(\{.*\})?", name) and len(values) > 2 and all(a < b for a, b in pairwise(values)):
+            raise table.error(table.header, column, "is a counter: export its rate() instead")
+        return values
+
+    def _learn(self, unit: str) -> bool:
+        """Notes the factor of a unit; returns whether it measures the same as those before it."""
+        factor, name, per = _unit_of(unit)
+        if name or per:
+            if self._unit is not None and self._unit != (name, per):
+                return False
+            self._unit, self.per = (name, per), per
+        self._factors[unit] = factor
+        if factor != 1 or name == "%":
+            what = f"multiplied by {factor:.10g}" if factor != 1 else "read as plain numbers; `percentOf` sets 100%"
+            self._table.notes.append(f"{self._table.source}: values in {shown(unit)} were {what}")
+        return True
 
 
-def _seconds(text: str) -> int:
-    whole, _, fraction = text.partition(".")
-    nanos = int(whole) * _NANO + int(fraction.ljust(9, "0") or 0)
-    return nanos // 1000 if int(whole) > _MILLISECONDS_FROM else nanos
-
-
-def _zone(text: str | None) -> timezone:
-    if not text or text == "Z":
-        return UTC
-    minutes = int(text[1:3]) * 60 + int(text[-2:])
-    return timezone(timedelta(minutes=-minutes if text[0] == "-" else minutes))
-
-
-def time_text(nanos: int) -> str:
-    """A time stamp for messages: as a date where it is one, else in seconds."""
-    if nanos < 10**8 * _NANO:  # before 1973: seconds that somebody counted from 0
-        return f"{nanos / _NANO:g}"
-    whole, rest = divmod(nanos, _NANO)
-    text = (datetime(1970, 1, 1, tzinfo=UTC) + timedelta(seconds=whole)).strftime("%Y-%m-%d %H:%M:%S")
-    return f"{text}.{rest:09d}".rstrip("0") if rest else text
+def _unit_of(unit: str) -> tuple[float, str, float | None]:
+    """The factor of a unit's prefix, what it counts, and in how many seconds: `K req/min` is (1000, "req", 60)."""
+    per: float | None = None
+    if (rate := _RATE.fullmatch(unit)) and (hours := period_hours("min" if rate[2] == "m" else rate[2])):
+        unit, per = rate[1], float(round(hours * 3600))
+    if size := size_factor(unit):
+        return float(size), "bytes", per
+    prefixed = _PREFIXED.fullmatch(unit)
+    factor, name = (_PREFIXES[prefixed[1]], prefixed[2].lower()) if prefixed else (1.0, unit.lower())
+    return factor, name, per or _RATE_NAMES.get(name)

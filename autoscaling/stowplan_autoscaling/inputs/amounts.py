@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import re
 import unicodedata
+from collections.abc import Mapping
 from typing import Final, Literal, NamedTuple
 
 from .errors import shown
 
 DecimalMark = Literal["", ".", ","]
 """The empty string: not known."""
+
+DECIMAL_MARKS: Final[Mapping[str, DecimalMark]] = {"Auto": "", "Point": ".", "Comma": ","}
+"""By the value of a `decimalMark` setting."""
 
 HOURS_PER_MONTH: Final = 730
 """8,760 hours a year divided by twelve, as price lists count."""

@@ -38,6 +38,12 @@ def to_utf8(data: bytes, source: str) -> bytes:
     return data.removeprefix(codecs.BOM_UTF8)
 
 
+def refuse_spreadsheet(start: bytes, source: str) -> None:
+    """Raises InputError for a file that starts like .xlsx, .ods or .xls."""
+    if start.startswith((b"PK\x03\x04", b"\xd0\xcf\x11\xe0")):
+        raise InputError(source, "", "", "is a spreadsheet or a zip archive: export the sheet as CSV")
+
+
 def broken_encoding(source: str, error: UnicodeDecodeError) -> InputError:
     """The error for a file that starts as UTF-16 or UTF-32 and does not continue so."""
     name = error.encoding[:6].upper()

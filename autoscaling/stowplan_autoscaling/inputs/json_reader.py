@@ -1,7 +1,8 @@
 """Reads JSON: small files at once, large ones as a stream.
 
-Up to `WHOLE_BYTES` a file is read into memory and each item is later decoded straight into its type. Beyond that ijson
-walks through the `items` of the list, so that memory holds one item at a time beside what the earlier ones became.
+Up to `WHOLE_BYTES` a file is read into memory and each item is later decoded straight into its type. It may hold
+several documents, as `kubectl cluster-info dump` and appended outputs do. Beyond that size ijson walks through the
+`items` of the list, so that memory holds one item at a time beside what the earlier ones became.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ import msgspec
 import numpy as np
 
 from .errors import InputError
-from .yaml_reader import check_utf8
+from .yaml_reader import check_utf8, read_yaml
 
 WHOLE_BYTES: Final = 128 * 1024 * 1024
 """Files up to this size are decoded at once: ten times as fast, and the memory is bounded."""
@@ -25,6 +26,9 @@ MAX_DEPTH: Final = 500
 
 _CHUNK: Final = 64 * 1024
 _LIST_KIND: Final = re.compile(rb'"kind"\s*:\s*"([A-Za-z]+)List"')
+_TRAILING: Final = re.compile(r"trailing characters \(byte (\d+)\)")
+_LOGS_START: Final = b"\n==== START logs for container "
+_LOGS_END: Final = re.compile(rb"==== END logs for container [^\n]*")
 
 
 class _ListHead(msgspec.Struct, rename="camel"):
@@ -49,23 +53,79 @@ def read_json(stream: BinaryIO, source: str) -> Iterator[Item]:
 
 
 def _read_whole(data: bytes, source: str) -> Iterator[Item]:
-    is_array = data.lstrip()[:1] == b"["
     try:
-        if is_array:
-            items, kind, version = msgspec.json.decode(data, type=list[msgspec.Raw]), "", ""
+        documents = [_items(data, source)]
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+        try:
+            documents = [_items(bytes(each), source) for each in json_documents(without_logs(data), source)]
+        except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
+            raise malformed(error, data, source) from None
+    number = 0
+    for kind, version, items in documents:
+        if isinstance(items, list):
+            for raw in items:
+                number += 1
+                yield number, kind, version, raw
         else:
-            head = msgspec.json.decode(data, type=_ListHead)
-            if head.items is None or not (head.kind or "").endswith("List"):
-                yield 0, "", "", msgspec.Raw(data)
-                return
-            items = head.items
-            kind, version = _implied(head.kind or "", head.api_version or "")
+            number += len(documents) > 1
+            yield number, kind, version, items
+
+
+def _items(data: bytes, source: str) -> tuple[str, str, list[msgspec.Raw] | msgspec.Raw]:
+    """The kind and apiVersion that a document implies, and its items or itself."""
+    try:
+        if data.lstrip()[:1] == b"[":
+            return "", "", msgspec.json.decode(data, type=list[msgspec.Raw])
+        head = msgspec.json.decode(data, type=_ListHead)
     except msgspec.ValidationError as error:
         raise InputError(source, "", "", f"not a list of Kubernetes objects: {error}") from None
-    except (msgspec.DecodeError, RecursionError) as error:
-        raise malformed(error, data, source) from None
-    for number, raw in enumerate(items, start=1):
-        yield number, kind, version, raw
+    if head.items is None or not (head.kind or "").endswith("List"):
+        return "", "", msgspec.Raw(data)
+    return *_implied(head.kind or "", head.api_version or ""), head.items
+
+
+def json_documents(data: bytes, source: str) -> list[msgspec.Raw]:
+    """The JSON documents that follow one another in a text. Raises InputError."""
+    view, start, found = memoryview(data), 0, []
+    while True:
+        try:
+            found.append(msgspec.json.decode(view[start:], type=msgspec.Raw))
+        except (msgspec.DecodeError, RecursionError) as error:
+            trailing = _TRAILING.search(str(error))
+            end = start + int(trailing[1]) - 1 if trailing else start
+            if trailing is None or data[end] not in b"{[":
+                raise malformed(error, data, source, start) from None
+            found.append(msgspec.Raw(view[start:end]))
+            start = end
+        else:
+            return found
+
+
+def plain_documents(data: bytes, source: str) -> list[tuple[str, Any]]:
+    """(place, value) of the documents of a small YAML or JSON text. Raises InputError."""
+    try:
+        documents = [(each.number, each.value) for each in read_yaml(data, source)]
+    except InputError as error:
+        if not data.lstrip().startswith(b"{"):
+            raise
+        try:  # several JSON documents, or JSON indented with tabs
+            raws = json_documents(data, source)
+        except InputError:
+            raise error from None
+        flat = (bytes(raw).replace(b"\t", b" ") for raw in raws)
+        documents = [(number, each.value) for number, text in enumerate(flat, 1) for each in read_yaml(text, source)]
+    return [(f"{source}: document {number}" if len(documents) > 1 else source, value) for number, value in documents]
+
+
+def without_logs(data: bytes) -> bytes:
+    """Without the container logs that `kubectl cluster-info dump` prints between its lists. Line numbers stay."""
+    parts, done = [], 0
+    while (start := data.find(_LOGS_START, done)) >= 0:
+        found = _LOGS_END.search(data, start)
+        end = found.end() if found else len(data)
+        parts += [data[done:start], b"\n" * data.count(b"\n", start, end)]
+        done = end
+    return b"".join([*parts, data[done:]]) if parts else data
 
 
 def _implied(list_kind: str, version: str) -> tuple[str, str]:
@@ -74,11 +134,11 @@ def _implied(list_kind: str, version: str) -> tuple[str, str]:
     return (kind, version) if kind else ("", "")
 
 
-def malformed(error: Exception, data: bytes, source: str) -> InputError:
-    """An InputError with line and column for an error of msgspec's decoder."""
+def malformed(error: Exception, data: bytes, source: str, start: int = 0) -> InputError:
+    """An InputError with line and column for an error of msgspec's decoder, which began at byte `start`."""
     if isinstance(error, RecursionError):
         return InputError(source, "", "", f"nested too deeply: at most {MAX_DEPTH} levels are allowed")
-    if "UTF-8" in str(error):
+    if "UTF-8" in str(error).upper():
         try:
             check_utf8(data, source)
         except InputError as exact:
@@ -87,7 +147,7 @@ def malformed(error: Exception, data: bytes, source: str) -> InputError:
     found = re.search(r" ?\(byte (\d+)\)", text)
     if found is None:
         return InputError(source, "", "", f"not valid JSON: {text}")
-    position = int(found[1])
+    position = start + int(found[1])
     line = data.count(b"\n", 0, position) + 1
     column = position - data.rfind(b"\n", 0, position)
     return InputError(source, "", "", f"not valid JSON (line {line}, column {column}): {text[: found.start()]}")
@@ -107,6 +167,12 @@ def _read_stream(head: bytes, rest: BinaryIO, source: str) -> Iterator[Item]:
             yield number, kind, "", value
     except ijson.JSONError as error:
         text = str(error).removeprefix("b'").split("\\n")[0].splitlines()[0]
+        if "trailing garbage" in text or "Additional data" in text:
+            message = (
+                f"has more text after its list: above {WHOLE_BYTES >> 20} MiB, put each JSON document in a file of its "
+                "own (kubectl cluster-info dump --output-directory)"
+            )
+            raise InputError(source, "", "", message) from None
         if "UTF8" in text:
             raise InputError(source, "", "", f"not UTF-8 text after item {number}: input must be UTF-8") from None
         raise InputError(source, "", "", f"not valid JSON after item {number}: {text}") from None

@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Any, BinaryIO
-
-import msgspec
+from typing import BinaryIO
 
 from .collect import ClusterInput, Collector, Place
+from .documents import read_documents
 from .errors import FieldError, InputError
-from .json_reader import WHOLE_BYTES, read_json
+from .json_reader import WHOLE_BYTES
 from .openb import read_openb
 from .sources import Format, Opened, Progress, find_files, open_source, size_of
-from .yaml_reader import read_yaml
 
 _REPORT_EVERY = 1000
 
@@ -37,36 +35,25 @@ def load_cluster(
     collector = Collector()
     for name in files:
         with open_source(name, max_bytes=max_input_bytes, stdin=stdin, progress=meter) as opened:
-            _READERS[opened.format](opened, collector, meter)
+            if opened.format is Format.CSV and name in sources:
+                _load_csv(opened, collector, meter)
+            else:
+                _load_objects(opened, collector, meter, is_named=name in sources)
         meter.at(1.0)
     return collector.build(sources[0] if len(sources) == 1 else "input")
 
 
-def _load_yaml(opened: Opened, collector: Collector, meter: Progress) -> None:
-    data = opened.stream.read()
-    if (value := _json_in_yaml(data)) is not None:
-        collector.add(value, Place(opened.name, "document", 1))
-        return
-    for document in read_yaml(data, opened.name):
-        collector.add(document.value, Place(opened.name, "document", document.number))
-        meter.at((1 + document.end) / 2)
-
-
-def _json_in_yaml(data: bytes) -> Any:
-    """The value of a file that is named YAML and holds JSON, else None. YAML reads almost all JSON too, but slowly."""
-    if not data.lstrip().startswith(b"{"):
-        return None
-    try:
-        return msgspec.json.decode(data)
-    except (msgspec.DecodeError, RecursionError):
-        return None
-
-
-def _load_json(opened: Opened, collector: Collector, meter: Progress) -> None:
-    if meter.size > WHOLE_BYTES:
+def _load_objects(opened: Opened, collector: Collector, meter: Progress, *, is_named: bool) -> None:
+    if opened.format is Format.JSON and meter.size > WHOLE_BYTES:
         meter.reading = 1.0  # what is read is made into objects at once
-    for number, kind, version, value in read_json(opened.stream, opened.name):
-        collector.add(value, Place(opened.name, "item", number) if number else Place(opened.name), kind, version)
+    for document in read_documents(
+        opened.stream,
+        opened.name,
+        opened.format,
+        skip=None if is_named else collector.warn,
+        progress=lambda done: meter.at((1 + done) / 2),
+    ):
+        collector.add(*document)
 
 
 def _load_csv(opened: Opened, collector: Collector, meter: Progress) -> None:
@@ -79,10 +66,3 @@ def _load_csv(opened: Opened, collector: Collector, meter: Progress) -> None:
             raise InputError.of(str(place), f"{kind} {obj.metadata.name}", error) from None
         if count % _REPORT_EVERY == 0:
             meter.at(0.5)
-
-
-_READERS: dict[Format, Callable[[Opened, Collector, Progress], None]] = {
-    Format.YAML: _load_yaml,
-    Format.JSON: _load_json,
-    Format.CSV: _load_csv,
-}

@@ -10,8 +10,8 @@ The format and the inflation follow hkust-adsl/kubernetes-scheduler-simulator (F
 
 from __future__ import annotations
 
-import io
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import BinaryIO, Final, TypeVar
 
 import numpy as np
@@ -35,8 +35,8 @@ from stowplan_scheduler.objects import (
 )
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
-from .csv_lines import csv_lines
 from .errors import InputError, shown
+from .table import Table, column_key, read_table
 
 GPU_RESOURCE: Final = "stowplan.io/gpu-milli"
 MODEL_LABEL: Final = "stowplan.io/gpu-model"
@@ -52,6 +52,8 @@ POD_COLUMNS: Final = ("name", "cpu_milli", "memory_mib", "num_gpu", "gpu_milli")
 _OPTIONAL_POD_COLUMNS: Final = ("gpu_spec", "qos", "pod_phase", "creation_time", "deletion_time", "scheduled_time")
 _MOST: Final = 10**12
 """Beyond any machine, and within the scheduler's integers."""
+_WHOLE: Final = re.compile(r"(?:[0-9]+|[1-9][0-9]{0,2}(?:[,.'\s][0-9]{3})+)(?:[.,]0{1,2})?")
+"""A whole number as a spreadsheet or pandas may write it: 64,000 or 2.0."""
 
 Row = Mapping[str, str]
 Warn = Callable[[str], None]
@@ -63,39 +65,36 @@ def read_openb(stream: BinaryIO, source: str, warn: Warn) -> Iterator[tuple[int,
 
     Raises InputError with file and line.
     """
-    rows = csv_lines(io.TextIOWrapper(stream, encoding="utf-8-sig", newline=""), source)
-    _, header = next(rows, (1, []))
-    header = [name.strip() for name in header]
+    known = {column_key(name): name for name in (*NODE_COLUMNS, *POD_COLUMNS, *_OPTIONAL_POD_COLUMNS)}
+    table = read_table(stream, source, known, example=",".join(NODE_COLUMNS))
+    header = [known.get(column_key(name), name) for name in table.header.cells]
+    for note in table.notes:
+        warn(note)
     if set(NODE_COLUMNS) <= set(header):
         _warn_unknown(header, NODE_COLUMNS, source, warn)
-        yield from _each(rows, header, source, _node)
+        yield from _each(table, header, _node)
     elif set(POD_COLUMNS) <= set(header):
         _warn_unknown(header, (*POD_COLUMNS, *_OPTIONAL_POD_COLUMNS), source, warn)
         # The lists are not in order of time. Pods of one instant keep their order in the file.
         made = _PodMaker().make
-        pods = list(_each(rows, header, source, lambda row: (_integer(row, "creation_time", default=0), made(row))))
+        pods = list(_each(table, header, lambda row: (_integer(row, "creation_time", default=0), made(row))))
         for line, (_, pod) in sorted(pods, key=lambda entry: entry[1][0]):
             yield line, pod
     else:
         columns = f"{','.join(NODE_COLUMNS)} (nodes) or {','.join(POD_COLUMNS)} (pods)"
-        raise InputError(f"{source}: line 1", "", "", f"not an OpenB list: the header must have the columns {columns}")
+        raise table.error(table.header, None, f"not an OpenB list: the header must have the columns {columns}")
 
 
-def _each(
-    rows: Iterable[tuple[int, list[str]]], header: list[str], source: str, make: Callable[[Row], _T]
-) -> Iterator[tuple[int, _T]]:
-    for line, row in rows:
-        if len(row) != len(header):
-            message = f"has {len(row)} columns, the header has {len(header)}"
-            raise InputError(f"{source}: line {line}", "", "", message)
+def _each(table: Table, header: list[str], make: Callable[[Row], _T]) -> Iterator[tuple[int, _T]]:
+    for line, cells in table.rows:
         try:
-            yield line, make(dict(zip(header, row, strict=True)))
+            yield line, make(dict(zip(header, cells, strict=True)))
         except _CellError as error:
-            raise InputError(f"{source}: line {line}", "", error.column, str(error)) from None
+            raise InputError(f"{table.source}: line {line}", "", error.column, str(error)) from None
 
 
 def _warn_unknown(header: list[str], known: Sequence[str], source: str, warn: Warn) -> None:
-    if unknown := [name for name in header if name not in known]:
+    if unknown := [name for name in header if name and name not in known]:
         warn(f"{source}: columns that are not known were ignored: {', '.join(unknown)}")
 
 
@@ -108,7 +107,9 @@ class _CellError(ValueError):
 
 
 def _integer(row: Row, column: str, *, default: int | None = None, most: int = _MOST) -> int:
-    text = row.get(column, "").strip()
+    text = row.get(column, "")
+    if not text.isdigit() and _WHOLE.fullmatch(text):
+        text = re.sub(r"[.,]0{1,2}$|\D", "", text)
     if not text and default is not None:
         return default
     if not (text.isascii() and text.isdigit() and len(text) < 20 and int(text) <= most):

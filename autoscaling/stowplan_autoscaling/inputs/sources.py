@@ -1,11 +1,14 @@
 """Finds and opens the files behind CLUSTER arguments: files, folders, `-` for standard input; plain or gzip.
 
+UTF-16 and UTF-32 are converted to UTF-8 on the way.
+
 What a file holds is recognised by its first bytes: JSON starts with a bracket, OpenB lists with their header;
 everything else is YAML. The names `.yaml`, `.yml` and `.csv` settle it beforehand.
 """
 
 from __future__ import annotations
 
+import codecs
 import gzip
 import io
 import os
@@ -19,6 +22,7 @@ from enum import Enum
 from pathlib import Path
 from typing import BinaryIO, Final, cast
 
+from .encoding import broken_encoding, refuse_spreadsheet, wide_encoding
 from .errors import InputError
 
 STDIN: Final = "-"
@@ -113,7 +117,7 @@ def _files_in(folder: str) -> list[str]:
 
 def _is_manifest(name: str) -> bool:
     """OpenB lists are not picked up: their folder holds several that exclude each other."""
-    return name.removesuffix(".gz").endswith(MANIFEST_SUFFIXES) and not name.startswith(".")
+    return name.lower().removesuffix(".gz").endswith(MANIFEST_SUFFIXES) and not name.startswith(".")
 
 
 def _refuse(error: OSError) -> None:
@@ -183,13 +187,16 @@ def _decompressed(stream: io.BufferedReader, name: str) -> io.BufferedReader:
 
 
 def _opened(stream: io.BufferedReader, name: str, max_bytes: int | None) -> Opened:
+    if codec := wide_encoding(stream.peek(_PEEK)):
+        stream = io.BufferedReader(_Transcoded(stream, name, codec), _BUFFER)
     start = stream.peek(_PEEK)[:_PEEK]
     if start.startswith(_BYTE_ORDER_MARK):
         stream.read(len(_BYTE_ORDER_MARK))
         start = start.removeprefix(_BYTE_ORDER_MARK)
+    refuse_spreadsheet(start, name)
     if b"\0" in start:
-        raise InputError(name, "", "", "is a binary file: YAML, JSON, or OpenB CSV in UTF-8 is expected")
-    kind = _format(start, name.removesuffix(".gz"))
+        raise InputError(name, "", "", "is a binary file: YAML, JSON or CSV text is expected")
+    kind = _format(start, name.lower().removesuffix(".gz"))
     limit = _max_input.get() or (_LIMITS[kind] if max_bytes is None else max_bytes)
     bounded = io.BufferedReader(_Bounded(stream, name, kind, limit), _BUFFER)
     return Opened(name=name, format=kind, stream=cast("BinaryIO", bounded))
@@ -198,13 +205,14 @@ def _opened(stream: io.BufferedReader, name: str, max_bytes: int | None) -> Open
 def _format(start: bytes, name: str) -> Format:
     if name.endswith((".yaml", ".yml")):
         return Format.YAML
-    if name.endswith(".csv"):
+    if name.endswith((".csv", ".tsv")):
         return Format.CSV
     text = start.lstrip()
     if text.startswith((b"{", b"[")):
         return Format.JSON
     first_line = text.partition(b"\n")[0]
-    return Format.CSV if b"," in first_line and b":" not in first_line and b"#" not in first_line else Format.YAML
+    is_separated = any(separator in first_line for separator in b",;\t")
+    return Format.CSV if is_separated and b":" not in first_line and b"#" not in first_line else Format.YAML
 
 
 class _Filter(io.RawIOBase):
@@ -253,6 +261,27 @@ class _Gunzipped(_Filter):
             return self._file.read(size)
         except (OSError, EOFError, zlib.error) as error:
             raise InputError(self._name, "", "", f"is not valid gzip: {error}") from None
+
+
+class _Transcoded(_Filter):
+    """Converts UTF-16 or UTF-32 to UTF-8."""
+
+    def __init__(self, stream: io.BufferedReader, name: str, codec: str) -> None:
+        self._stream = stream
+        self._name = name
+        self._decoder = codecs.getincrementaldecoder(codec)()
+        self._ready = io.BytesIO()
+
+    def _next(self, size: int) -> bytes:
+        while not (data := self._ready.read(size)):
+            wide = self._stream.read(_BUFFER)
+            try:
+                self._ready = io.BytesIO(self._decoder.decode(wide, final=not wide).encode())
+            except UnicodeDecodeError as error:
+                raise broken_encoding(self._name, error) from None
+            if not wide:
+                break
+        return data
 
 
 class _Bounded(_Filter):

@@ -25,7 +25,7 @@ from .amounts import (
     parse_amount,
     split_currency,
 )
-from .encoding import to_utf8
+from .encoding import refuse_spreadsheet, to_utf8
 from .errors import InputError, shown
 
 _SEPARATORS: Final = "\t;|,"
@@ -68,6 +68,8 @@ class Table:
     """The decimal mark that the user chose."""
     setting: str = ""
     """The name of the setting for `decimal`, for messages."""
+    step: str = "line"
+    """What `Row.line` counts."""
     _marks: dict[int, DecimalMark] = field(default_factory=dict)
 
     def column(self, *names: str) -> int | None:
@@ -123,7 +125,7 @@ class Table:
 
     def error(self, row: Row, column: int | None, message: str) -> InputError:
         """An error that names the file, the line and the column."""
-        return InputError(f"{self.source}: line {row.line}", "", self.text(self.header, column), message)
+        return InputError(f"{self.source}: {self.step} {row.line}", "", self.text(self.header, column), message)
 
     def unused(self, used: Collection[int | None]) -> tuple[str, ...]:
         """The names of the other columns."""
@@ -169,8 +171,7 @@ def read_table(
 
 def _decoded(data: bytes, source: str) -> tuple[str, bool]:
     """The text, and whether it was read as Windows-1252, which Excel writes unless told otherwise."""
-    if data.startswith((b"PK\x03\x04", b"\xd0\xcf\x11\xe0")):
-        raise InputError(source, "", "", "is a spreadsheet or a zip archive: export the sheet as CSV")
+    refuse_spreadsheet(data, source)
     data = to_utf8(data, source)
     try:
         return data.decode(), False

@@ -39,6 +39,13 @@ _FLOAT: Final = re.compile(r"[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0
 _SPECIAL_FLOATS: Final = {
     sign + dot: float(sign + dot[1:].lower()) for sign in ("", "+", "-") for dot in (".inf", ".Inf", ".INF")
 } | dict.fromkeys((".nan", ".NaN", ".NAN"), float("nan"))
+_TEMPLATE: Final = "this looks like a template: render it first, as with helm template"
+_HINTS: Final = (
+    (r"\{\{", _TEMPLATE),
+    (r"^```", "remove the Markdown code fence"),
+    (r"^ *\t", "indent with spaces, not tabs"),
+    ("\N{NO-BREAK SPACE}", "the line has a no-break space: replace it with a plain one"),
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -82,7 +89,7 @@ def read_yaml(data: bytes, source: str) -> Iterator[YamlDocument]:
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark or error.context_mark
         where = f" (line {mark.line + 1}, column {mark.column + 1})" if mark else ""
-        raise InputError(source, "", "", f"not valid YAML{where}: {_problem(error)}") from None
+        raise InputError(source, "", "", f"not valid YAML{where}: {_problem(error)}{_hint(data, mark)}") from None
     except yaml.YAMLError as error:  # a character that YAML does not allow: libyaml gives its position only
         raise InputError(source, "", "", f"not valid YAML: {str(error).splitlines()[0]}") from None
     finally:
@@ -132,6 +139,13 @@ def _integer(plain: str) -> int:
 
 def _problem(error: yaml.MarkedYAMLError) -> str:
     return " ".join(part.replace("\n", " ") for part in (error.context, error.problem) if part)
+
+
+def _hint(data: bytes, mark: Any) -> str:
+    """The likely cause of an error, from the text of its line."""
+    lines = data.splitlines()
+    line = lines[mark.line].decode() if mark is not None and mark.line < len(lines) else ""
+    return next((f"; {hint}" for pattern, hint in _HINTS if re.search(pattern, line)), "")
 
 
 class _Composer:
@@ -199,7 +213,8 @@ class _Composer:
         if event.anchor is not None:
             self._anchors[event.anchor] = (_OPEN, 0)
         if stack and stack[-1].key is None and isinstance(stack[-1].container, dict):
-            raise self._error(event, number, "a key must be a string, not a mapping or a list")
+            hint = f"; {_TEMPLATE}" if is_mapping and event.flow_style and not stack[-1].container else ""
+            raise self._error(event, number, f"a key must be a string, not a mapping or a list{hint}")
         stack.append(_Frame({} if is_mapping else [], event.start_mark.line + 1, event.anchor))
 
     def _close(self, frame: _Frame) -> Any:
@@ -244,7 +259,8 @@ class _Composer:
             text = getattr(event, "value", "")
             raise self._error(event, 0, f"the key {text} must be a string, YAML reads {shown(value)}: quote it")
         if value in container:
-            raise self._error(event, 0, f"the key {shown(value)} occurs twice")
+            hint = ": is --- missing between two objects?" if value == "apiVersion" else ""
+            raise self._error(event, 0, f"the key {shown(value)} occurs twice{hint}")
         return value
 
     def _is_merge(self, value: Any, event: Any) -> bool:

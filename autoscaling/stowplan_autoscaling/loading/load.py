@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING, Any
 
 from pydantic import ValidationError
 
+from stowplan_autoscaling.inputs.amounts import DECIMAL_MARKS
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
+from stowplan_autoscaling.inputs.scheduler_files import configuration_text, upgraded
 from stowplan_autoscaling.inputs.sources import Format
 from stowplan_autoscaling.inputs.yaml_reader import read_yaml
 from stowplan_autoscaling.loading.checks.api_fields import check_fields
@@ -270,7 +272,9 @@ def _loaded(
         spec, base, manifests.objects, manifests.settings, may_select=True
     )
     simulation = simulation.model_copy(update={"spec": spec})
-    scheduler, more = with_running_profiles(_scheduler(spec, files, third_party), spec, manifests.settings, third_party)
+    scheduler, more = with_running_profiles(
+        _scheduler(spec, files, third_party, warnings), spec, manifests.settings, third_party
+    )
     warnings += [*notes, *more]
     clock = Clock(duration=spec.duration, start=spec.start, streams=Streams(spec.seed), files=files)
     warnings += [
@@ -346,13 +350,15 @@ def _prices(spec: SimulationSpec, files: Files) -> PriceBook:
         return PriceBook(currency=spec.prices.currency or DEFAULT_CURRENCY, rows={})
     try:
         path = files.path(spec.prices.file)
-        return read_price_book(BytesIO(files.read(path)[0]), path, spec.prices.currency)
+        return read_price_book(
+            BytesIO(files.read(path)[0]), path, spec.prices.currency, decimal=DECIMAL_MARKS[spec.prices.decimal_mark]
+        )
     except InputError as error:
         raise FieldError("spec.prices.file", str(error)) from None
 
 
 def _scheduler(
-    spec: SimulationSpec, files: Files, third_party: Mapping[str, PluginFactory]
+    spec: SimulationSpec, files: Files, third_party: Mapping[str, PluginFactory], warnings: list[str]
 ) -> KubeSchedulerConfiguration:
     from stowplan_scheduler.profiles import plugin_traits
 
@@ -364,9 +370,12 @@ def _scheduler(
     path = files.path(profiles.file) if profiles.file else ""
     try:
         if not path:
-            config = load_configuration(profiles.configuration, extra_plugins=traits)
+            value, notes = (None, []) if profiles.configuration is None else upgraded(profiles.configuration)
+            config = load_configuration(value, extra_plugins=traits)
         else:
-            config = load_configuration_text(files.read(path)[0].decode("utf-8-sig"), extra_plugins=traits)
+            text, notes = configuration_text(files.read(path)[0].decode("utf-8-sig"), path)
+            config = load_configuration_text(text, extra_plugins=traits)
+        warnings.extend(f"{where}: {note}" for note in notes)
     except InputError as error:
         raise FieldError(where, str(error)) from None
     except UnicodeDecodeError:

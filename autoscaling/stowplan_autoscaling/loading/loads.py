@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -23,6 +24,7 @@ from stowplan_autoscaling.demand.series import (
 )
 from stowplan_autoscaling.demand.series import Series as Curve
 from stowplan_autoscaling.demand.simkube import Trace, object_key, read_trace
+from stowplan_autoscaling.inputs.amounts import DECIMAL_MARKS
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.spec.demand import CsvSeries, Demand, Diurnal, Ramp, Series, Steps
 from stowplan_autoscaling.spec.errors import some_of
@@ -135,7 +137,7 @@ def _curve(series: Series, clock: Clock, name: str, field: str) -> tuple[Curve, 
     factor = series.scale / (series.per / _NANO)
     notes: tuple[str, ...] = ()
     if series.csv is not None:
-        curve, notes = _recorded(series.csv, factor, clock, f"{field}.csv")
+        curve, notes = _recorded(series.csv, series, clock, f"{field}.csv")
     else:
         curve = _shape(series, clock, name, field).scaled(factor)
     spikes: list[Curve] = []
@@ -154,7 +156,7 @@ def _shape(series: Series, clock: Clock, name: str, field: str) -> Piecewise:
     if series.ramp is not None:
         return _ramp(series.ramp)
     if series.diurnal is not None:
-        with _At(f"{field}.diurnal"):
+        with _At(f"{field}.diurnal", {"resolution": "noiseStep"}):
             return _diurnal(series.diurnal, clock, name)
     raise FieldError(field, "must have a shape")
 
@@ -187,11 +189,12 @@ def _diurnal(shape: Diurnal, clock: Clock, name: str) -> Piecewise:
     )
 
 
-def _recorded(csv: CsvSeries, factor: float, clock: Clock, field: str) -> tuple[Curve, tuple[str, ...]]:
+def _recorded(csv: CsvSeries, series: Series, clock: Clock, field: str) -> tuple[Curve, tuple[str, ...]]:
     path = clock.files.path(csv.file)
     options = ReadOptions(
         value=csv.value_column,
-        scale=factor,
+        scale=series.scale,
+        per=series.per / _NANO,
         percent_of=csv.percent_of,
         interpolation="linear" if csv.interpolate else "hold",
         start=csv.begin / _NANO,
@@ -203,6 +206,8 @@ def _recorded(csv: CsvSeries, factor: float, clock: Clock, field: str) -> tuple[
         bin=csv.bin / _NANO,
         context_cost=csv.context_cost,
         generated_cost=csv.generated_cost,
+        decimal=DECIMAL_MARKS[csv.decimal_mark],
+        last_of_any="equal" in csv.model_fields_set,
     )
     try:
         clock.files.note(path)
@@ -216,9 +221,10 @@ def _recorded(csv: CsvSeries, factor: float, clock: Clock, field: str) -> tuple[
 
 
 class _At:
-    """Puts the path of a part before the field of a FieldError."""
+    """Puts the path of a part before the field of a FieldError. `names`: the spec's name for an argument."""
 
-    def __init__(self, field: str) -> None:
+    def __init__(self, field: str, names: Mapping[str, str] | None = None) -> None:
+        self._names = names or {}
         self._field = field
 
     def __enter__(self) -> None:
@@ -226,5 +232,5 @@ class _At:
 
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         if isinstance(error, FieldError):
-            path = f"{self._field}.{error.field}" if error.field else self._field
+            path = f"{self._field}.{self._names.get(error.field, error.field)}" if error.field else self._field
             raise FieldError(path, error.message) from None

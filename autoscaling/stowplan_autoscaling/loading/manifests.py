@@ -10,15 +10,15 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from hashlib import file_digest, sha256
+from io import BytesIO
 from pathlib import Path
 from typing import Any, Final
 
 from stowplan_autoscaling.inputs.collect import Collector, Place
-from stowplan_autoscaling.inputs.decode import KINDS, plain
+from stowplan_autoscaling.inputs.decode import KINDS
+from stowplan_autoscaling.inputs.documents import plain_object, read_documents
 from stowplan_autoscaling.inputs.errors import InputError, shown
-from stowplan_autoscaling.inputs.json_reader import read_json
 from stowplan_autoscaling.inputs.sources import Format, Progress, find_files, open_source
-from stowplan_autoscaling.inputs.yaml_reader import read_yaml
 from stowplan_scheduler.objects import DEFAULT_NAMESPACE
 
 from .cluster_settings import ClusterSettings
@@ -125,6 +125,7 @@ class Manifests:
         self._checker = Collector()
         self._seen: dict[tuple[str, str], Manifest] = {}
         self._ignored: Counter[str] = Counter()
+        self._skipped: list[str] = []
         self.objects: list[Manifest] = []
         self.settings = ClusterSettings()
 
@@ -146,22 +147,13 @@ class Manifests:
 
     def add_files(self, names: Iterable[str], field: str) -> None:
         """Objects of files. Raises InputError."""
+        names = list(names)
+        named = {self._files.path(name) for name in names}
         for path in self._files.expand(names, field, self._source):
-            for value, place, kind, version in self._values(path):
-                self._add(value, str(place), place, kind, version)
-
-    def _values(self, path: str) -> Iterator[tuple[Any, Place, str, str]]:
-        data, form = self._files.read(path)
-        if form is Format.JSON:
-            from io import BytesIO
-
-            for number, kind, version, value in read_json(BytesIO(data), path):
-                yield plain(value), Place(path, "item", number) if number else Place(path), kind, version
-            return
-        if form is Format.CSV:
-            raise InputError(path, "", "", "is a CSV file: Kubernetes objects in YAML or JSON are expected")
-        for document in read_yaml(data, path):
-            yield document.value, Place(path, "document", document.number), "", ""
+            data, form = self._files.read(path)
+            skip = None if path in named else self._skipped.append
+            for value, place, kind, version in read_documents(BytesIO(data), path, form, skip=skip):
+                self._add(plain_object(value, place), str(place), place, kind, version)
 
     def _add(self, value: Any, where: str, place: Place, kind: str = "", version: str = "") -> None:
         if not isinstance(value, dict):
@@ -196,6 +188,7 @@ class Manifests:
 
     def warnings(self) -> Iterator[str]:
         """What was left out."""
+        yield from self._skipped
         yield from self.settings.warnings()
         if self._ignored:
             listed = ", ".join(f"{kind} ({count})" for kind, count in sorted(self._ignored.items()))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, Literal
 
 from pydantic import AfterValidator, BeforeValidator, WithJsonSchema, model_validator
 
@@ -11,7 +11,7 @@ from stowplan_autoscaling.inputs.errors import shown
 from stowplan_autoscaling.prices.book import CURRENCY_RULE, LONGEST_CURRENCY, is_currency
 from stowplan_scheduler.quantity import NANOS, QuantityError, parse_quantity
 
-from .base import NAME_PATTERN, FreeForm, FromList, ObjectRef, Part, needed, option, parts
+from .base import NAME_PATTERN, FreeForm, FromList, GrownPart, ObjectRef, Part, needed, option, parts
 from .measures import SECONDS, SHARE, Measure, need_measure
 from .values import Amount, parse_duration, problem
 
@@ -187,8 +187,10 @@ def _currency(text: str) -> str:
     return text
 
 
-class PricesSpec(Part):
-    """Prices of the reader's own."""
+class PricesSpec(GrownPart):
+    """Your own prices."""
+
+    LATER = ("decimal_mark",)
 
     file: str = option(
         "",
@@ -197,6 +199,9 @@ class PricesSpec(Part):
     )
     currency: Annotated[str, AfterValidator(_currency)] = option(
         "", "Currency of all prices. Empty: that of the price book, or else USD.", max_length=LONGEST_CURRENCY
+    )
+    decimal_mark: Literal["Auto", "Point", "Comma"] = option(
+        "Auto", "The decimal mark in the price book. Needed only if no number shows it, as with 1,234."
     )
 
 

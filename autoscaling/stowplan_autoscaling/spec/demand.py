@@ -54,21 +54,33 @@ class Diurnal(Part):
     noise_step: PositiveDuration = option("1m", "How long a factor of the noise holds.")
 
 
-class CsvSeries(Part):
-    """A recorded series: a file with a header, a column timestamp, time, t or ts, and a column value.
+class CsvSeries(GrownPart):
+    """A recorded series: a CSV file with a time and a value, or a saved answer of Prometheus' query_range.
 
     A file with the columns ContextTokens and GeneratedTokens has one row per request instead, which become rates.
     """
 
+    LATER = ("decimal_mark",)
+
     file: str = needed("The file, relative to this file; plain or gzip.", min_length=1, max_length=4096)
-    value_column: str = option("", "Column of the value. Empty: value.", max_length=253)
+    value_column: str = option(
+        "",
+        "The column of the value; in Prometheus JSON, a label of the series. Empty: value, or the only numeric one.",
+        max_length=253,
+    )
+    decimal_mark: Literal["Auto", "Point", "Comma"] = option(
+        "Auto", "The decimal mark in the file. Needed only if no number shows it, as with 1,234."
+    )
     percent_of: PositiveNumber | None = option(None, "Values are percent of this. Absent: they are the rate.")
     interpolate: bool = option(False, "Go from one value to the next in a straight line instead of holding it.")
     begin: Duration = option("0s", "Leave out so much of the beginning.")
     length: PositiveDuration | None = option(None, "Use so much of it. Absent: all.")
     stretch: PositiveNumber = option(1, "Play it so many times as slowly.")
     repeat: bool = option(False, "Start over at the end. Otherwise the last value holds.")
-    equal: Literal["Last", "Add"] = option("Last", "Which of several rows with the same time counts.")
+    equal: Literal["Last", "Add"] = option(
+        "Last",
+        "Of values with the same time the last counts, or their sum. Add also sums series, such as one per pod.",
+    )
     gaps: Literal["Refuse", "Hold"] = option(
         "Refuse", "What becomes of a hole of more than three usual steps: an error, or the value before it."
     )

@@ -1,28 +1,26 @@
 """Kinds of values that Kubernetes users write as text: durations, quantities, times.
 
 Each is a pydantic type that reads the text into the number the simulation computes with, writes it back as text, and
-appears in the schema as what it is in YAML. There are no floats in YAML: 0.5 is written "0.5" or 500m, as in
-Kubernetes, where a custom resource takes integers and text only.
+appears in the schema as what it is in YAML. A file may have 0.5; a custom resource takes integers and text only, so
+there it is "0.5" or 500m.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from fractions import Fraction
 from typing import Annotated, Any, Final
 
 from pydantic import BeforeValidator, PlainSerializer, WithJsonSchema
 from pydantic_core import PydanticCustomError
 
 from stowplan_autoscaling.inputs.errors import shown
+from stowplan_scheduler.config import gotext
 from stowplan_scheduler.quantity import NANOS, QuantityError, parse_quantity
 from stowplan_scheduler.timestamps import TimestampError, format_time, parse_time
 
 _UNITS: Final = {"h": 3600 * NANOS, "m": 60 * NANOS, "s": NANOS, "ms": 10**6, "us": 10**3, "ns": 1}
-_STEP: Final = re.compile(r"([0-9]+(?:\.[0-9]+)?)(h|ms|us|ns|m|s)")
-DURATION_PATTERN: Final = r"^([0-9]+(\.[0-9]+)?(h|ms|us|ns|m|s))+$"
-_MAX_NANOS: Final = 2**63 - 1
+DURATION_PATTERN: Final = r"^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$"
 MAX_SPREAD: Final = 10.0
 _EXAMPLE: Final = "must be a duration such as 500ms, 15s, 10m or 1h30m"
 
@@ -37,13 +35,9 @@ def problem(message: str) -> PydanticCustomError:
 
 def parse_duration(text: str) -> int:
     """Nanoseconds of a duration as Go writes it, without a sign: "1h30m", "1.5s". Raises ValueError."""
-    steps = _STEP.findall(text)
-    if not steps or "".join(amount + unit for amount, unit in steps) != text:
+    if text.startswith(("+", "-")):
         raise ValueError(text)
-    nanos = int(sum(Fraction(amount) * _UNITS[unit] for amount, unit in steps))
-    if nanos > _MAX_NANOS:
-        raise ValueError(text)
-    return nanos
+    return gotext.parse_duration(text)
 
 
 def format_duration(nanos: int) -> str:
@@ -61,8 +55,10 @@ def format_duration(nanos: int) -> str:
 
 
 def _duration(value: Any) -> int:
+    if type(value) is int and value == 0:
+        return 0
     if type(value) is not str:
-        hint = f': "{value}s" is that many seconds' if type(value) is int else ""
+        hint = f': "{value}s" is that many seconds' if type(value) in {int, float} else ""
         raise problem(f"{_EXAMPLE}, got {shown(value)}{hint}")
     try:
         return parse_duration(value)
@@ -93,9 +89,7 @@ PositiveDuration = Annotated[int, BeforeValidator(_positive_duration), _AS_DURAT
 
 def _nanos(value: Any) -> int:
     """Nano units of a quantity that is not negative."""
-    if type(value) is float:
-        raise problem(f'must be a whole number or a text, got {shown(value)}: write "{value}"')
-    if type(value) not in {str, int}:
+    if type(value) not in {str, int, float}:
         raise problem(f"must be a quantity such as 500m, 2 or 4Gi, got {shown(value)}")
     try:
         nanos = parse_quantity(value)

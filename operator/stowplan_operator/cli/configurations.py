@@ -10,6 +10,8 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import click
+
 from .application import BadInput, Failure
 
 if TYPE_CHECKING:
@@ -67,14 +69,22 @@ def read_configurations(paths: Sequence[str], third_party: Mapping[str, PluginFa
 
 
 def _read(path: str, traits: Mapping[str, PluginTraits]) -> KubeSchedulerConfiguration:
+    from stowplan_autoscaling.inputs.errors import InputError
+    from stowplan_autoscaling.inputs.scheduler_files import configuration_text
+    from stowplan_autoscaling.one_line import one_line
     from stowplan_scheduler.config import ConfigurationError, load_configuration_text
 
     try:
-        config = load_configuration_text(read_text(path), extra_plugins=traits)
+        found, notes = configuration_text(read_text(path), path)
+        config = load_configuration_text(found, extra_plugins=traits)
+    except InputError as error:
+        raise BadInput(str(error)) from None
     except ConfigurationError as error:
         raise BadInput(*(f"{path}: {text}{hint(text, traits)}" for text in error.errors)) from None
     if config.extenders:
         raise BadInput(f"{path}: extenders: not decided yet; take them out to see the profile without them")
+    for note in notes:
+        click.echo(f"stowplan: note: {one_line(note)}", err=True)
     return config
 
 
@@ -94,6 +104,9 @@ def hint(text: str, traits: Mapping[str, PluginTraits]) -> str:
 
 def read_text(path: str) -> str:
     """The text of a file, or of standard input for -. Raises BadInput."""
+    from stowplan_autoscaling.inputs.encoding import to_utf8
+    from stowplan_autoscaling.inputs.errors import InputError
+
     if path == STDIN and sys.stdin is None:
         raise BadInput("standard input is closed")
     try:
@@ -105,7 +118,9 @@ def read_text(path: str) -> str:
     if len(data) > MAX_BYTES:
         raise BadInput(f"{path}: is larger than {MAX_BYTES // 10**6} MB: not a scheduler configuration")
     try:
-        return data.decode("utf-8-sig")
+        return to_utf8(data, path).decode()
+    except InputError as error:
+        raise BadInput(str(error)) from None
     except UnicodeDecodeError:
         raise BadInput(f"{path}: not UTF-8 text: a configuration is YAML or JSON") from None
 

@@ -27,7 +27,7 @@ def profile() -> None:
     """Scheduler profiles in files: SchedulerProfiles (stowplan.io/v1alpha1) and KubeSchedulerConfigurations (v1).
 
     A FILE is YAML or JSON with one or more of either kind, or a List of them as kubectl get -o yaml prints it; - stands
-    for standard input.
+    for standard input. A KubeSchedulerConfiguration may be inside a ConfigMap, and in v1beta2 or v1beta3.
 
     \b
     Examples:
@@ -81,7 +81,7 @@ def convert(file: str, output: str, to: str | None, name: str | None, take_over:
         raise click.BadParameter(
             f"is about {DEFAULT_SCHEDULER}, and --name calls the profile {name}", param_hint="--take-over"
         )
-    documents = _documents(file)
+    documents = _documents(file, quiet=quiet)
     target = to.lower() if to else PROFILE if documents[0].is_configuration else CONFIGURATION
     _check_kinds(documents, target, bool(name) or take_over)
     naming = Naming(name=name or "", take_over=take_over)
@@ -248,17 +248,22 @@ def diff(ctx: click.Context, before: str, after: str, output: str) -> None:
 # ---- files and documents ---------------------------------------------------------------------------------------------
 
 
-def _documents(file: str) -> list[ProfileDocument]:
-    """The profiles of a file. Raises BadInput."""
+def _documents(file: str, *, quiet: bool = False) -> list[ProfileDocument]:
+    """The profiles of a file; says what was changed on reading them. Raises BadInput."""
     from stowplan_autoscaling.inputs.errors import InputError
+    from stowplan_autoscaling.one_line import one_line
     from stowplan_operator.resources.profile_files import read_documents
 
     from .configurations import STDIN, read_text
 
     try:
-        return read_documents(read_text(file), "standard input" if file == STDIN else file)
+        documents = read_documents(read_text(file), "standard input" if file == STDIN else file)
     except InputError as error:
         raise BadInput(str(error)) from None
+    for document in () if quiet else documents:
+        for note in document.notes:
+            click.echo(f"stowplan: note: {one_line(document.place)}: {note}", err=True)
+    return documents
 
 
 def _print_documents(documents: Sequence[Mapping[str, Any]], output: str) -> None:

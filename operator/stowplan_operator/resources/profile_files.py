@@ -4,7 +4,8 @@ documents = read_documents(text, "profiles.yaml")       # InputError
 for document in documents:
     document.kind, document.value
 
-A List, as `kubectl get -o yaml` prints one, counts as the objects in it.
+A List, as `kubectl get -o yaml` prints one, counts as the objects in it. Of the manifests of a second scheduler only
+the configuration in its ConfigMap counts.
 """
 
 from __future__ import annotations
@@ -14,7 +15,8 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from stowplan_autoscaling.inputs.errors import InputError, shown
-from stowplan_autoscaling.inputs.yaml_reader import read_yaml
+from stowplan_autoscaling.inputs.json_reader import plain_documents
+from stowplan_autoscaling.inputs.scheduler_files import find_configurations, upgraded
 from stowplan_scheduler.config.schema import API_VERSION as CONFIGURATION_VERSION
 from stowplan_scheduler.config.schema import CONFIGURATION_KIND
 
@@ -32,6 +34,8 @@ class ProfileDocument:
     place: str
     kind: str
     value: dict[str, Any]
+    notes: tuple[str, ...] = ()
+    """What was changed on reading."""
 
     @property
     def is_configuration(self) -> bool:
@@ -41,27 +45,39 @@ class ProfileDocument:
 
 def read_documents(text: str, source: str) -> list[ProfileDocument]:
     """All documents of a YAML or JSON text, in order. Raises InputError, also if there is none."""
-    found = list(read_yaml(text.encode(), source))
-    documents: list[ProfileDocument] = []
-    for document in found:
-        place = f"{source}: document {document.number}" if len(found) > 1 else source
-        documents.extend(_documents(document.value, place))
+    objects = [each for place, value in plain_documents(text.encode(), source) for each in _objects(value, place)]
+    others = [(place, value) for place, value in objects if not _is_profile(value)]
+    if embedded := [each for place, value in others for each in find_configurations(value, place)]:
+        objects = [*((place, value) for place, value in objects if _is_profile(value)), *embedded]
+    documents = [_document(value, place) for place, value in objects]
     if not documents:
         raise InputError(source, "", "", f"is empty: {_EXPECTED}")
     return documents
 
 
-def _documents(value: Any, place: str) -> Iterator[ProfileDocument]:
+def _objects(value: Any, place: str) -> Iterator[tuple[str, Any]]:
+    if (
+        isinstance(value, dict)
+        and value.get("kind") in ("List", f"{KIND}List")
+        and isinstance(value.get("items"), list)
+    ):
+        for index, item in enumerate(value["items"]):
+            yield from _objects(item, f"{place}: items[{index}]")
+    else:
+        yield place, value
+
+
+def _is_profile(value: Any) -> bool:
+    return isinstance(value, dict) and value.get("kind") in (KIND, CONFIGURATION_KIND)
+
+
+def _document(value: Any, place: str) -> ProfileDocument:
     if not isinstance(value, dict):
         raise InputError(place, "", "", f"{shown(value)}: {_EXPECTED}")
-    kind, version = value.get("kind"), value.get("apiVersion")
-    items = value.get("items")
-    if kind in ("List", f"{KIND}List") and isinstance(items, list):
-        for index, item in enumerate(items):
-            yield from _documents(item, f"{place}: items[{index}]")
-        return
+    kind = value.get("kind")
     if not isinstance(kind, str) or kind not in _VERSIONS:
         raise InputError(place, "", "kind", f"{shown(kind)}: {_EXPECTED}" if kind else f"must be set: {_EXPECTED}")
-    if version != _VERSIONS[kind]:
+    value, notes = upgraded(value) if kind == CONFIGURATION_KIND else (value, [])
+    if (version := value.get("apiVersion")) != _VERSIONS[kind]:
         raise InputError(place, "", "apiVersion", f"{shown(version)}: must be {_VERSIONS[kind]}")
-    yield ProfileDocument(place, kind, value)
+    return ProfileDocument(place, kind, value, tuple(notes))

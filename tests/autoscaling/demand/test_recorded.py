@@ -10,12 +10,11 @@ from typing import Any
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.demand.csv_rows import parse_time
 from stowplan_autoscaling.demand.recorded import ReadOptions, Recording, read_recording
+from stowplan_autoscaling.demand.stamps import parse_time
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 
 SAMPLES = "timestamp,value\n2026-01-01 00:00:00,10\n2026-01-01 00:01:00,20\n2026-01-01 00:02:00,40\n"
-VALUES = "value, CPU_USAGE_ACTUAL, or ContextTokens and GeneratedTokens"
 TIMES = 'must be a time such as 2026-01-31T08:00:00Z, "2026-01-31 08:00:00", or a number of seconds'
 REQUESTS = (
     "TIMESTAMP,ContextTokens,GeneratedTokens\n"
@@ -158,19 +157,18 @@ def test_a_gap_is_refused_or_bridged_with_a_note(tmp_path: Path) -> None:
         ("", ": the file is empty: a header such as timestamp,value and rows are expected"),
         ("timestamp,value\n", ": there are no rows after the header"),
         (
-            "when,value\n0,1\n",
-            ": line 1: no column for the time: the header must have one of timestamp, time, t, ts",
+            "when,value\nnoon,1\n",
+            ": line 1: no column for the time among when, value: call it timestamp or time",
         ),
         (
-            "time,load\n0,1\n",
-            f": line 1: no column for the value: the header must have {VALUES}, or name the column",
+            "time,a,b\n0,x,y\n",
+            ": line 1: no column for the value: none of time, a, b holds numbers",
         ),
         ("t,value,Value\n0,1,2\n", ': line 1: two columns are called "value"'),
         ("t,value\n0,1\n1,-3\n", ': line 3: value: "-3": must be a number of at least 0'),
-        ("t,value\n0,nan\n", ': line 2: value: "nan": must be a number of at least 0'),
+        ("t,value\n0,nan\n", ": no row has a value: all are empty or NaN"),
         ("t,value\n0,1e999\n", ': line 2: value: "1e999": must be a number of at least 0'),
-        ("t,value\n0,1_000\n", ': line 2: value: "1_000": must be a number of at least 0'),
-        ("t,value\n0,\n", ": line 2: value: is empty: must be a number of at least 0"),
+        ("t,value\n0,1_000\n", ': line 2: value: "1_000": must be a number'),
         ("t,value\n0\n", ": line 2: has 1 columns, the header has 2"),
         (
             "t,value\nnoon,1\n",

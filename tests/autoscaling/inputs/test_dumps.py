@@ -136,7 +136,7 @@ def test_json_in_a_file_named_yaml_is_read(more: bytes, tmp_path: Path) -> None:
     path.write_bytes(dump(*ITEMS) + b"\n" + more)
     cluster = load_cluster([str(path)])
     assert len(cluster.pods) == 2
-    assert cluster.origin["Node", "n1"] == f"{path}: document 1, item 1"
+    assert cluster.origin["Node", "n1"] == f"{path}: {'document 1, ' if more else ''}item 1"
 
 
 @pytest.mark.usefixtures("way")

@@ -84,9 +84,9 @@ CASES: dict[str, tuple[Change, str]] = {
         'spec.duration: "1d": must be a duration such as 500ms, 15s, 10m or 1h30m; there are no days, 24h is one',
     ),
     "no duration at all": (at("spec.duration", "0s"), 'spec.duration: "0s": must be greater than zero'),
-    "float": (
-        at("spec.demand.0.series.constant.value", 0.5),
-        'spec.demand[0].series.constant.value: must be a whole number or a text, got 0.5: write "0.5"',
+    "true for a number": (
+        at("spec.demand.0.series.constant.value", True),
+        "spec.demand[0].series.constant.value: must be a quantity such as 500m, 2 or 4Gi, got true",
     ),
     "negative demand": (
         at("spec.demand.0.series.constant.value", -3),

@@ -7,7 +7,6 @@ Day of month and day of week must both match if one of them is unrestricted, els
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo
 from functools import lru_cache
@@ -15,6 +14,7 @@ from typing import Final, Protocol
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from stowplan_autoscaling.kernel import SECOND
+from stowplan_scheduler.config import gotext
 
 from . import fields
 from .errors import ScheduleError
@@ -34,10 +34,6 @@ _DESCRIPTORS: Final = {
     "@midnight": "0 0 * * *",
     "@hourly": "0 * * * *",
 }
-_DURATION: Final = re.compile(r"([0-9]+\.?[0-9]*|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h)")
-_UNITS: Final = {
-    "ns": 1, "us": 1_000, "µs": 1_000, "μs": 1_000, "ms": 1_000_000, "s": SECOND, "m": 60 * SECOND, "h": 3600 * SECOND,
-}  # fmt: skip
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
 
@@ -85,20 +81,10 @@ def _parse_descriptor(text: str, zone: tzinfo) -> Schedule:
 
 def parse_duration(text: str) -> int:
     """A Go duration such as "1h30m", in nanoseconds. Raises ScheduleError."""
-    sign, body = (-1, text[1:]) if text.startswith("-") else (1, text.removeprefix("+"))
-    if body == "0":
-        return 0
-    total = end = 0
-    for match in _DURATION.finditer(body):
-        if match.start() != end:
-            break
-        whole, _, fraction = match[1].partition(".")
-        unit = _UNITS[match[2]]
-        total += int(whole or 0) * unit + (int(fraction) * unit // 10 ** len(fraction) if fraction else 0)
-        end = match.end()
-    if not body or end != len(body):
-        raise ScheduleError(f'failed to parse duration @every {text}: time: invalid duration "{text}"')
-    return sign * total
+    try:
+        return gotext.parse_duration(text)
+    except ValueError as error:
+        raise ScheduleError(f"failed to parse duration @every {text}: {error}") from None
 
 
 def _parse_spec(text: str, zone: tzinfo) -> Schedule:

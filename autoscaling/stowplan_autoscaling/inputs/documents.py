@@ -1,0 +1,116 @@
+"""The Kubernetes objects in a YAML or JSON file, for every command that reads manifests and dumps."""
+
+from __future__ import annotations
+
+import io
+import re
+from collections.abc import Callable, Iterator
+from typing import Any, BinaryIO, Final, NamedTuple
+
+import msgspec
+
+from .collect import Place
+from .decode import plain, read_head
+from .errors import FieldError, InputError
+from .json_reader import malformed, read_json, without_logs
+from .sources import Format
+from .yaml_reader import read_yaml
+
+_STRAY_KINDS: Final = frozenset({"KubeSchedulerConfiguration", "Simulation"})
+"""They are often kept beside manifests, and are given to a command in other ways."""
+
+_KIND: Final = re.compile(rb"""^["']?kind["']?\s*:|"kind"\s*:""", re.MULTILINE)
+_PEEK: Final = 1 << 20
+
+
+class Document(NamedTuple):
+    """An object (plain values or raw JSON), its place, and the kind and apiVersion that its list implies."""
+
+    value: Any
+    place: Place
+    kind: str = ""
+    version: str = ""
+
+
+def read_documents(
+    stream: BinaryIO,
+    name: str,
+    form: Format,
+    *,
+    skip: Callable[[str], None] | None = None,
+    progress: Callable[[float], None] | None = None,
+) -> Iterator[Document]:
+    """Yields the objects of a file. Raises InputError. `progress` is told the share of a YAML file that is done.
+
+    With `skip`, for a file that was found in a directory: if it holds no object, `skip` gets a warning instead.
+    """
+    if skip is None:
+        yield from _documents(stream, name, form, progress)
+        return
+    buffered = io.BufferedReader(stream, _PEEK)  # type: ignore[type-var]
+    has_kind = _KIND.search(buffered.peek(_PEEK))
+    documents, first = _documents(buffered, name, form, progress), []
+    try:
+        for document in documents:
+            first.append(document)
+            if _kind_of(document) not in {"", *_STRAY_KINDS}:
+                break
+        else:
+            if first:
+                kind = _kind_of(first[0])
+                skip(f"{name}: skipped: {f'a {kind} is not part of a cluster' if kind else 'no Kubernetes objects'}")
+            return
+    except InputError:
+        if has_kind:
+            raise
+        skip(f"{name}: skipped: no Kubernetes objects")
+        return
+    yield from first
+    yield from documents
+
+
+def plain_object(value: Any, place: Place) -> Any:
+    """The value of a document as plain values. Raises InputError: raw JSON is fully checked only now."""
+    try:
+        return plain(value)
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
+        raise malformed(error, bytes(value), str(place)) from None
+
+
+def _kind_of(document: Document) -> str:
+    try:
+        return read_head(document.value).kind or document.kind
+    except (FieldError, msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+        # A broken object is reported by whoever takes it in.
+        value = document.value
+        if isinstance(value, msgspec.Raw):
+            return "?" if _KIND.search(bytes(value)) else ""
+        return "?" if isinstance(value, dict) and "kind" in value else ""
+
+
+def _documents(
+    stream: BinaryIO, name: str, form: Format, progress: Callable[[float], None] | None
+) -> Iterator[Document]:
+    if form is Format.CSV:
+        raise InputError(name, "", "", "is a CSV file: Kubernetes objects in YAML or JSON are expected")
+    if form is Format.JSON:
+        yield from _json(stream, name)
+        return
+    data = without_logs(stream.read())
+    if data.lstrip().startswith(b"{"):  # YAML reads one JSON document too, but slowly
+        try:
+            found = list(_json(io.BytesIO(data), name))
+        except InputError:
+            pass
+        else:
+            yield from found
+            return
+    for document in read_yaml(data, name):
+        yield Document(document.value, Place(name, "document", document.number))
+        if progress is not None:
+            progress(document.end)
+
+
+def _json(stream: BinaryIO, name: str) -> Iterator[Document]:
+    for number, kind, version, value in read_json(stream, name):
+        yield Document(value, Place(name, "item", number) if number else Place(name), kind, version)
