@@ -7,10 +7,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
-from stowplan_autoscaling.experiment.comparison import RUNS_FOLDER
-from stowplan_autoscaling.experiment.running import claim
+from stowplan_autoscaling.experiment.directory import claimed
+from stowplan_autoscaling.inputs.atomic import replacing
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.results.folder import replace_file
 
 from .output import DATA
 
@@ -19,28 +18,30 @@ HEADER: Final = b"# stowplan plan replaces this file and data/ when it runs agai
 
 
 def claim_directory(root: str) -> None:
-    """Creates the directory, or checks that it may be written again. Raises InputError."""
-    claim(root)
+    """Creates the directory, or checks that it may be written again. Raises InputError, OSError."""
+    with claimed(root):
+        _check(root)
+
+
+def _check(root: str) -> None:
     simulation = Path(root, SIMULATION_FILE)
-    try:
-        is_ours = simulation.read_bytes().startswith(HEADER) if simulation.exists() else not Path(root, DATA).exists()
-        if not is_ours:
-            message = f"holds a {SIMULATION_FILE} or {DATA}/ that stowplan plan may not replace: name another directory"
-            raise InputError(root, "", "", message)
-        Path(root, RUNS_FOLDER).mkdir(exist_ok=True)
-    except OSError as error:
-        raise InputError(root, "", "", f"cannot be written: {error.strerror}") from None
+    if not (simulation.read_bytes().startswith(HEADER) if simulation.exists() else not Path(root, DATA).exists()):
+        message = f"holds a {SIMULATION_FILE} or {DATA}/ that stowplan plan may not replace: name another directory"
+        raise InputError(root, "", "", message)
 
 
 def write_directory(root: str, files: Mapping[str, bytes]) -> str:
     """Replaces an earlier fit, and returns the path of the Simulation. Raises InputError, OSError."""
-    claim_directory(root)
-    # First, so that the directory stays recognisable if the rest is interrupted.
-    replace_file(Path(root, SIMULATION_FILE), HEADER)
-    shutil.rmtree(Path(root, DATA), ignore_errors=True)
-    write_files(Path(root), {name: data for name, data in files.items() if name != SIMULATION_FILE})
-    replace_file(Path(root, SIMULATION_FILE), files[SIMULATION_FILE])
-    return str(Path(root, SIMULATION_FILE))
+    simulation = Path(root, SIMULATION_FILE)
+    with claimed(root):
+        _check(root)
+        # An interrupted write leaves no Simulation that would run on half of its data.
+        simulation.write_bytes(HEADER)
+        shutil.rmtree(Path(root, DATA), ignore_errors=True)
+        write_files(Path(root), {name: data for name, data in files.items() if name != SIMULATION_FILE})
+        with replacing(simulation) as file:
+            file.write(files[SIMULATION_FILE])
+    return str(simulation)
 
 
 def write_files(root: Path, files: Mapping[str, bytes]) -> None:
