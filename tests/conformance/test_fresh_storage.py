@@ -1,0 +1,37 @@
+"""The volume plugins against the real scheduler, on the scenarios of `gen_storage.py`."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+
+import pytest
+
+from conformance.gen_storage import generate
+from support.recorded import comparer
+
+SEED = int(os.environ.get("STOWPLAN_SEED") or 20_261)
+
+
+@pytest.mark.oracle
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:unclosed file:ResourceWarning")
+@pytest.mark.parametrize(("mode", "count"), [("evaluate", 200), ("run", 100)])
+def test_storage_is_decided_like_upstream(oracle, tmp_path, mode, count):
+    scenarios = "".join(json.dumps(generate(mode, SEED, number)) + "\n" for number in range(count))
+    solve = [str(oracle), mode, "-golden", "-repeat", "8"]
+    answers = subprocess.run(solve, check=True, input=scenarios, text=True, stdout=subprocess.PIPE).stdout
+    lines = [json.loads(line) for line in answers.splitlines()]
+    if mode == "run":
+        lines = [line for line in lines if not line["expected"].get("unstable")]
+        for expected in (line["expected"] for line in lines):
+            # The oracle's own end cancels the pods that still wait in PreBind.
+            expected["events"] = [e for e in expected["events"] if "context canceled" not in e.get("message", "")]
+    path = tmp_path / "golden.jsonl"
+    path.write_text("".join(json.dumps(line) + "\n" for line in lines))
+    command = [sys.executable, "-m", "stowplan_scheduler.conformance", mode]
+    report = comparer().check(mode, comparer().load(path, mode), command)
+    assert report.different == [], f"seed {SEED}"
+    assert report.identical >= 0.9 * count
