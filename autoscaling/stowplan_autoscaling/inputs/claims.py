@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from stowplan_scheduler.objects import (
     BIND_COMPLETED,
+    SELECTED_NODE,
     ObjectMeta,
     OwnerReference,
     PersistentVolume,
@@ -135,3 +136,13 @@ def bound(claim: PersistentVolumeClaim, volume: PersistentVolume) -> tuple[Persi
         status=PersistentVolumeClaimStatus(phase="Bound"),
     )
     return claim, replace(volume.bound_to(claim), status=PersistentVolumeStatus(phase="Bound"))
+
+
+def unbound(claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
+    """The claim as it was before a node or a volume was chosen for it."""
+    kept = {key: text for key, text in claim.metadata.annotations.items() if key not in {BIND_COMPLETED, SELECTED_NODE}}
+    return PersistentVolumeClaim(
+        metadata=replace(claim.metadata, annotations=kept),
+        spec=replace(claim.spec, volume_name=""),
+        status=PersistentVolumeClaimStatus(),
+    )

@@ -48,6 +48,7 @@ from . import checks, workloads
 from .decode import KINDS, ClusterObject, Head, decode_object, plain, read_head
 from .errors import FieldError, InputError
 from .json_reader import MAX_DEPTH, malformed
+from .storage import StorageObject, complete_storage
 from .storage_checks import check_storage
 
 MAX_PODS: Final = 2_000_000
@@ -127,7 +128,8 @@ class ClusterInput:
 
     Pods stand in the order of the input, those that have a node already (`spec.node_name`) among them; pods that have
     finished are left out. `origin` maps (kind, key), such as ("Pod", "default/web"), to the place it was read from; a
-    pod made from a workload has the workload's. `warnings` are single lines.
+    pod made from a workload has the workload's. `storage` has every claim of the pods, with the volumes and classes
+    that are given or assumed (see storage.py). `warnings` are single lines.
     """
 
     nodes: tuple[Node, ...]
@@ -141,6 +143,7 @@ class ClusterInput:
     pod_disruption_budgets: tuple[PodDisruptionBudget, ...] = ()
     device_classes: tuple[DeviceClass, ...] = ()
     resource_slices: tuple[ResourceSlice, ...] = ()
+    storage: tuple[StorageObject, ...] = ()
     warnings: tuple[str, ...] = ()
     origin: Mapping[tuple[str, str], str]
 
@@ -157,7 +160,6 @@ class Collector:
         self._versions: Counter[str] = Counter()
         self._generated: Counter[tuple[str, str]] = Counter()
         self._finished = 0
-        self._claim_templates = 0
 
     def warn(self, text: str) -> None:
         """Adds a warning."""
@@ -298,6 +300,8 @@ class Collector:
             raise InputError(source, "", "", "no nodes: the input must have at least one Node")
         classes = self._of(PriorityClass)
         pods, replica_sets = self._pods(nodes, classes)
+        given = (entry.obj for entry in self._entries if isinstance(entry.obj, StorageObject))
+        storage = complete_storage(given, pods, nodes, self._of(StatefulSet))
         return ClusterInput(
             nodes=nodes,
             pods=pods,
@@ -310,7 +314,8 @@ class Collector:
             pod_disruption_budgets=self._of(PodDisruptionBudget),
             device_classes=self._of(DeviceClass),
             resource_slices=self._of(ResourceSlice),
-            warnings=self._all_warnings(nodes, pods),
+            storage=storage.objects,
+            warnings=(*self._all_warnings(nodes, pods), *storage.warnings),
             origin=self._origins,
         )
 
@@ -377,7 +382,6 @@ class Collector:
                 case ReplicationController():
                     return workloads.pods_of_replication_controller(workload, admit)
                 case StatefulSet():
-                    self._claim_templates += bool(workload.spec.volume_claim_templates)
                     return workloads.pods_of_stateful_set(workload, admit)
                 case DaemonSet():
                     # All at once, so that what is wrong is found here.
@@ -430,11 +434,6 @@ class Collector:
     def _warnings_of_pods(self, nodes: tuple[Node, ...], pods: tuple[Pod, ...]) -> Iterator[str]:
         if self._finished:
             yield f"{self._finished} finished pods (Succeeded, Failed) left out"
-        if self._claim_templates:
-            yield (
-                f"{self._claim_templates} StatefulSets with volumeClaimTemplates: "
-                "their pods stay pending, because volumes are not decided yet"
-            )
         names = {node.metadata.name for node in nodes}
         lost = [pod for pod in pods if pod.spec.node_name and pod.spec.node_name not in names]
         if lost:

@@ -15,7 +15,6 @@ from msgspec.structs import replace
 
 from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.objects import (
-    BIND_COMPLETED,
     NO_PROVISIONER,
     SELECTED_NODE,
     WAIT_FOR_FIRST_CONSUMER,
@@ -26,7 +25,6 @@ from stowplan_scheduler.objects import (
     ObjectMeta,
     PersistentVolume,
     PersistentVolumeClaim,
-    PersistentVolumeClaimStatus,
     PersistentVolumeStatus,
     Pod,
     StatefulSet,
@@ -44,6 +42,7 @@ from .claims import (
     claims_of_set,
     default_class,
     ephemeral_claims,
+    unbound,
     wants_default_class,
     with_default_class,
 )
@@ -177,7 +176,7 @@ class _Completion:
             return
         selected = self._nodes.get(claim.metadata.annotations.get(SELECTED_NODE, ""))
         nodes = self._users.get(key) or ([] if selected is None else [selected])
-        claim = self._claims[key] = _unbound(claim)
+        claim = self._claims[key] = unbound(claim)
         given = self._classes.get(claim.class_name)
         waits = given is not None and given.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
         if not named and (nodes or not waits):
@@ -275,12 +274,3 @@ def _with_uid(claim: PersistentVolumeClaim, reserved: PersistentVolume | None) -
     ref = None if reserved is None else reserved.spec.claim_ref
     uid = (ref.uid if ref is not None else "") or f"PersistentVolumeClaim/{claim.key}"
     return replace(claim, metadata=replace(claim.metadata, uid=uid))
-
-
-def _unbound(claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
-    kept = {key: text for key, text in claim.metadata.annotations.items() if key not in {BIND_COMPLETED, SELECTED_NODE}}
-    return PersistentVolumeClaim(
-        metadata=replace(claim.metadata, annotations=kept),
-        spec=replace(claim.spec, volume_name=""),
-        status=PersistentVolumeClaimStatus(),
-    )

@@ -33,8 +33,8 @@ def without_node(pod: Pod) -> Pod:
 def keeps_its_node(pod: Pod, profiles: Container[str]) -> bool:
     """Whether a pod that has a node stays there even if all pods are placed anew.
 
-    It does if it belongs to the node, if it is being deleted, if no profile here would place it, and if its volumes or
-    resource claims make it a pod that is not decided yet.
+    It does if it belongs to the node, if it is being deleted, if no profile here would place it, and if it has
+    resource claims, which are not decided yet.
     """
     return (
         belongs_to_node(pod)

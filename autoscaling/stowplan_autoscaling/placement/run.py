@@ -1,7 +1,8 @@
 """One configuration on one cluster, run to the end in virtual time.
 
 API server and kubelet are played here: a bound pod runs at once, a victim of preemption is gone at once and does not
-come back. The clock moves by a microsecond per pod that arrives and per attempt, so that pods of one priority are
+come back, and volumes are there at once (volumes.py).
+The clock moves by a microsecond per pod that arrives and per attempt, so that pods of one priority are
 tried in the order of the input.
 
 When is the end? The scheduler tries a pod that did not fit again only when something changed that may help it, or
@@ -13,7 +14,7 @@ round would change nothing.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
@@ -40,6 +41,7 @@ from stowplan_scheduler.timestamps import format_time, parse_time
 
 from .order import belongs_to_node, keeps_its_node, without_node
 from .outcome import Decisions, Explained, Outcome, PendingPod, Victim
+from .volumes import StaticVolumes
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.inputs import ClusterInput
@@ -69,7 +71,8 @@ class PlacementOptions:
     """How to run.
 
     `reschedule_all`: every pod that can be placed loses its node first. Pods that belong to their node (DaemonSets,
-    static pods), pods being deleted, pods with claims and pods that no profile takes keep theirs. `seed` matters only
+    static pods), pods being deleted, pods with resource claims and pods that no profile takes keep theirs. Pods with
+    persistent volumes move as far as their volumes let them. `seed` matters only
     if something draws random numbers: ties with TieBreak.RANDOM, the candidates of preemption. `explain`: key of the
     pod to explain.
     """
@@ -135,10 +138,12 @@ class Placement:
             cluster.pod_disruption_budgets,
             cluster.device_classes,
             cluster.resource_slices,
+            cluster.storage,
             cluster.nodes,
         ):
             for item in others:
                 self._tell(ObjectAdded(item))
+        self._volumes = StaticVolumes(self.scheduler.stores)
         for pod in cluster.pods:
             self._now += MICROSECOND
             self._store(self._as_it_starts(pod))
@@ -152,7 +157,11 @@ class Placement:
     def _as_it_starts(self, pod: Pod) -> Pod:
         if not (self._options.reschedule_all and pod.spec.node_name):
             return pod
-        return pod if keeps_its_node(pod, self.scheduler.profiles) else without_node(pod)
+        if keeps_its_node(pod, self.scheduler.profiles) or self._volumes.is_tied(pod):
+            return pod
+        for event in self._volumes.leave(pod):
+            self._tell(event)
+        return without_node(pod)
 
     # ---- the run -----------------------------------------------------------------------------
 
@@ -219,6 +228,8 @@ class Placement:
 
     def _is_finished(self) -> bool:
         """Whether every pod that waits has been tried since the last progress; pods behind a gate do not wait."""
+        if self.scheduler.attempts.preparations.by_uid:
+            return False  # the scheduler looks at their claims after a second
         queue = self.scheduler.queue.pending_pods()
         if queue.in_flight:
             return False  # it waits for a Permit plugin, which has a deadline
@@ -247,11 +258,21 @@ class Placement:
                     continue
                 case DeleteVictim():
                     pending.extend(self._delete(effect))
-                case PreBind() | ReleaseClaim():
+                case PreBind():
+                    pending.extend(self._prepare(effect))
+                case ReleaseClaim():
                     pass
                 case _:
                     continue
             pending.extend(self.scheduler.receive(EffectDone(effect.id, DONE), self._now))
+
+    def _prepare(self, effect: PreBind) -> list[Effect]:
+        held = self.scheduler.cache.get_node(effect.node_name)
+        labels = {} if held is None or held.node is None else held.node.metadata.labels
+        return self._told(self._volumes.prepare(effect, labels))
+
+    def _told(self, events: Iterable[Event]) -> list[Effect]:
+        return [effect for event in events for effect in self.scheduler.receive(event, self._now)]
 
     def _bind(self, effect: Bind) -> None:
         pod = self._pods[effect.pod.key]
@@ -286,7 +307,7 @@ class Placement:
         self._progress += 1
         self._placed.pop(key, None)
         self._victims.append(Victim(pod, pod.spec.node_name, effect.preemptor.key))
-        return self.scheduler.receive(ObjectDeleted(pod), self._now)
+        return self._told((*self._volumes.leave(pod), ObjectDeleted(pod)))
 
     def _store(self, pod: Pod) -> None:
         self._carry_out(self._stored(pod))

@@ -54,7 +54,8 @@ if TYPE_CHECKING:
 @click.option(
     "--reschedule-all", is_flag=True,
     help="Place all pods anew, in order of priority, then of the input. Pods of DaemonSets, static pods, pods being "
-    "deleted, pods with persistent volumes or resource claims, and pods of other schedulers keep their node.",
+    "deleted, pods with resource claims or inline cloud disks, and pods of other schedulers keep their node. Pods with "
+    "persistent volumes move only to nodes that reach them.",
 )  # fmt: skip
 @click.option(
     "--explain", metavar="POD",

@@ -214,13 +214,13 @@ def test_pods_that_fold_a_label_of_their_own_have_their_own_spec(load: Load) -> 
     assert [selector.match_expressions[0].values for selector in selectors] == [("0",), ("1",)]
 
 
-def test_claim_templates_become_volumes_and_are_named_in_a_warning(load: Load) -> None:
-    """As the controller makes them. Volumes are not decided: without them the pods would be placed anywhere."""
+def test_claim_templates_become_volumes_and_claims(load: Load) -> None:
+    """As the controller makes them. The class that they need is assumed."""
     cluster = load(workload("StatefulSet", "volumeClaimTemplates: [{metadata: {name: data}}], "))
     claims = [some(pod.spec.volumes[0].persistent_volume_claim).claim_name for pod in cluster.pods]
     assert claims == [f"data-{pod.metadata.name}" for pod in cluster.pods]
-    text = "their pods stay pending, because volumes are not decided yet"
-    assert cluster.warnings == (f"1 StatefulSets with volumeClaimTemplates: {text}",)
+    assert [each.metadata.name for each in cluster.storage] == ["assumed-default", *claims]
+    assert "StorageClass a default class" in cluster.warnings[0]
 
 
 def test_a_daemon_set_runs_on_nodes_that_it_tolerates(load: Load) -> None:

@@ -47,8 +47,8 @@ def test_pods_of_one_priority_are_placed_in_the_order_of_the_input() -> None:
     )
 
 
-def test_placed_anew_pods_with_claims_keep_their_node_and_count_there() -> None:
-    """They are not decided: taken off their node they would stay pending, and the comparison would be about nothing."""
+def test_placed_anew_pods_with_unknown_claims_keep_their_node_and_count_there() -> None:
+    """Nothing says where their volumes are: taken off their node they would stay pending."""
     claim = Volume(name="v", persistent_volume_claim=PersistentVolumeClaimVolumeSource(claim_name="c"))
     held = pod("db").req(cpu="3").on("n1").build()
     held = msgspec.structs.replace(held, spec=msgspec.structs.replace(held.spec, volumes=(claim,)))
@@ -59,14 +59,13 @@ def test_placed_anew_pods_with_claims_keep_their_node_and_count_there() -> None:
     assert not outcome.pending
 
 
-def test_a_pod_with_a_claim_is_refused_with_a_plain_reason() -> None:
-    """Nothing is guessed, and no preemption is tried for it."""
+def test_a_pod_without_its_claim_waits_with_upstreams_reason() -> None:
+    """Only the reading of manifests assumes missing claims."""
     claim = Volume(name="v", persistent_volume_claim=PersistentVolumeClaimVolumeSource(claim_name="c"))
     made = pod("db").build()
     made = msgspec.structs.replace(made, spec=msgspec.structs.replace(made.spec, volumes=(claim,)))
     outcome = run(ClusterInput(nodes=(node("n1").build(),), pods=(made,), origin={}))
-    text = "0/1 nodes are available: the pod uses volumes, which Stowplan does not decide yet."
-    assert pending(outcome) == {"db": text}
+    assert pending(outcome)["db"].startswith('0/1 nodes are available: persistentvolumeclaim "c" not found.')
 
 
 def test_higher_priorities_come_first() -> None:
