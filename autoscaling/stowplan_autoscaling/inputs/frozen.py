@@ -1,0 +1,61 @@
+"""The part of a dumped cluster that cannot be modelled and is frozen instead: it keeps its replicas and its room."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+
+NO_CONTROLLER: Final = "no-controller"
+AUTOSCALER: Final = "autoscaler"
+OTHER_SCHEDULER: Final = "other-scheduler"
+RESOURCE_CLAIMS: Final = "resource-claims"
+SCHEDULE: Final = "schedule"
+
+_HEADINGS: Final = {
+    AUTOSCALER: "autoscalers that cannot be modelled are left out",
+    NO_CONTROLLER: "pods without their controller",
+    OTHER_SCHEDULER: "pods of another scheduler",
+    RESOURCE_CLAIMS: "pods with resource claims",
+    SCHEDULE: "CronJobs whose schedule cannot be read",
+}
+_NAMED: Final = 3
+
+
+class FrozenWorkload(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
+    """One workload. `reason` is a stable code, `object` is what cannot be modelled, and `detail` says why.
+
+    `cpu` (cores) and `memory` (bytes) are the requests of its pods in the dump.
+    """
+
+    workload: str
+    reason: str
+    object: str
+    detail: str = ""
+    pods: int = 0
+    cpu: float = 0.0
+    memory: int = 0
+
+
+class Frozen(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
+    """All frozen workloads, the largest first, and their share of the requests of all pods in the dump (0 to 1)."""
+
+    cpu_share: float
+    memory_share: float
+    workloads: tuple[FrozenWorkload, ...]
+
+    @property
+    def summary(self) -> str:
+        """One line: how much is frozen, and the largest workloads for each reason."""
+        causes = []
+        for reason, heading in _HEADINGS.items():
+            found = [each for each in self.workloads if each.reason == reason]
+            if found:
+                first, *others = found[:_NAMED]
+                names = [first.object + f" ({first.detail})" * bool(first.detail), *(each.object for each in others)]
+                more = len(found) - len(names)
+                causes.append(f"{heading}, {', '.join(names)}" + f" and {more:,} more" * bool(more))
+        return (
+            f"frozen: {self.cpu_share:.1%} of the cluster's CPU requests and {self.memory_share:.1%} of its memory "
+            f"requests keep their replicas and their room: {'; '.join(causes)}"
+        )

@@ -1,0 +1,95 @@
+"""An Argo Rollout at rest is a Deployment: same replicas, selector, template and scale subresource.
+
+Canary steps, pauses and analysis are not modelled. The fields follow RolloutSpec in pkg/apis/rollouts/v1alpha1/types.go
+of Argo Rollouts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+import msgspec
+
+from .decode import explain, without_nulls
+from .errors import FieldError, shown
+
+ROLLOUT: Final = "Rollout"
+ROLLOUT_VERSION: Final = "argoproj.io/v1alpha1"
+
+_SHARED: Final = (
+    "replicas",
+    "selector",
+    "template",
+    "minReadySeconds",
+    "revisionHistoryLimit",
+    "progressDeadlineSeconds",
+    "paused",
+)
+_OWN: Final = ("workloadRef", "strategy", "rollbackWindow", "progressDeadlineAbort", "restartAt", "analysis")
+
+
+class WorkloadRef(msgspec.Struct, rename="camel"):
+    """spec.workloadRef: the object that holds the pod template."""
+
+    name: str
+    kind: str = "Deployment"
+    scale_down: str = "never"
+
+    @property
+    def scales_down(self) -> bool:
+        """Whether the Rollout takes the replicas of that Deployment to zero."""
+        return self.scale_down in {"onsuccess", "progressively"}
+
+
+class _Strategy(msgspec.Struct, rename="camel"):
+    canary: dict[str, Any] = {}
+    blue_green: dict[str, Any] | None = None
+
+
+class _Spec(msgspec.Struct, rename="camel"):
+    workload_ref: WorkloadRef | None = None
+    strategy: _Strategy = msgspec.field(default_factory=_Strategy)
+
+
+class _Rollout(msgspec.Struct):
+    spec: _Spec
+
+
+def _spec_of(rollout: Mapping[str, Any]) -> _Spec:
+    value = without_nulls({"spec": rollout.get("spec")})
+    try:
+        return msgspec.convert(value, _Rollout).spec
+    except msgspec.ValidationError as error:
+        raise explain(error, value) from None
+
+
+def workload_ref(rollout: Mapping[str, Any]) -> WorkloadRef | None:
+    """Where a Rollout takes its template from; None if it has its own. Raises FieldError."""
+    return _spec_of(rollout).workload_ref
+
+
+def check_rollout(rollout: Mapping[str, Any]) -> None:
+    """Raises FieldError for a field of spec that Rollouts do not have."""
+    _spec_of(rollout)
+    for name in rollout["spec"]:
+        if name not in {*_SHARED, *_OWN}:
+            raise FieldError(f"spec.{name}", f"unknown field; known are {', '.join(sorted((*_SHARED, *_OWN)))}")
+
+
+def deployment_of(rollout: Mapping[str, Any], referenced: Mapping[str, Any] | None) -> dict[str, Any]:
+    """The Deployment that a Rollout runs as. `referenced`: the object of its workloadRef. Raises FieldError."""
+    own = _spec_of(rollout)
+    spec = {name: rollout["spec"][name] for name in _SHARED if rollout["spec"].get(name) is not None}
+    if own.workload_ref is not None:
+        if referenced is None:
+            message = f"there is no {own.workload_ref.kind} {shown(own.workload_ref.name)} in its namespace"
+            raise FieldError("spec.workloadRef", message)
+        theirs = referenced.get("spec") or {}
+        spec |= {"template": theirs.get("template"), "selector": spec.get("selector") or theirs.get("selector")}
+    canary = own.strategy.canary
+    rolling = {name: canary[name] for name in ("maxSurge", "maxUnavailable") if name in canary}
+    if own.strategy.blue_green is not None:
+        rolling = {"maxSurge": "100%", "maxUnavailable": 0}
+    spec["strategy"] = {"type": "RollingUpdate", "rollingUpdate": rolling}
+    return {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": rollout.get("metadata"), "spec": spec}

@@ -1,0 +1,87 @@
+"""The load that a dump shows: without an entry in spec.demand, a workload keeps what its HPA last measured."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Final
+
+from stowplan_autoscaling.spec.demand import Demand
+from stowplan_scheduler.quantity import NANOS, parse_quantity
+
+from .applying import amounts_of
+from .checks.known import SCALABLE
+from .manifests import Manifest
+from .owners import Owners, at, entries, target_of, template_of
+from .rebuilding import replicas_of
+
+_LARGEST: Final = {"cpu": 10**4, "memory": 2**50}
+"""Per pod, in cores and bytes. A status that shows more is a fault of the metrics pipeline."""
+
+
+@dataclass(frozen=True, slots=True)
+class Observed:
+    """What the pods of a workload use: cores and bytes per pod, by resource, of those that the status shows."""
+
+    target: Manifest
+    replicas: int
+    per_pod: Mapping[str, float]
+
+    def demand(self) -> Demand:
+        """The same as constant demand. CPU spreads over however many pods there are; memory stays per pod."""
+        target = self.target
+        entry = Demand.model_validate(
+            {
+                "name": "observed",
+                "target": {"kind": target.kind, "namespace": target.namespace, "name": target.name},
+                "series": {"constant": {"value": f"{round(self.per_pod.get('cpu', 0) * self.replicas * 10**6)}u"}},
+                "usage": {"memory": round(self.per_pod.get("memory", 0))},
+            }
+        )
+        kind = "" if target.kind == "Deployment" else f".{target.kind.lower()}"
+        return entry.model_copy(update={"name": f"observed.{target.namespace}.{target.name}{kind}"})
+
+
+def observed_loads(objects: Sequence[Manifest], owners: Owners) -> dict[str, Observed]:
+    """By workload, for those whose dumped HPA shows CPU or memory in its status."""
+    found = {}
+    for hpa in (each for each in objects if each.dumped and each.kind == "HorizontalPodAutoscaler"):
+        target = owners.objects.get(target_of(hpa))
+        if target is None or target.kind not in SCALABLE:
+            continue
+        status = at(hpa.value, "status")
+        try:
+            per_pod = dict(_usage(status, entries(at(template_of(target), "spec"), "containers")))
+            replicas = int(status.get("currentReplicas") or replicas_of(target))
+        except (ValueError, TypeError):
+            continue
+        if per_pod and replicas > 0:
+            found[target.described] = Observed(target, replicas, per_pod)
+    return found
+
+
+def _usage(status: Mapping[str, Any], containers: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, float]]:
+    """Per pod, by resource; figures of whole pods come after those estimated from one container."""
+    metrics = entries(status, "currentMetrics")
+    shown = [at(each, part) for part in ("containerResource", "resource") for each in metrics]
+    if status.get("currentCPUUtilizationPercentage") is not None:
+        shown.append({"name": "cpu", "current": {"averageUtilization": status["currentCPUUtilizationPercentage"]}})
+    for metric in (each for each in shown if each.get("name") in _LARGEST):
+        name, current = metric["name"], at(metric, "current")
+        requests = {each.get("name"): _request(each, name) for each in containers}
+        whole = sum(requests.values())
+        part = requests.get(metric["container"], 0) if metric.get("container") else whole
+        if current.get("averageValue") is not None:
+            # The containers of a pod share its use by their requests.
+            used = parse_quantity(current["averageValue"]) / NANOS * (whole / part if part else 1)
+        elif current.get("averageUtilization") is not None and whole:
+            used = current["averageUtilization"] / 100 * whole / NANOS
+        else:
+            continue
+        if 0 <= used <= _LARGEST[name]:
+            yield name, used
+
+
+def _request(container: Mapping[str, Any], name: str) -> int:
+    amounts = amounts_of(container.get("resources"))
+    return amounts["requests"].get(name, amounts["limits"].get(name, 0))

@@ -1,0 +1,95 @@
+"""Who controls which object, and where an object keeps its pod template. All on plain values."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from typing import Any, Final
+
+from .manifests import Manifest
+
+_TEMPLATE: Final = ("spec", "template")
+_PATHS: Final[Mapping[str, tuple[str, ...]]] = {
+    "Pod": (),
+    "CronJob": ("spec", "jobTemplate", *_TEMPLATE),
+    "ScaledJob": ("spec", "jobTargetRef", "template"),
+    **dict.fromkeys(
+        ("Deployment", "Rollout", "ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job"), _TEMPLATE
+    ),
+}
+
+
+def at(value: Any, *path: str) -> dict[str, Any]:
+    """The mapping at a path; an empty one where there is none."""
+    for step in path:
+        value = value.get(step) if isinstance(value, dict) else None
+    return value if isinstance(value, dict) else {}
+
+
+def entries(value: Mapping[str, Any], name: str) -> list[dict[str, Any]]:
+    """The mappings in the list of that name."""
+    found = value.get(name)
+    return [each for each in found if isinstance(each, dict)] if isinstance(found, list) else []
+
+
+def put(value: Any, path: tuple[str, ...], new: Any) -> Any:
+    """A copy of the value with something else at a path."""
+    if not path:
+        return new
+    inner = at(value)
+    return {**inner, path[0]: put(inner.get(path[0]), path[1:], new)}
+
+
+def changed(manifest: Manifest, path: tuple[str, ...], new: Any) -> Manifest:
+    """The object with something else at a path."""
+    return replace(manifest, value=put(manifest.value, path, new))
+
+
+def template_of(manifest: Manifest) -> dict[str, Any]:
+    """The pod template of a workload, or the pod itself; empty for other kinds."""
+    return at(manifest.value, *_PATHS[manifest.kind]) if manifest.kind in _PATHS else {}
+
+
+def with_template(manifest: Manifest, template: Mapping[str, Any]) -> Manifest:
+    """The workload with another pod template, or the pod with another value."""
+    return changed(manifest, _PATHS[manifest.kind], template)
+
+
+def controller_ref(manifest: Manifest) -> dict[str, Any]:
+    """The owner reference to the controller of a dumped object; empty for none."""
+    references = entries(manifest.value["metadata"], "ownerReferences") if manifest.dumped else ()
+    return next((each for each in references if each.get("controller")), {})
+
+
+def owner_of(manifest: Manifest) -> str:
+    """The controller of a dumped object, as `Manifest.described` says it; "" for none, or a node."""
+    owner = controller_ref(manifest)
+    return f"{owner.get('kind')} {manifest.namespace}/{owner.get('name')}" if owner and owner.get("kind") != "Node" else ""
+
+
+def target_of(autoscaler: Manifest) -> str:
+    """What an HPA, ScaledObject or ScaledJob scales, as `Manifest.described` says it."""
+    if autoscaler.kind == "ScaledJob":
+        return autoscaler.described
+    target = at(autoscaler.value, "spec", "scaleTargetRef")
+    return f"{target.get('kind') or 'Deployment'} {autoscaler.namespace}/{target.get('name')}"
+
+
+class Owners:
+    """Objects by `Manifest.described`, with their chains of controllers."""
+
+    def __init__(self, objects: Iterable[Manifest]) -> None:
+        self.objects = {each.described: each for each in objects}
+
+    def chain(self, manifest: Manifest) -> list[str]:
+        """The object and its controllers, from the inside out. The last one may not be among the objects."""
+        names = [manifest.described]
+        found: Manifest | None = manifest
+        while found is not None and (owner := owner_of(found)) and owner not in names:
+            names.append(owner)
+            found = self.objects.get(owner)
+        return names
+
+    def top(self, manifest: Manifest) -> str:
+        """The outermost of its chain that is among the objects."""
+        return next((name for name in reversed(self.chain(manifest)) if name in self.objects), manifest.described)

@@ -1,0 +1,128 @@
+"""From the objects as they were read to those that a run begins with.
+
+The dump is resumed, the candidate changes it, Rollouts become Deployments, and what cannot be modelled is frozen.
+Whatever is taken from the dump (loads, mutations by webhooks, revisions) comes from the objects before the candidate's
+changes, so that all candidates start from the same cluster.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from stowplan_autoscaling.inputs.frozen import Frozen
+from stowplan_autoscaling.spec.candidates import Candidate, without_effect
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_scheduler.config import KubeSchedulerConfiguration
+from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
+
+from . import schedulers
+from .applying import applied
+from .dumps import resumed, with_revisions, without_generated
+from .freezing import Freezer
+from .manifests import Manifest, Manifests
+from .mutations import mutations_of
+from .observed import observed_loads
+from .owners import Owners, at, template_of, with_template
+from .patching import other_work, patched
+from .rebuilding import rebuilt
+from .rollouts import as_deployments
+from .typed import check_manifest
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Setting:
+    """A specification with its scheduler configuration."""
+
+    spec: SimulationSpec
+    scheduler: KubeSchedulerConfiguration
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Prepared:
+    """`spec` has the observed loads as demand; `unscheduled`: workloads that no profile takes, with the name they ask."""
+
+    objects: list[Manifest]
+    spec: SimulationSpec
+    scheduler: KubeSchedulerConfiguration
+    frozen: Frozen | None
+    unscheduled: Mapping[str, str]
+    warnings: list[str]
+    scheduler_warnings: list[str]
+
+
+def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Candidate | None) -> Prepared:
+    """`wanted` is with the candidate's changes of spec, `base` without. Raises FieldError, InputError."""
+    given, warnings = resumed(manifests.objects)
+    given, made = rebuilt(given)
+    live = objects = as_deployments(given, given)
+    spec, profiles = wanted.spec, schedulers.profile_names(wanted.scheduler)
+    if candidate is not None:
+        field = f"spec.candidates[{spec.candidates.index(candidate)}]"
+        changes = manifests.apart()
+        changes.add_inline(candidate.objects, f"{field}.objects")
+        changes.add_files(candidate.files, f"{field}.files")
+        objects = patched(applied(given, changes.objects), candidate, field)
+        objects, spec = schedulers.pointed(as_deployments(objects, given), spec, candidate, profiles, field)
+        is_same = base.spec == spec and [each.value for each in live] == [each.value for each in objects]
+        warnings.extend(without_effect(spec.candidates, candidate, is_same=is_same))
+        warnings.extend(other_work(candidate, spec.workloads, field))
+
+    owners = Owners(live)
+    mutations = mutations_of(live, owners)
+    driven = {str(entry.target) for entry in spec.demand}
+    observed = {name: each for name, each in observed_loads(live, owners).items() if name not in driven}
+    if observed:
+        spec = spec.model_copy(update={"demand": (*spec.demand, *(each.demand() for each in observed.values()))})
+    dumped = {schedulers.scheduler_name(each) for each in map(template_of, filter(_is_dumped, live)) if each}
+    others = dumped - {DEFAULT_SCHEDULER_NAME}
+    absent = others - profiles
+    freezer = Freezer(without_generated(objects), owners, spec, observed)
+    freezer.freeze(others - (profiles & schedulers.profile_names(base.scheduler)), made)
+
+    def adjusted(manifest: Manifest) -> Manifest:
+        template = template_of(manifest) if mutations and manifest.kind != "Pod" else None
+        if template and (mutation := mutations.get(owners.top(manifest))):
+            manifest = with_template(manifest, {**template, "spec": mutation.of(at(template, "spec"))})
+        return freezer.adjusted(manifest, absent)
+
+    for each in freezer.objects:
+        check_manifest(each)
+    running = (adjusted(each) for each in live if each.kind in {"DaemonSet", "StatefulSet"})
+    objects = with_revisions([adjusted(each) for each in freezer.objects], running)
+    frozen = freezer.summary()
+    notes = {
+        "the dump lacks {}: rebuilt from their pods and ReplicaSets; `stowplan snapshot` writes a whole dump": made,
+        "the dump: pods of {} have containers that their template lacks: new pods get them, too": [
+            name for name, each in mutations.items() if each.injected
+        ],
+        "the dump: pods of {} have other requests than their template, as from a VPA: new pods get them, too": [
+            name for name, each in mutations.items() if each.resized
+        ],
+        "no demand for {}: the load is constant, at what the status of the HPA shows": list(observed),
+    }
+    users = schedulers.users_of(objects, spec)
+    scheduler = schedulers.with_default_profile(wanted.scheduler, base.scheduler, users)
+    left = schedulers.unscheduled(scheduler, users)
+    return Prepared(
+        objects=objects,
+        spec=spec,
+        scheduler=scheduler,
+        frozen=frozen,
+        unscheduled=left,
+        warnings=[
+            *([] if frozen is None else [frozen.summary]),
+            *freezer.warnings,
+            *(text.format(some_of(sorted(names))) for text, names in notes.items() if names),
+            *warnings,
+        ],
+        scheduler_warnings=[
+            *schedulers.idle_profiles(wanted.scheduler, base.scheduler, users),
+            *schedulers.pending_warnings(scheduler, left),
+        ],
+    )
+
+
+def _is_dumped(manifest: Manifest) -> bool:
+    return manifest.dumped
