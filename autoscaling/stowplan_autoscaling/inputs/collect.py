@@ -47,14 +47,18 @@ from stowplan_scheduler.quantity import QuantityError
 from . import checks, workloads
 from .decode import KINDS, ClusterObject, Head, decode_object, plain, read_head
 from .errors import FieldError, InputError
+from .hooks import hooks_warning, is_idle_hook
 from .json_reader import MAX_DEPTH, malformed
 from .storage import StorageObject, complete_storage
 from .storage_checks import check_storage
+from .replica_bounds import SCALER_GROUPS, Bounds, bounds_of
+from .rollouts import ROLLOUT, ROLLOUT_VERSION, TWIN_SUFFIX, check_rollout, deployment_of, workload_ref
 
 MAX_PODS: Final = 2_000_000
 """Pods of one workload object, and of the whole input."""
 
-_Workload = Deployment | ReplicaSet | ReplicationController | StatefulSet | DaemonSet | Job
+_Scalable = Deployment | ReplicaSet | ReplicationController | StatefulSet
+_Workload = _Scalable | DaemonSet | Job
 _OWNER_KINDS: Final = {
     Deployment: "Deployment",
     ReplicaSet: "ReplicaSet",
@@ -160,6 +164,12 @@ class Collector:
         self._versions: Counter[str] = Counter()
         self._generated: Counter[tuple[str, str]] = Counter()
         self._finished = 0
+        self._hooks = 0
+        self._bounds: dict[tuple[str, str], Bounds] = {}
+        self._rollouts: list[tuple[int, dict[str, Any], Head, Place]] = []
+        """Rollouts of manifests, each with its position among the entries."""
+        self.unusable: dict[str, str] = {}
+        """Dumped objects that an API server accepts and a scheduler has no use for, with the reason."""
 
     def warn(self, text: str) -> None:
         """Adds a warning."""
@@ -187,13 +197,33 @@ class Collector:
             raise FieldError("kind", "must be set: not a Kubernetes object")
         if head.kind.endswith("List") and head.kind not in KINDS and self._add_list(value, head, place):
             return
-        if not self._is_read(head, implied=implied):
+        if self._add_other(value, head, place) or not self._is_read(head, implied=implied):
             return
         obj = decode_object(head.kind, value)
         if isinstance(obj, Pod) and obj.is_terminal:
             self._finished += 1
             return
-        self.add_object(head.kind, obj, place, dumped=head.is_dumped)
+        if head.is_dumped and (reason := _why_unusable(obj)):
+            self.unusable[head.described] = reason
+        elif not head.is_dumped and is_idle_hook(obj.metadata.annotations):
+            self._hooks += 1
+        else:
+            self.add_object(head.kind, obj, place, dumped=head.is_dumped)
+
+    def _add_other(self, value: Any, head: Head, place: Place) -> bool:
+        """Takes a Rollout or an autoscaler; False for other kinds. A dump has the pods that they have made."""
+        kind, version = head.kind or "", head.api_version or ""
+        if (kind, version) == (ROLLOUT, ROLLOUT_VERSION):
+            if not head.is_dumped:
+                self._rollouts.append((len(self._entries), plain(value), head, place))
+            return True
+        if SCALER_GROUPS.get(kind) != version.partition("/")[0]:
+            return False
+        bounds = None if head.is_dumped else bounds_of(kind, value)
+        if bounds is not None:
+            checks.check_count(bounds.field, bounds.least, MAX_PODS)
+            self._bounds[bounds.target] = bounds
+        return True
 
     def _add_list(self, value: Any, head: Head, place: Place) -> bool:
         items = cast("dict[str, Any]", plain(value)).get("items")
@@ -298,6 +328,8 @@ class Collector:
         nodes = tuple(default_object(node) for node in self._of(Node))
         if not nodes:
             raise InputError(source, "", "", "no nodes: the input must have at least one Node")
+        self._take_rollouts()
+        self._entries = [self._bounded(entry) for entry in self._entries]
         classes = self._of(PriorityClass)
         pods, replica_sets = self._pods(nodes, classes)
         given = (entry.obj for entry in self._entries if isinstance(entry.obj, StorageObject))
@@ -318,6 +350,44 @@ class Collector:
             warnings=(*self._all_warnings(nodes, pods), *storage.warnings),
             origin=self._origins,
         )
+
+    def _take_rollouts(self) -> None:
+        """Each becomes a Deployment. One of the same name gets another, and one that it scales down no replicas."""
+        idle, names = set(), set()
+        for position, value, head, place in reversed(self._rollouts):
+            namespace = (head.metadata and head.metadata.namespace) or DEFAULT_NAMESPACE
+            try:
+                check_rollout(value)
+                ref = workload_ref(value)
+                source = self._seen.get((ref.kind, f"{namespace}/{ref.name}")) if ref else None
+                made = decode_object("Deployment", deployment_of(value, msgspec.to_builtins(source)))
+                made = self._identified("Deployment", made)
+                self._check(made, dumped=False)
+            except FieldError as error:
+                raise InputError.of(str(place), head.described, error) from None
+            if self._note(ROLLOUT, made, place):
+                self._entries.insert(position, _Entry(ROLLOUT, default_object(made), False, place))
+            names.add(key_of(made.metadata))
+            if ref is not None and ref.scales_down:
+                idle.add(f"{namespace}/{ref.name}")
+        self._rollouts = []
+        for index, entry in enumerate(self._entries if names else ()):
+            obj = entry.obj
+            if isinstance(obj, Deployment) and entry.kind != ROLLOUT:
+                if key_of(obj.metadata) in idle:
+                    obj = replace(obj, spec=replace(obj.spec, replicas=0))
+                if key_of(obj.metadata) in names:
+                    obj = replace(obj, metadata=replace(obj.metadata, name=obj.metadata.name + TWIN_SUFFIX))
+                self._entries[index] = _Entry(entry.kind, obj, entry.dumped, entry.place)
+
+    def _bounded(self, entry: _Entry) -> _Entry:
+        """A workload with the replicas that its autoscaler's minimum and maximum allow."""
+        bounds = self._bounds.get((entry.kind, key_of(entry.obj.metadata))) if self._bounds else None
+        obj = entry.obj
+        if bounds is None or entry.dumped or not isinstance(obj, _Scalable):
+            return entry
+        spec = replace(obj.spec, replicas=bounds.of(obj.spec.replicas))
+        return _Entry(entry.kind, replace(obj, spec=spec), entry.dumped, entry.place)
 
     def _of(self, kind: type[_T]) -> tuple[_T, ...]:
         return tuple(entry.obj for entry in self._entries if isinstance(entry.obj, kind))
@@ -418,7 +488,16 @@ class Collector:
     def _all_warnings(self, nodes: tuple[Node, ...], pods: tuple[Pod, ...]) -> tuple[str, ...]:
         return (*self._warnings, *self._warnings_of_kinds(), *self._warnings_of_pods(nodes, pods))
 
+    def left_out(self) -> Iterator[str]:
+        """Warnings about the objects in `unusable`, one for each reason."""
+        for reason, count in Counter(self.unusable.values()).items():
+            first = next(name for name, why in self.unusable.items() if why == reason)
+            yield f"the dump: {first}{f' and {count - 1:,} more' * (count > 1)} left out: {reason}"
+
     def _warnings_of_kinds(self) -> Iterator[str]:
+        yield from self.left_out()
+        if self._hooks:
+            yield hooks_warning(self._hooks)
         for kind, count in sorted(self._ignored.items()):
             if kind in _MATTERS:
                 yield f"{count} {kind} ignored: {_MATTERS[kind]}"
@@ -439,6 +518,18 @@ class Collector:
         if lost:
             example = f"{lost[0].key} on {lost[0].spec.node_name}"
             yield f"{len(lost)} pods are on nodes that are not in the input, such as {example}"
+
+
+def _why_unusable(obj: ClusterObject) -> str:
+    """Why a dumped object cannot take part although an API server has stored it; "" if it can."""
+    if isinstance(obj, Node) and not (obj.status.allocatable or obj.status.capacity):
+        return "no kubelet has reported a capacity"
+    if isinstance(obj, PodDisruptionBudget):
+        try:
+            checks.check_selector("spec.selector", obj.spec.selector)
+        except FieldError:
+            return "a selector that does not parse protects no pod"
+    return ""
 
 
 def _admission(classes: tuple[PriorityClass, ...], field: str) -> workloads.Admit:

@@ -16,6 +16,8 @@ from .errors import FieldError, shown
 
 ROLLOUT: Final = "Rollout"
 ROLLOUT_VERSION: Final = "argoproj.io/v1alpha1"
+TWIN_SUFFIX: Final = "-deployment"
+"""For a Deployment that has the name of a Rollout, as the target of a workloadRef often does."""
 
 _SHARED: Final = (
     "replicas",

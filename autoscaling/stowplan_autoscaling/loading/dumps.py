@@ -18,17 +18,14 @@ from stowplan_autoscaling.cluster.pods import ENDED
 from stowplan_autoscaling.inputs.decode import explain, without_nulls
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.workloads import REVISION_HASH_LABEL, template_hash
-from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of, scaled_object_of
-from stowplan_autoscaling.loading.checks.known import SCALABLE
 from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.spec.merging import merged
-from stowplan_scheduler.objects import ObjectMeta, PodStatus, controller_of
+from stowplan_scheduler.objects import ObjectMeta, PodStatus
 from stowplan_scheduler.timestamps import TimestampError, parse_time
 
 from .manifests import Manifest
-from .typed import OWN_READERS, typed_object
+from .owners import changed, owner_of
+from .typed import typed_object
 
-_WITH_REVISIONS: Final = ("DaemonSet", "StatefulSet")
 _CREATED: Final = "metadata.creationTimestamp"
 _HPA: Final = "HorizontalPodAutoscaler"
 
@@ -41,35 +38,31 @@ class _Outline(msgspec.Struct):
 
 
 def resumed(objects: Sequence[Manifest]) -> tuple[list[Manifest], list[str]]:
-    """The objects without what is over, with the priority classes that pods show and with pods that are up to date;
-    and warnings about what a run cannot carry on. Raises InputError.
-    """
-    scaled = {each.described for each in objects if each.kind == "ScaledObject"}
-    foreign = [each.described for each in objects if _scales_another_kind(each)]
-    left = [
-        each
-        for each in objects
-        # KEDA makes its HPAs anew.
-        if not (_is_over(each) or each.described in foreign or (each.kind == _HPA and owner_of(each) in scaled))
-    ]
-    revisions = {each.described: _revision(each) for each in left if each.dumped and each.kind in _WITH_REVISIONS}
-    pods: list[tuple[Manifest, str]] = []
-    for index, each in enumerate(left):
+    """The objects without what is over, with the priority classes that pods show; and warnings. Raises InputError."""
+    left = [each for each in objects if not _is_over(each)]
+    for each in left:
         if each.kind in {"Pod", "Node"}:
             _times(each)
-        if each.kind == "Pod":
-            pods.append((each, owner := owner_of(each)))
-            if owner in revisions:
-                patch = {"metadata": {"labels": {REVISION_HASH_LABEL: revisions[owner]}}}
-                left[index] = replace(each, value=merged(each.value, patch))
-    warnings = [*_about(foreign, "autoscalers of kinds that are not simulated are left out, {}"), *_doubts(left, pods)]
-    return [*left, *_priority_classes(left)], warnings
+    unready = sorted(each.described for each in left if each.dumped and each.kind == "Node" and _is_unready(each))
+    warning = f"the dump: nodes that are not ready stay so, {some_of(unready)}: they use up Karpenter's disruption budgets"
+    return [*left, *_priority_classes(left)], [warning] if unready else []
 
 
-def owner_of(manifest: Manifest) -> str:
-    """The controller of a dumped object, as `Manifest.described` says it; "" for none, or a node. Raises InputError."""
-    owner = controller_of(_outline(manifest).metadata) if manifest.dumped else None
-    return "" if owner is None or owner.kind == "Node" else f"{owner.kind} {manifest.namespace}/{owner.name}"
+def without_generated(objects: Sequence[Manifest]) -> list[Manifest]:
+    """The objects without the HPAs of their ScaledObjects, which KEDA creates again."""
+    scaled = {each.described for each in objects if each.kind == "ScaledObject"}
+    return [each for each in objects if each.kind != _HPA or owner_of(each) not in scaled]
+
+
+def with_revisions(objects: Sequence[Manifest], running: Iterable[Manifest]) -> list[Manifest]:
+    """The objects, with the pods of the `running` StatefulSets and DaemonSets marked as made from their templates."""
+    revisions = {each.described: _revision(each) for each in running if each.dumped}
+    return [
+        changed(each, ("metadata", "labels", REVISION_HASH_LABEL), revisions[owner])
+        if each.kind == "Pod" and (owner := owner_of(each)) in revisions
+        else each
+        for each in objects
+    ]
 
 
 def ages_of(nodes: Iterable[Manifest]) -> dict[str, int]:
@@ -94,13 +87,6 @@ def _is_over(manifest: Manifest) -> bool:
     if manifest.kind == "Pod":
         return found.status.phase in ENDED or bool(found.metadata.deletion_timestamp)
     return any(each.type in {COMPLETE, FAILED} and each.status == "True" for each in found.status.conditions)
-
-
-def _scales_another_kind(manifest: Manifest) -> bool:
-    if not manifest.dumped or manifest.kind not in OWN_READERS:
-        return False
-    scaler = autoscaler_of(manifest) if manifest.kind == _HPA else scaled_object_of(manifest)
-    return scaler.spec.scale_target_ref.kind not in SCALABLE
 
 
 def _times(manifest: Manifest) -> dict[str, int]:
@@ -142,38 +128,6 @@ def _priority_classes(objects: Sequence[Manifest]) -> Iterator[Manifest]:
                 name=name,
                 value={"metadata": {"name": name}, **value},
             )
-
-
-# ---- warnings ------------------------------------------------------------------------------------------------------
-
-
-def _doubts(objects: Sequence[Manifest], pods: Sequence[tuple[Manifest, str]]) -> Iterator[str]:
-    """`pods`: each with its owner. What gets lost at an eviction would look like a saving."""
-    templates = {each.described: (each.value.get("spec") or {}).get("template") or {} for each in objects}
-    yield from _about(
-        (owner for _, owner in pods if owner and owner not in templates),
-        "pods without their controller, {}: nobody replaces one that is evicted, and a Deployment without its "
-        "ReplicaSets makes others beside them",
-    )
-    yield from _about(
-        (owner for pod, owner in pods if owner in templates and _containers(pod.value) - _containers(templates[owner])),
-        "pods of {} have containers that their template lacks: no webhook gives them to new pods here",
-    )
-    yield from _about(
-        (each.described for each in objects if each.dumped and each.kind == "Node" and _is_unready(each)),
-        "nodes that are not ready stay so, {}: they use up Karpenter's budgets of disruption",
-    )
-
-
-def _about(names: Iterable[str], text: str) -> Iterator[str]:
-    found = sorted(set(names))
-    if found:
-        yield f"the dump: {text.format(some_of(found))}"
-
-
-def _containers(pod: dict[str, Any]) -> set[str]:
-    spec = pod.get("spec") or {}
-    return {each.get("name") for part in ("initContainers", "containers") for each in spec.get(part) or ()}
 
 
 def _is_unready(node: Manifest) -> bool:

@@ -69,11 +69,9 @@ def _usage(status: Mapping[str, Any], containers: Sequence[Mapping[str, Any]]) -
     for metric in (each for each in shown if each.get("name") in _LARGEST):
         name, current = metric["name"], at(metric, "current")
         requests = {each.get("name"): _request(each, name) for each in containers}
-        whole = sum(requests.values())
-        part = requests.get(metric["container"], 0) if metric.get("container") else whole
+        whole = requests.get(metric["container"], 0) if metric.get("container") else sum(requests.values())
         if current.get("averageValue") is not None:
-            # The containers of a pod share its use by their requests.
-            used = parse_quantity(current["averageValue"]) / NANOS * (whole / part if part else 1)
+            used = parse_quantity(current["averageValue"]) / NANOS
         elif current.get("averageUtilization") is not None and whole:
             used = current["averageUtilization"] / 100 * whole / NANOS
         else:

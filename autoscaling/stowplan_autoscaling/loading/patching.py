@@ -9,13 +9,17 @@ from typing import Any
 from stowplan_autoscaling.inputs.collect import Collector, Place
 from stowplan_autoscaling.inputs.decode import KINDS
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
+from stowplan_autoscaling.inputs.rollouts import ROLLOUT
 from stowplan_autoscaling.loading.checks.api_fields import check_fields
+from stowplan_autoscaling.spec.base import ObjectRef
 from stowplan_autoscaling.spec.candidates import Candidate, PatchTarget, Requests
 from stowplan_autoscaling.spec.cluster import WorkloadsSpec
 from stowplan_autoscaling.spec.errors import near
 from stowplan_autoscaling.spec.merging import merged
 
 from .manifests import Manifest
+from .owners import Owners, at, entries, template_of, with_template
+from .rollouts import referenced
 
 _IDENTITY = ("apiVersion", "kind")
 
@@ -34,11 +38,8 @@ def patched(objects: Sequence[Manifest], candidate: Candidate, field: str) -> li
         result[position] = replace(before, value=value)
     for index, requests in enumerate(candidate.requests):
         where = f"{field}.requests[{index}]"
-        ref = requests.target
-        target = PatchTarget(kind=ref.kind, namespace=ref.namespace, name=ref.name)
-        position = _position(result, target, f"{where}.target")
-        before = result[position]
-        result[position] = replace(before, value=_with_requests(before, requests, where))
+        position = _holder(result, requests.target, f"{where}.target")
+        result[position] = _with_requests(result[position], requests, where)
     for before, after in zip(objects, result, strict=True):
         if after is not before and after.kind in KINDS and not after.dumped:
             Collector().add(after.value, Place(after.place), after.kind, after.api_version)
@@ -102,28 +103,27 @@ def _owned(patch: Mapping[str, Any], manifest: Manifest, field: str) -> Mapping[
     return patch
 
 
-def _with_requests(manifest: Manifest, requests: Requests, field: str) -> dict[str, Any]:
+def _with_requests(manifest: Manifest, requests: Requests, field: str) -> Manifest:
     wanted = {
         name: amount for name, amount in (("cpu", requests.cpu), ("memory", requests.memory)) if amount is not None
     }
-    path = ("spec", "jobTemplate", "spec", "template") if manifest.kind == "CronJob" else ("spec", "template")
-    containers = _containers(manifest.value, path)
-    names = [str(container.get("name")) for container in containers]
+    template = template_of(manifest)
+    names = [str(container.get("name")) for container in entries(at(template, "spec"), "containers")]
     if requests.container and requests.container not in names:
         known = near(requests.container, sorted(names))
         raise FieldError(
             f"{field}.container", f"no container {shown(requests.container)} in {manifest.described}{known}"
         )
     chosen = [name for name in names if requests.container in {"", name}]
-    patch: Any = {"spec": {"containers": [{"name": name, "resources": {"requests": wanted}} for name in chosen]}}
-    for step in reversed(path):
-        patch = {step: patch}
-    value: dict[str, Any] = merged(manifest.value, patch)
-    return value
+    patch = {"spec": {"containers": [{"name": name, "resources": {"requests": wanted}} for name in chosen]}}
+    return with_template(manifest, merged(template, patch))
 
 
-def _containers(value: Any, path: Sequence[str]) -> list[dict[str, Any]]:
-    """Those of the pod template; none where the object has no such thing, which its own check reports."""
-    for step in (*path, "spec", "containers"):
-        value = value.get(step) if isinstance(value, dict) else None
-    return [entry for entry in value if isinstance(entry, dict)] if isinstance(value, list) else []
+def _holder(objects: Sequence[Manifest], ref: ObjectRef, field: str) -> int:
+    """The position of the object with a workload's pod template: of a Rollout, or of what its workloadRef names."""
+    target = PatchTarget(kind=ref.kind, namespace=ref.namespace, name=ref.name)
+    rollout = next((each for each in objects if each.kind == ROLLOUT and each.key == ref.key), None)
+    if rollout is not None and ref.kind == "Deployment":
+        holder = referenced(rollout, Owners(objects).objects) or rollout
+        target = PatchTarget(kind=holder.kind, namespace=ref.namespace, name=holder.name)
+    return _position(objects, target, field)

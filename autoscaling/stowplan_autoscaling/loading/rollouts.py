@@ -8,15 +8,13 @@ from typing import Any, Final
 
 from stowplan_autoscaling.inputs.collect import Collector, Place
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
-from stowplan_autoscaling.inputs.rollouts import ROLLOUT, check_rollout, deployment_of, workload_ref
+from stowplan_autoscaling.inputs.rollouts import ROLLOUT, TWIN_SUFFIX, check_rollout, deployment_of, workload_ref
 
 from .manifests import Manifest
 from .owners import at, changed, controller_ref, owner_of, put, target_of, template_of, with_template
 from .rebuilding import replicas_of
 
 _HASH_LABEL: Final = "rollouts-pod-template-hash"
-_SUFFIX: Final = "-deployment"
-"""For a Deployment that has the name of a Rollout, as the target of a workloadRef often does."""
 
 
 def as_deployments(objects: Sequence[Manifest], live: Sequence[Manifest]) -> list[Manifest]:
@@ -33,12 +31,12 @@ def as_deployments(objects: Sequence[Manifest], live: Sequence[Manifest]) -> lis
     names: dict[str, str] = {}
     """The name of the Deployment that stands for an object from now on."""
     for rollout in rollouts:
-        made = new[rollout.described] = _converted(rollout, known)
+        made = new[rollout.described] = _converted(rollout, known, strict=before.get(rollout.described) is not rollout)
         if made is None:
             continue
         names[rollout.described] = rollout.name
         current, was = stable.get(rollout.described), before.get(rollout.described)
-        if current is not None and was is not None and (running := _converted(was, before)) is not None:
+        if current is not None and was is not None and (running := _converted(was, before, strict=False)) is not None:
             # The ReplicaSet's template has defaults and labels that the Rollout's lacks, which would start a rollout.
             new[current.described] = with_template(current, _hashed(running, current))
             new[rollout.described] = with_template(made, _hashed(made, current))
@@ -49,7 +47,7 @@ def as_deployments(objects: Sequence[Manifest], live: Sequence[Manifest]) -> lis
         twin = known.get(name.replace(ROLLOUT, "Deployment", 1))
         if twin is not None:
             twin = new.get(twin.described) or twin
-            names[twin.described] = other = twin.name + _SUFFIX
+            names[twin.described] = other = twin.name + TWIN_SUFFIX
             new[twin.described] = replace(changed(twin, ("metadata", "name"), other), name=other)
     kept = (new.get(each.described, each) for each in objects)
     return [_redirected(each, names) for each in kept if each is not None]
@@ -61,16 +59,17 @@ def referenced(rollout: Manifest, known: Mapping[str, Manifest]) -> Manifest | N
     return None if ref is None else known.get(f"{ref.kind} {rollout.namespace}/{ref.name}")
 
 
-def _converted(rollout: Manifest, known: Mapping[str, Manifest]) -> Manifest | None:
+def _converted(rollout: Manifest, known: Mapping[str, Manifest], *, strict: bool) -> Manifest | None:
+    """`strict`: a candidate has changed it, so a fault is an error even if it is dumped."""
     try:
-        if not rollout.dumped:
+        if not rollout.dumped or strict:
             check_rollout(rollout.value)
         source = referenced(rollout, known)
         value = deployment_of(rollout.value, None if source is None else source.value)
         # Its CRD takes much that a Deployment would not, so a dumped one is checked, too.
         Collector().add({**value, "metadata": {"name": rollout.name, "namespace": rollout.namespace}}, Place(""))
     except (FieldError, InputError) as error:
-        if rollout.dumped:
+        if rollout.dumped and not strict:
             return None
         raise rollout.error(error.field, error.message) from None
     return replace(rollout, kind="Deployment", api_version="apps/v1", value=value)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 import msgspec
@@ -10,9 +10,12 @@ import msgspec
 from stowplan_autoscaling.hpa.defaults import default_hpa
 from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscaler, MetricSpec
 from stowplan_autoscaling.hpa.validation import validate_hpa
+from stowplan_autoscaling.inputs.checks import check_count
+from stowplan_autoscaling.inputs.collect import MAX_PODS
 from stowplan_autoscaling.inputs.decode import explain, without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
-from stowplan_autoscaling.keda import ExternalTrigger, ScaledObject, check_scaled_object, decode_scaled_object
+from stowplan_autoscaling.keda import ExternalTrigger, ResourceTrigger, ScaledObject, check_scaled_object, decode_scaled_object
+from stowplan_autoscaling.keda.objects import PAUSE_REPLICAS
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.spec.errors import near
 from stowplan_autoscaling.spec.simulation import SimulationSpec
@@ -54,6 +57,7 @@ def check_autoscaler(manifest: Manifest, spec: SimulationSpec, known: Known) -> 
     errors = validate_hpa(hpa)
     if errors:
         raise manifest.error("", errors[0])
+    _check_replicas(manifest, {"spec.minReplicas": hpa.spec.min_replicas})
     target = hpa.spec.scale_target_ref
     key = _need_scaled(target.kind, target.name, manifest, known)
     for index, metric in enumerate(hpa.spec.metrics):
@@ -61,11 +65,31 @@ def check_autoscaler(manifest: Manifest, spec: SimulationSpec, known: Known) -> 
         if metric.pods is not None and f"{target.kind} {key}" not in _measured(metric.pods.metric.name, spec):
             message = f"{shown(metric.pods.metric.name)}: no source of that name measures {target.kind} {key}"
             raise manifest.error(f"spec.metrics[{index}].pods.metric.name", message)
-    driven = {
-        entry.target.key for entry in spec.demand if entry.target is not None and entry.target.kind == target.kind
-    }
-    if key not in driven and any(metric.type in {"Resource", "ContainerResource"} for metric in hpa.spec.metrics):
+    if f"{target.kind} {key}" not in known.driven and _resources_of(hpa):
         yield f"{manifest.described}: no demand for {target.kind} {key}: its pods use nothing"
+
+
+def measured_resources(manifest: Manifest, spec: SimulationSpec, known: Known) -> set[str]:
+    """Which of cpu and memory an autoscaler scales on. Raises InputError for one that a run cannot model."""
+    if manifest.kind == "ScaledObject":
+        check_scaled_object_of(manifest, spec, known)
+        triggers = check_scaled_object(scaled_object_of(manifest))
+        return {each.resource for each in triggers if isinstance(each, ResourceTrigger)}
+    list(check_autoscaler(manifest, spec, known))
+    return _resources_of(default_hpa(autoscaler_of(manifest)))
+
+
+def _resources_of(hpa: HorizontalPodAutoscaler) -> set[str]:
+    return {found.name for each in hpa.spec.metrics if (found := each.resource or each.container_resource)}
+
+
+def _check_replicas(manifest: Manifest, counts: Mapping[str, int | None]) -> None:
+    """Replicas that an autoscaler asks for whatever the load is have the limit of spec.replicas."""
+    try:
+        for field, count in counts.items():
+            check_count(field, count, MAX_PODS)
+    except FieldError as error:
+        raise manifest.error(error.field, error.message) from None
 
 
 def _measured(name: str, spec: SimulationSpec) -> set[str]:
@@ -160,6 +184,12 @@ def check_scaled_object_of(manifest: Manifest, spec: SimulationSpec, known: Know
     """Raises InputError for a ScaledObject without target, or without the metrics that it asks for."""
     scaled = scaled_object_of(manifest)
     _need_scaled(scaled.spec.scale_target_ref.kind, scaled.spec.scale_target_ref.name, manifest, known)
+    counts = {
+        "spec.minReplicaCount": scaled.spec.min_replica_count,
+        "spec.fallback.replicas": scaled.spec.fallback.replicas if scaled.spec.fallback else None,
+        f"metadata.annotations[{PAUSE_REPLICAS}]": int(scaled.metadata.annotations.get(PAUSE_REPLICAS, 0)),
+    }
+    _check_replicas(manifest, counts)
     offered = _externals(spec)
     try:
         triggers = check_scaled_object(scaled)
