@@ -1086,7 +1086,8 @@ spec:
                           - name
                           properties:
                             kind:
-                              description: 'Kind of the workload. Default: Deployment.'
+                              description: 'Kind of the workload. An Argo Rollout runs as the Deployment of its name. Default:
+                                Deployment.'
                               type: string
                               enum:
                               - Deployment
@@ -1096,6 +1097,8 @@ spec:
                               - DaemonSet
                               - Job
                               - CronJob
+                              - Rollout
+                              - ScaledJob
                             namespace:
                               description: 'Namespace of the workload. Default: default.'
                               type: string
@@ -1193,7 +1196,8 @@ spec:
                       - name
                       properties:
                         kind:
-                          description: 'Kind of the workload. Default: Deployment.'
+                          description: 'Kind of the workload. An Argo Rollout runs as the Deployment of its name. Default:
+                            Deployment.'
                           type: string
                           enum:
                           - Deployment
@@ -1203,6 +1207,8 @@ spec:
                           - DaemonSet
                           - Job
                           - CronJob
+                          - Rollout
+                          - ScaledJob
                         namespace:
                           description: 'Namespace of the workload. Default: default.'
                           type: string
@@ -2778,7 +2784,8 @@ spec:
                           - name
                           properties:
                             kind:
-                              description: 'Kind of the workload. Default: Deployment.'
+                              description: 'Kind of the workload. An Argo Rollout runs as the Deployment of its name. Default:
+                                Deployment.'
                               type: string
                               enum:
                               - Deployment
@@ -2788,6 +2795,8 @@ spec:
                               - DaemonSet
                               - Job
                               - CronJob
+                              - Rollout
+                              - ScaledJob
                             namespace:
                               description: 'Namespace of the workload. Default: default.'
                               type: string
@@ -3115,7 +3124,8 @@ spec:
                       - name
                       properties:
                         kind:
-                          description: 'Kind of the workload. Default: Deployment.'
+                          description: 'Kind of the workload. An Argo Rollout runs as the Deployment of its name. Default:
+                            Deployment.'
                           type: string
                           enum:
                           - Deployment
@@ -3125,6 +3135,8 @@ spec:
                           - DaemonSet
                           - Job
                           - CronJob
+                          - Rollout
+                          - ScaledJob
                         namespace:
                           description: 'Namespace of the workload. Default: default.'
                           type: string
@@ -3261,7 +3273,8 @@ spec:
                             - name
                             properties:
                               kind:
-                                description: 'Kind of the workload. Default: Deployment.'
+                                description: 'Kind of the workload. An Argo Rollout runs as the Deployment of its name. Default:
+                                  Deployment.'
                                 type: string
                                 enum:
                                 - Deployment
@@ -3271,6 +3284,8 @@ spec:
                                 - DaemonSet
                                 - Job
                                 - CronJob
+                                - Rollout
+                                - ScaledJob
                               namespace:
                                 description: 'Namespace of the workload. Default: default.'
                                 type: string
@@ -3301,6 +3316,44 @@ spec:
                             pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
                             x-kubernetes-int-or-string: true
                             maxLength: 64
+                      maxItems: 1000
+                      x-kubernetes-list-type: atomic
+                    objects:
+                      description: 'Objects as for kubectl apply: each replaces the one of its kind and name, or is added.'
+                      type: array
+                      items:
+                        type: object
+                        required:
+                        - apiVersion
+                        - kind
+                        - metadata
+                        x-kubernetes-embedded-resource: true
+                        x-kubernetes-preserve-unknown-fields: true
+                        properties:
+                          apiVersion:
+                            type: string
+                          kind:
+                            type: string
+                          metadata:
+                            type: object
+                      maxItems: 10000
+                      x-kubernetes-list-type: atomic
+                    files:
+                      description: Files, directories and patterns with such objects, relative to this file.
+                      type: array
+                      items:
+                        type: string
+                      maxItems: 256
+                      x-kubernetes-list-type: atomic
+                    schedulerName:
+                      description: Points the workloads at this scheduler profile, except DaemonSets and kube-system.
+                      type: string
+                      maxLength: 253
+                    schedulerFor:
+                      description: Limits schedulerName to these namespaces, or workloads as namespace/name.
+                      type: array
+                      items:
+                        type: string
                       maxItems: 1000
                       x-kubernetes-list-type: atomic
                 maxItems: 100

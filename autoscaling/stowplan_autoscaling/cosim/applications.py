@@ -10,6 +10,8 @@ from stowplan_autoscaling.cluster.kubelet import NO_DELAY, ApplicationModel, Con
 from stowplan_autoscaling.cluster.kubelet.delays import LOG_NORMAL
 from stowplan_autoscaling.cosim.wiring import start_delay
 from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.loading.freezing import is_kept
+from stowplan_autoscaling.loading.owners import owner_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -79,6 +81,8 @@ class Applications:
         self.local_volumes: dict[str, tuple[str, ...]] = {}
         """Names of the volumes that are on the node's disk, of workloads that have or had any."""
         self.tasks: dict[str, Task] = {}
+        self._endless = {owner_of(each) for each in simulation.of("Pod") if is_kept(each)}
+        """Jobs that are not simulated: their frozen pods keep their room."""
         for manifest in simulation.objects:
             self.learn(f"{manifest.kind} {manifest.key}", manifest.value)
         for each in simulation.spec.workloads.tasks:
@@ -99,7 +103,7 @@ class Applications:
     def task_of(self, name: str) -> Task | None:
         """What pods of a Job do; None for those that run for ever."""
         found = self.tasks.get(name)
-        if found is None and name.partition(" ")[0] in _TASK_KINDS:
+        if found is None and name.partition(" ")[0] in _TASK_KINDS and name not in self._endless:
             return _DEFAULT_TASK
         return found
 

@@ -51,6 +51,7 @@ from .containers import ContainerEvents
 from .diagnosis.availability import Availability
 from .faults import FaultPlayer
 from .initial import add_initial_nodes, create_objects, scaled_objects, scaled_resources
+from .kept_pods import keep_frozen_pods
 from .load_engine import LoadEngine
 from .memory_watch import MemoryWatch
 from .metrics_engine import MetricsEngine
@@ -99,6 +100,7 @@ class Assembly:
         streams = Streams(spec.seed)
         self.world = World(simulation, self.kernel, self.server, streams, recorder)
         self.book = PodBook(self.world)
+        keep_frozen_pods(self.world)
         self.applications = Applications(simulation)
         self.streams: dict[str, JobStream] = {}
         self.traces: list[TracePlayer] = []

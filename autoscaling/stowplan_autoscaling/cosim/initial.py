@@ -45,7 +45,7 @@ def create_objects(world: World, *, only: Collection[str] = (), without: Collect
             world.server.create("Namespace", Namespace(metadata=ObjectMeta(name=namespace)))
     chosen = [
         manifest
-        for manifest in sorted(world.simulation.objects, key=lambda each: _rank(each.kind))
+        for manifest in sorted(world.simulation.objects, key=_order)
         if manifest.kind not in {*STORAGE_KINDS, "ScaledObject", *without} and (not only or manifest.kind in only)
         if not world.simulation.is_machine(manifest)
     ]
@@ -79,6 +79,14 @@ def scaled_resources(world: World) -> list[str]:
     """cpu, and the other resources of whole pods that the simulation's HPAs look at."""
     metrics = [metric for manifest in world.simulation.of(HPA) for metric in autoscaler_of(manifest).spec.metrics]
     return list(dict.fromkeys([CPU, *(metric.resource.name for metric in metrics if metric.resource is not None)]))
+
+
+def _order(manifest: Manifest) -> tuple[int, int]:
+    """What a dump holds was admitted long ago: it comes before the limit ranges and quotas, which might refuse it."""
+    rank, limits = _rank(manifest.kind), _FIRST.index("LimitRange")
+    if rank < limits:
+        return 0, rank
+    return 1 if manifest.dumped and manifest.kind not in {"LimitRange", "ResourceQuota", HPA} else 2, rank
 
 
 def _rank(kind: str) -> int:

@@ -113,6 +113,7 @@ def plan_of(
     }
     own = tuple(_checked(source, index, goal, loaded) for index, goal in enumerate(spec.goals))
     _check_currencies(source, loaded)
+    _check_schedulers(source, loaded)
     baseline = spec.baseline or spec.candidates[0].name
     goals = own or outcome_goals(loaded[baseline], loaded.values())
     if any(goal.measure.unit == CURRENCY for goal in goals):
@@ -138,6 +139,17 @@ def _check_currencies(source: str, loaded: Mapping[str, LoadedSimulation]) -> No
         if currency != wanted:
             message = f"are in {currency}, those of {other} in {wanted}: all candidates must have one currency"
             raise InputError(source, f"candidate {name}", "spec.prices", message)
+
+
+def _check_schedulers(source: str, loaded: Mapping[str, LoadedSimulation]) -> None:
+    """Pods that no profile takes need no nodes, which would look like a saving."""
+    for (name, mine), (other, theirs) in permutations(loaded.items(), 2):
+        if workloads := [each for each in mine.unscheduled if each not in theirs.unscheduled]:
+            message = (
+                f"no profile has the schedulerName {mine.unscheduled[workloads[0]]} of {some_of(workloads)}: the pods "
+                f"would stay pending and cost nothing, unlike in {other}; add the profile, or correct the name"
+            )
+            raise InputError(source, f"candidate {name}", "spec.schedulerProfiles", message)
 
 
 def _check_free_nodes(source: str, loaded: Mapping[str, LoadedSimulation]) -> None:

@@ -49,10 +49,10 @@ from .decode import KINDS, ClusterObject, Head, decode_object, plain, read_head
 from .errors import FieldError, InputError
 from .hooks import hooks_warning, is_idle_hook
 from .json_reader import MAX_DEPTH, malformed
-from .storage import StorageObject, complete_storage
-from .storage_checks import check_storage
 from .replica_bounds import SCALER_GROUPS, Bounds, bounds_of
 from .rollouts import ROLLOUT, ROLLOUT_VERSION, TWIN_SUFFIX, check_rollout, deployment_of, workload_ref
+from .storage import StorageObject, complete_storage
+from .storage_checks import check_storage
 
 MAX_PODS: Final = 2_000_000
 """Pods of one workload object, and of the whole input."""

@@ -15,6 +15,7 @@ from .decode import explain, without_nulls
 from .errors import FieldError, shown
 
 ROLLOUT: Final = "Rollout"
+ROLLOUT_HASH_LABEL: Final = "rollouts-pod-template-hash"
 ROLLOUT_VERSION: Final = "argoproj.io/v1alpha1"
 TWIN_SUFFIX: Final = "-deployment"
 """For a Deployment that has the name of a Rollout, as the target of a workloadRef often does."""

@@ -44,7 +44,9 @@ def resumed(objects: Sequence[Manifest]) -> tuple[list[Manifest], list[str]]:
         if each.kind in {"Pod", "Node"}:
             _times(each)
     unready = sorted(each.described for each in left if each.dumped and each.kind == "Node" and _is_unready(each))
-    warning = f"the dump: nodes that are not ready stay so, {some_of(unready)}: they use up Karpenter's disruption budgets"
+    warning = (
+        f"the dump: nodes that are not ready stay so, {some_of(unready)}: they use up Karpenter's disruption budgets"
+    )
     return [*left, *_priority_classes(left)], [warning] if unready else []
 
 

@@ -236,6 +236,11 @@ class Freezer:
         )
 
 
+def is_kept(pod: Manifest) -> bool:
+    """Whether it is a frozen pod that no controller of the run would replace."""
+    return KEPT in at(pod.value, "metadata", "annotations")
+
+
 def _is_revision(manifest: Manifest) -> bool:
     """Whether it is a ReplicaSet of some controller, which may be long out of use."""
     return manifest.kind == "ReplicaSet" and bool(owner_of(manifest))

@@ -14,10 +14,10 @@ from pydantic import ValidationError
 from stowplan_autoscaling.inputs.amounts import DECIMAL_MARKS
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
+from stowplan_autoscaling.inputs.frozen import Frozen
 from stowplan_autoscaling.inputs.scheduler_files import configuration_text, upgraded
 from stowplan_autoscaling.inputs.sources import Format
 from stowplan_autoscaling.inputs.yaml_reader import read_yaml
-from stowplan_autoscaling.loading.checks.api_fields import check_fields
 from stowplan_autoscaling.loading.checks.node_labels import check_group
 from stowplan_autoscaling.loading.checks.pool_use import groups_over_zones, unusable_pools
 from stowplan_autoscaling.loading.checks.settling import hidden_kills
@@ -29,7 +29,6 @@ from stowplan_autoscaling.spec.candidates import (
     Candidate,
     own_changes,
     with_candidates_as_given,
-    without_effect,
 )
 from stowplan_autoscaling.spec.errors import field_error, near
 from stowplan_autoscaling.spec.merging import check_removals, merged
@@ -46,17 +45,16 @@ from stowplan_scheduler.config import (
 
 from .autoscaler_groups import with_node_groups
 from .checks import references, totals
-from .dumps import resumed
 from .loads import Clock, Load, job_of
 from .manifests import Files, Manifest, Manifests
 from .node_groups import nodes_of
-from .patching import other_work, patched
 from .pool_supply import node_supply
 from .pool_types import Estimate
+from .preparing import Setting, prepared
 from .recording import Recorded, recorded_of
 from .running_profiles import with_running_profiles
 from .storage import storage_of
-from .typed import OWN_READERS, typed_object
+from .typed import typed_object
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.inputs.storage import StorageObject
@@ -90,6 +88,10 @@ class LoadedSimulation:
     prices: PriceBook = NO_PRICES
     estimated_prices: frozenset[Estimate] = frozenset()
     recording: Recorded | None = None
+    frozen: Frozen | None = None
+    """The part of a dump that cannot be modelled."""
+    unscheduled: Mapping[str, str] = field(default_factory=dict)
+    """Workloads whose pods no profile takes, with their schedulerName."""
     candidate: str = ""
     third_party: Mapping[str, PluginFactory] = field(default_factory=dict)
 
@@ -256,25 +258,20 @@ def _loaded(
     manifests = Manifests(files, source)
     totals.check_nodes(spec)
     _add_objects(manifests, spec)
-    manifests.objects, warnings = resumed(manifests.objects)
-    if candidate is not None:
-        index = spec.candidates.index(candidate)
-        before = manifests.objects
-        manifests.objects = patched(before, candidate, f"spec.candidates[{index}]")
-        is_same = base == spec and [each.value for each in before] == [each.value for each in manifests.objects]
-        warnings.extend(without_effect(spec.candidates, candidate, is_same=is_same))
-        warnings.extend(other_work(candidate, spec.workloads, f"spec.candidates[{index}]"))
-    for manifest in manifests.objects:
-        _check_fields(manifest)
-        if manifest.kind not in OWN_READERS:
-            typed_object(manifest)
+    warnings: list[str] = []
+    scheduler = _scheduler(spec, files, third_party, warnings)
+    scheduler, more = with_running_profiles(scheduler, spec, manifests.settings, third_party)
+    first = scheduler
+    if base.scheduler_profiles != spec.scheduler_profiles:
+        first = _scheduler(base, files.unnoted(), third_party, [])
+        first, _ = with_running_profiles(first, base, manifests.settings, third_party)
+    ready = prepared(manifests, Setting(spec=spec, scheduler=scheduler), Setting(spec=base, scheduler=first), candidate)
+    manifests.objects, spec, scheduler = ready.objects, ready.spec, ready.scheduler
+    warnings += ready.warnings
     spec, manifests.objects, notes = with_node_groups(
         spec, base, manifests.objects, manifests.settings, may_select=True
     )
     simulation = simulation.model_copy(update={"spec": spec})
-    scheduler, more = with_running_profiles(
-        _scheduler(spec, files, third_party, warnings), spec, manifests.settings, third_party
-    )
     warnings += [*notes, *more]
     clock = Clock(duration=spec.duration, start=spec.start, streams=Streams(spec.seed), files=files)
     warnings += [
@@ -296,7 +293,7 @@ def _loaded(
     warnings.extend(note for load in loads.values() for note in load.notes)
     storage = storage_of(manifests.objects, spec.demand, loads.values(), pools)
     warnings.extend(storage.warnings)
-    warnings.extend(_other_schedulers(manifests.objects, scheduler))
+    warnings.extend(ready.scheduler_warnings)
     recording = recorded_of(spec.recording, files)
     warnings.extend(spec.recording.warnings if spec.recording else ())
     return LoadedSimulation(
@@ -305,6 +302,8 @@ def _loaded(
         objects=tuple(manifests.objects),
         scheduler=scheduler,
         loads=loads,
+        frozen=ready.frozen,
+        unscheduled=ready.unscheduled,
         recording=recording,
         pools=pools,
         storage=storage.objects,
@@ -317,15 +316,6 @@ def _loaded(
         prices=supply.prices,
         third_party=third_party,
     )
-
-
-def _check_fields(manifest: Manifest) -> None:
-    if manifest.dumped:
-        return
-    try:
-        check_fields(manifest.kind, manifest.value)
-    except FieldError as error:
-        raise InputError.of(manifest.place, manifest.described, error) from None
 
 
 def _add_objects(manifests: Manifests, spec: SimulationSpec) -> None:
@@ -385,30 +375,6 @@ def _scheduler(
     if config.extenders:
         raise FieldError(where, "extenders: not decided yet; take them out")
     return config
-
-
-def _other_schedulers(objects: list[Manifest], scheduler: KubeSchedulerConfiguration) -> list[str]:
-    """Pods for a scheduler that is not here stay pending, which is rarely what is meant."""
-    known = sorted({profile.scheduler_name for profile in scheduler.profiles})
-    found: dict[str, str] = {}
-    for manifest in objects:
-        name = _scheduler_name(manifest.value)
-        if name and name not in known and not manifest.dumped:
-            found.setdefault(name, manifest.described)
-    return [
-        f"{described}: schedulerName {shown(name)} is no profile here, its pods stay pending{near(name, known)}"
-        for name, described in found.items()
-    ]
-
-
-def _scheduler_name(value: Mapping[str, Any]) -> str:
-    """spec.schedulerName of the pod, or of the pods of the workload."""
-    spec = value.get("spec") or {}
-    spec = (spec.get("jobTemplate") or {}).get("spec") or spec
-    template = spec.get("template")
-    pod = (template.get("spec") or {}) if isinstance(template, dict) else spec
-    name = pod.get("schedulerName")
-    return name if isinstance(name, str) else ""
 
 
 def _digest(simulation: Simulation, files: Files, candidate: Candidate | None) -> str:

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from copy import copy
+from dataclasses import dataclass, replace
 from hashlib import file_digest, sha256
 from io import BytesIO
 from pathlib import Path
@@ -18,6 +19,8 @@ from stowplan_autoscaling.inputs.collect import Collector, Place
 from stowplan_autoscaling.inputs.decode import KINDS
 from stowplan_autoscaling.inputs.documents import plain_object, read_documents
 from stowplan_autoscaling.inputs.errors import InputError, shown
+from stowplan_autoscaling.inputs.hooks import hooks_warning, is_idle_hook
+from stowplan_autoscaling.inputs.rollouts import ROLLOUT, ROLLOUT_VERSION
 from stowplan_autoscaling.inputs.sources import Format, Progress, find_files, open_source
 from stowplan_scheduler.objects import DEFAULT_NAMESPACE
 
@@ -29,8 +32,12 @@ MORE_KINDS: Final[Mapping[str, tuple[str, ...]]] = {
     "ResourceQuota": ("v1",),
     "LimitRange": ("v1",),
     "ScaledObject": ("keda.sh/v1alpha1",),
+    ROLLOUT: (ROLLOUT_VERSION,),
 }
 """Kinds of a simulation beside those of a scheduler, with their versions. All have a namespace."""
+
+_SAME_FIELDS: Final = {"autoscaling/v2beta2": "autoscaling/v2", "batch/v1beta1": "batch/v1"}
+"""Versions that older clusters dump, and those that they are read as."""
 
 _ELSEWHERE: Final[Mapping[str, str]] = {
     "KubeSchedulerConfiguration": "a scheduler configuration belongs into spec.schedulerProfiles",
@@ -72,6 +79,12 @@ class Files:
     def __init__(self, source: str) -> None:
         self._folder = Path(source).parent
         self.digests: list[str] = []
+
+    def unnoted(self) -> Files:
+        """The same reader, for files that do not count for the digest."""
+        other = copy(self)
+        other.digests = []
+        return other
 
     def path(self, name: str) -> str:
         """The path of a file by the name that the simulation gives it."""
@@ -126,8 +139,15 @@ class Manifests:
         self._seen: dict[tuple[str, str], Manifest] = {}
         self._ignored: Counter[str] = Counter()
         self._skipped: list[str] = []
+        self._hooks: list[str] = []
         self.objects: list[Manifest] = []
         self.settings = ClusterSettings()
+
+    def apart(self) -> Manifests:
+        """One for the objects of a candidate, which may have the names of these. Its warnings are given here."""
+        other = copy(self)
+        other._checker, other._seen, other.objects = Collector(), {}, []  # noqa: SLF001 - a copy of itself
+        return other
 
     def add_inline(self, values: Iterable[dict[str, Any]], field: str) -> None:
         """Objects that stand in the simulation. Raises InputError."""
@@ -171,7 +191,9 @@ class Manifests:
             return
         if kind in _ELSEWHERE:
             raise InputError(where, "", "kind", f"{shown(kind)}: {_ELSEWHERE[kind]}")
-        if kind in MORE_KINDS:
+        if _is_hook(value):
+            self._hooks.append(where)
+        elif kind in MORE_KINDS and not _is_namesake(kind, version):
             self._keep(_further(value, kind, version, where))
         elif kind in KINDS and KINDS[kind].has_group(version or KINDS[kind].group + "/v1"):
             self._checker.add(value, Place(where), kind, version)
@@ -180,6 +202,8 @@ class Manifests:
             self._ignored[kind] += 1
 
     def _keep(self, manifest: Manifest) -> None:
+        if self._checker.unusable and manifest.described in self._checker.unusable:
+            return
         known = self._seen.setdefault((manifest.kind, manifest.key), manifest)
         if known is manifest:
             self.objects.append(manifest)
@@ -188,11 +212,25 @@ class Manifests:
 
     def warnings(self) -> Iterator[str]:
         """What was left out."""
+        yield from self._checker.left_out()
+        if self._hooks:
+            yield hooks_warning(len(self._hooks))
         yield from self._skipped
         yield from self.settings.warnings()
         if self._ignored:
             listed = ", ".join(f"{kind} ({count})" for kind, count in sorted(self._ignored.items()))
             yield f"{sum(self._ignored.values())} objects of other kinds ignored: {listed}"
+
+
+def _is_hook(value: dict[str, Any]) -> bool:
+    meta = value.get("metadata")
+    return isinstance(meta, dict) and not meta.get("uid") and is_idle_hook(meta.get("annotations"))
+
+
+def _is_namesake(kind: str, version: str) -> bool:
+    """Whether it is a custom resource of another project, such as OpenKruise's Rollout or Volcano's CronJob."""
+    group = version.rpartition("/")[0]
+    return "." in group and group != MORE_KINDS[kind][0].rpartition("/")[0]
 
 
 def _known(value: dict[str, Any], kind: str, version: str, where: str) -> Manifest:
@@ -204,6 +242,9 @@ def _known(value: dict[str, Any], kind: str, version: str, where: str) -> Manife
 def _further(value: dict[str, Any], kind: str, version: str, where: str) -> Manifest:
     manifest = _manifest(value, kind, version, where, DEFAULT_NAMESPACE)
     versions = MORE_KINDS[kind]
+    if manifest.dumped:
+        # What a run cannot read of it is frozen later.
+        return replace(manifest, api_version=_SAME_FIELDS.get(version, version))
     if version not in versions:
         raise manifest.error("apiVersion", f"{shown(version)}: must be {' or '.join(versions)}")
     if not isinstance(value.get("spec"), dict):

@@ -64,7 +64,9 @@ def controller_ref(manifest: Manifest) -> dict[str, Any]:
 def owner_of(manifest: Manifest) -> str:
     """The controller of a dumped object, as `Manifest.described` says it; "" for none, or a node."""
     owner = controller_ref(manifest)
-    return f"{owner.get('kind')} {manifest.namespace}/{owner.get('name')}" if owner and owner.get("kind") != "Node" else ""
+    return (
+        f"{owner.get('kind')} {manifest.namespace}/{owner.get('name')}" if owner and owner.get("kind") != "Node" else ""
+    )
 
 
 def target_of(autoscaler: Manifest) -> str:

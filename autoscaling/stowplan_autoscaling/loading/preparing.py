@@ -41,7 +41,7 @@ class Setting:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Prepared:
-    """`spec` has the observed loads as demand; `unscheduled`: workloads that no profile takes, with the name they ask."""
+    """`spec` has the observed loads as demand; `unscheduled`: workloads that no profile takes."""
 
     objects: list[Manifest]
     spec: SimulationSpec

@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from stowplan_autoscaling.cluster.controllers.deployment.arithmetic import DESIRED_REPLICAS
 from stowplan_autoscaling.cluster.controllers.deployment.revisions import REVISION
+from stowplan_autoscaling.inputs.rollouts import ROLLOUT, ROLLOUT_HASH_LABEL, ROLLOUT_VERSION
 from stowplan_autoscaling.inputs.workloads import REVISION_HASH_LABEL, TEMPLATE_HASH_LABEL
 
 from .manifests import Manifest
@@ -50,24 +51,34 @@ def _orphans(objects: Iterable[Manifest], kind: str, known: Mapping[str, Manifes
 
 
 def _replica_sets(orphans: Mapping[str, list[Manifest]], known: Mapping[str, Manifest]) -> Iterator[Manifest]:
-    """Those of Deployments. The one with the most pods is taken to be current, unless the dump has another."""
+    """Those of Deployments and Rollouts. The one with the most pods counts as current, unless the dump has one."""
     has_current = {owner_of(each) for each in known.values() if each.kind == "ReplicaSet"}
     for name, _ in Counter({name: len(pods) for name, pods in orphans.items()}).most_common():
         pod = orphans[name][0]
-        digest = at(pod.value, "metadata", "labels").get(TEMPLATE_HASH_LABEL)
+        labels = at(pod.value, "metadata", "labels")
+        kind, label = (
+            (ROLLOUT, ROLLOUT_HASH_LABEL) if ROLLOUT_HASH_LABEL in labels else ("Deployment", TEMPLATE_HASH_LABEL)
+        )
+        digest = labels.get(label)
         if not (digest and name.startswith("ReplicaSet ") and name.endswith(f"-{digest}")):
             continue
         parent = controller_ref(pod)["name"].removesuffix(f"-{digest}")
-        described = f"Deployment {pod.namespace}/{parent}"
+        described = f"{kind} {pod.namespace}/{parent}"
         deployment = known.get(described)
         template, uid = _template(pod), described
         if deployment is not None:
             uid = deployment.value["metadata"].get("uid") or uid
-            if described not in has_current:
-                labels = {**at(template_of(deployment), "metadata", "labels"), TEMPLATE_HASH_LABEL: digest}
+            if described not in has_current and template_of(deployment):
+                labels = {**at(template_of(deployment), "metadata", "labels"), label: digest}
                 template = put(template_of(deployment), ("metadata", "labels"), labels)
         has_current.add(described)
-        owner = {"apiVersion": "apps/v1", "kind": "Deployment", "name": parent, "uid": uid, "controller": True}
+        owner = {
+            "apiVersion": ROLLOUT_VERSION if kind == ROLLOUT else "apps/v1",
+            "kind": kind,
+            "name": parent,
+            "uid": uid,
+            "controller": True,
+        }
         labels = _shared_labels(orphans[name], template)
         spec = {"replicas": len(orphans[name]), "selector": {"matchLabels": labels}, "template": template}
         yield _controller(pod, spec, labels=labels, ownerReferences=[owner])
@@ -76,7 +87,11 @@ def _replica_sets(orphans: Mapping[str, list[Manifest]], known: Mapping[str, Man
 def _daemon_sets(orphans: Mapping[str, list[Manifest]], nodes: int) -> Iterator[Manifest]:
     """Those with a pod on every node. Pods do not show the node affinity of the others."""
     for name, pods in orphans.items():
-        if name.startswith("DaemonSet ") and len(pods) == nodes and controller_ref(pods[0]).get("apiVersion") == "apps/v1":
+        if (
+            name.startswith("DaemonSet ")
+            and len(pods) == nodes
+            and controller_ref(pods[0]).get("apiVersion") == "apps/v1"
+        ):
             template = _template(pods[0], without=(REVISION_HASH_LABEL, "pod-template-generation"))
             template["spec"].pop("affinity", None)
             if labels := _shared_labels(pods, template):

@@ -4,17 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Final
+from typing import Any
 
 from stowplan_autoscaling.inputs.collect import Collector, Place
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
-from stowplan_autoscaling.inputs.rollouts import ROLLOUT, TWIN_SUFFIX, check_rollout, deployment_of, workload_ref
+from stowplan_autoscaling.inputs.rollouts import (
+    ROLLOUT,
+    ROLLOUT_HASH_LABEL,
+    TWIN_SUFFIX,
+    check_rollout,
+    deployment_of,
+    workload_ref,
+)
 
 from .manifests import Manifest
 from .owners import at, changed, controller_ref, owner_of, put, target_of, template_of, with_template
 from .rebuilding import replicas_of
-
-_HASH_LABEL: Final = "rollouts-pod-template-hash"
 
 
 def as_deployments(objects: Sequence[Manifest], live: Sequence[Manifest]) -> list[Manifest]:
@@ -83,8 +88,8 @@ def _stable_sets(objects: Sequence[Manifest]) -> dict[str, Manifest]:
 
 def _hashed(deployment: Manifest, current: Manifest) -> dict[str, Any]:
     """Its template with the label that the selectors of the ReplicaSet and of the Rollout's Services ask for."""
-    template, digest = template_of(deployment), at(template_of(current), "metadata", "labels").get(_HASH_LABEL)
-    labels = {**at(template, "metadata", "labels"), **({_HASH_LABEL: digest} if digest else {})}
+    template, digest = template_of(deployment), at(template_of(current), "metadata", "labels").get(ROLLOUT_HASH_LABEL)
+    labels = {**at(template, "metadata", "labels"), **({ROLLOUT_HASH_LABEL: digest} if digest else {})}
     hashed: dict[str, Any] = put(template, ("metadata", "labels"), labels)
     return hashed
 

@@ -21,6 +21,7 @@ from stowplan_autoscaling.cluster.objects.stateful_set import StatefulSet
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.inputs.decode import KINDS, explain, without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
+from stowplan_autoscaling.loading.checks.api_fields import check_fields
 from stowplan_autoscaling.loading.checks.objects import check_object
 from stowplan_autoscaling.loading.checks.pods import check_pod
 
@@ -68,6 +69,17 @@ def typed_object(manifest: Manifest) -> Any:
         raise InputError.of(manifest.place, manifest.described, error) from None
     metadata = msgspec.structs.replace(found.metadata, namespace=manifest.namespace)
     return msgspec.structs.replace(found, metadata=metadata)
+
+
+def check_manifest(manifest: Manifest) -> None:
+    """Raises InputError for an object that a run cannot read, or that `kubectl apply` would refuse."""
+    try:
+        if not manifest.dumped:
+            check_fields(manifest.kind, manifest.value)
+    except FieldError as error:
+        raise InputError.of(manifest.place, manifest.described, error) from None
+    if manifest.kind in TYPES or manifest.kind in KINDS:
+        typed_object(manifest)
 
 
 def _pod_of(value: Mapping[str, Any]) -> tuple[str, Any]:

@@ -70,6 +70,7 @@ from .tallies import (
 from .workload_findings import outage_findings, workload_findings
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.inputs.frozen import Frozen
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
 KUBERNETES: Final = "v1.37.2"
@@ -123,6 +124,7 @@ class RunHeader:
     pending: tuple[tuple[str, PendingObjective], ...] = ()
     prices: PriceBook = NO_PRICES
     has_pools: bool = False
+    frozen: Frozen | None = None
     loops: tuple[LoopReport, ...] = ()
     sold_out: tuple[tuple[float, float], ...] = ()
     registration_limit: float = REGISTRATION_LIMIT / _NANO
@@ -144,6 +146,7 @@ class RunHeader:
             ),
             duration=spec.duration / _NANO,
             warnings=loaded.warnings,
+            frozen=loaded.frozen,
             loops=loops,
             sold_out=_sold_out(loaded),
             registration_limit=spec.supply.registration_limit / _NANO,
@@ -415,6 +418,7 @@ class Recorder:
             duration=rounded(self._duration),
             inputs=self.header.inputs,
             warnings=self.header.warnings,
+            frozen=self.header.frozen,
             cluster=self._cluster.report(seconds, [self._nodes[name].report(seconds) for name in sorted(self._nodes)]),
             workloads=workloads,
             services=tuple(tally.report(seconds) for tally in self._services.values()),

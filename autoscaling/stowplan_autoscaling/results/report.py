@@ -9,6 +9,8 @@ from typing import Final
 
 import msgspec
 
+from stowplan_autoscaling.inputs.frozen import Frozen
+
 SCHEMA: Final = "stowplan.io/run/v1"
 """Changes when a field changes its meaning or goes; new fields may come at any time."""
 
@@ -308,6 +310,8 @@ class RunReport(ReportPart, frozen=True, kw_only=True):
     loops: tuple[LoopReport, ...] = ()
     findings: tuple[str, ...] = ()
     finding_details: tuple[Finding, ...] = ()
+    frozen: Frozen | None = None
+    """The part of a dump that could not be modelled, and its share of the requests."""
     events: dict[str, int]
 
 

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Annotated, Any, ClassVar, Final, Literal, Self
 
 from pydantic import (
+    AfterValidator,
     BaseModel,
     BeforeValidator,
     ConfigDict,
@@ -145,11 +146,28 @@ FreeForm = Annotated[dict[str, Any], WithJsonSchema({"type": "object", "x-kubern
 """A mapping that is described elsewhere."""
 
 
+_WorkloadKind = Literal[
+    "Deployment",
+    "StatefulSet",
+    "ReplicaSet",
+    "ReplicationController",
+    "DaemonSet",
+    "Job",
+    "CronJob",
+    "Rollout",
+    "ScaledJob",
+]
+
+
+def _simulated_kind(kind: str) -> str:
+    return "Deployment" if kind == "Rollout" else kind
+
+
 class ObjectRef(Part):
     """One object by kind, namespace and name."""
 
-    kind: Literal["Deployment", "StatefulSet", "ReplicaSet", "ReplicationController", "DaemonSet", "Job", "CronJob"] = (
-        option("Deployment", "Kind of the workload.")
+    kind: Annotated[_WorkloadKind, AfterValidator(_simulated_kind)] = option(
+        "Deployment", "Kind of the workload. An Argo Rollout runs as the Deployment of its name."
     )
     namespace: str = option("default", "Namespace of the workload.", min_length=1, max_length=63)
     name: str = needed("Name of the workload.", min_length=1, max_length=253)

@@ -11,7 +11,19 @@ from stowplan_autoscaling.inputs.errors import shown
 from stowplan_autoscaling.prices.book import CURRENCY_RULE, LONGEST_CURRENCY, is_currency
 from stowplan_scheduler.quantity import NANOS, QuantityError, parse_quantity
 
-from .base import NAME_PATTERN, FreeForm, FromList, GrownPart, ObjectRef, Part, needed, option, parts
+from .base import (
+    NAME_PATTERN,
+    FreeForm,
+    FromList,
+    GrownPart,
+    KubernetesObject,
+    Names,
+    ObjectRef,
+    Part,
+    needed,
+    option,
+    parts,
+)
 from .measures import SECONDS, SHARE, Measure, need_measure
 from .values import Amount, parse_duration, problem
 
@@ -60,8 +72,10 @@ class Requests(Part):
         return self
 
 
-class Candidate(Part):
+class Candidate(GrownPart):
     """One of the things that are compared; without any change it is the simulation as it stands."""
+
+    LATER = ("objects", "files", "scheduler_name", "scheduler_for")
 
     name: str = needed("Name for results and folders.", pattern=NAME_PATTERN, max_length=63)
     description: str = option("", "One line for readers.", max_length=1024)
@@ -74,9 +88,21 @@ class Candidate(Part):
         "Changes of Kubernetes objects, such as HorizontalPodAutoscalers.", max_length=1000
     )
     requests: Annotated[tuple[Requests, ...], FromList] = parts("Other requests of workloads.", max_length=1000)
+    objects: Annotated[tuple[KubernetesObject, ...], FromList] = parts(
+        "Objects as for kubectl apply: each replaces the one of its kind and name, or is added.", max_length=10_000
+    )
+    files: Names = parts("Files, directories and patterns with such objects, relative to this file.", max_length=256)
+    scheduler_name: str = option(
+        "", "Points the workloads at this scheduler profile, except DaemonSets and kube-system.", max_length=253
+    )
+    scheduler_for: Names = parts(
+        "Limits schedulerName to these namespaces, or workloads as namespace/name.", max_length=1000
+    )
 
     @model_validator(mode="after")
     def _check(self) -> Candidate:
+        if self.scheduler_for and not self.scheduler_name:
+            raise problem("schedulerFor: must only be set with schedulerName")
         for name in (*BY_CANDIDATES, "seed", "duration"):
             if name in self.spec:
                 raise problem(f"spec.{name}: must be the same for all candidates")
@@ -245,5 +271,5 @@ def names_of(candidates: Sequence[Candidate]) -> list[str]:
 
 def own_changes(candidate: Candidate) -> Mapping[str, Any]:
     """What of it is about objects, as plain values; empty if nothing is."""
-    dumped = candidate.model_dump(mode="json", by_alias=True, include={"patches", "requests"})
+    dumped = candidate.model_dump(mode="json", by_alias=True, include={"patches", "requests", *Candidate.LATER})
     return {name: entries for name, entries in dumped.items() if entries}

@@ -132,12 +132,21 @@ FIT = {"name": "NodeResourcesFit", "args": {"scoringStrategy": {"type": "MostAll
 PACKER = {
     "apiVersion": "kubescheduler.config.k8s.io/v1",
     "kind": "KubeSchedulerConfiguration",
-    "profiles": [{"schedulerName": "packer", "pluginConfig": [FIT]}],
+    "profiles": [
+        {
+            "schedulerName": "packer",
+            "plugins": {"score": {"disabled": [{"name": "PodTopologySpread"}]}},
+            "pluginConfig": [FIT],
+        }
+    ],
 }
 
 
 def packed(**candidate):
-    candidates = [{"name": "today"}, {"name": "x", "spec": {"schedulerProfiles": {"configuration": PACKER}}, **candidate}]
+    candidates = [
+        {"name": "today"},
+        {"name": "x", "spec": {"schedulerProfiles": {"configuration": PACKER}}, **candidate},
+    ]
     return scene(deployment(replicas=4), daemon_set(), nodes=4, duration="1m", candidates=candidates)
 
 
@@ -150,8 +159,12 @@ def test_a_profile_with_its_own_name_runs_beside_the_default_one(tmp_path, candi
 
 
 def test_only_the_named_workloads_are_pointed_at_it(tmp_path):
-    loaded = load_simulation(write(tmp_path, packed(schedulerName="packer", schedulerFor=["shop/agent"])), candidate="x")
-    names = [each.value["spec"]["template"]["spec"].get("schedulerName") for each in loaded.of("Deployment", "DaemonSet")]
+    loaded = load_simulation(
+        write(tmp_path, packed(schedulerName="packer", schedulerFor=["shop/agent"])), candidate="x"
+    )
+    names = [
+        each.value["spec"]["template"]["spec"].get("schedulerName") for each in loaded.of("Deployment", "DaemonSet")
+    ]
     assert names == [None, "packer"]
 
 

@@ -88,7 +88,7 @@ def test_pods_without_their_controller_are_a_warning(tmp_path: Path) -> None:
     workload, pod = dumped(of_kind("ReplicaSet"))
     assert not load_simulation(write(tmp_path, scene(workload, pod))).warnings
     (warning,) = load_simulation(write(tmp_path, scene(deployment(), pod))).warnings
-    assert "ReplicaSet shop/web" in warning
+    assert "pods without their controller, ReplicaSet shop/web" in warning
 
 
 def test_a_patch_of_a_dumped_object_cannot_misspell_a_field(tmp_path: Path) -> None:

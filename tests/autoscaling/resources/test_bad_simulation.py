@@ -113,7 +113,7 @@ CASES: dict[str, tuple[Change, str]] = {
         at("spec.demand.0.target.kind", "Pod"),
         (
             'spec.demand[0].target.kind: "Pod": must be Deployment, StatefulSet, ReplicaSet, ReplicationController, '
-            "DaemonSet, Job or CronJob"
+            "DaemonSet, Job, CronJob, Rollout or ScaledJob"
         ),
     ),
     "two shapes": (

@@ -14,7 +14,13 @@ from stowplan_autoscaling.inputs.checks import check_count
 from stowplan_autoscaling.inputs.collect import MAX_PODS
 from stowplan_autoscaling.inputs.decode import explain, without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
-from stowplan_autoscaling.keda import ExternalTrigger, ResourceTrigger, ScaledObject, check_scaled_object, decode_scaled_object
+from stowplan_autoscaling.keda import (
+    ExternalTrigger,
+    ResourceTrigger,
+    ScaledObject,
+    check_scaled_object,
+    decode_scaled_object,
+)
 from stowplan_autoscaling.keda.objects import PAUSE_REPLICAS
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.spec.errors import near

@@ -25,6 +25,8 @@ class Known:
         self.nodes = [manifest.name for manifest in objects if manifest.kind == "Node"]
         zones = {labels[ZONE_LABEL] for labels in map(labels_of_node, objects) if ZONE_LABEL in labels}
         self.zones = sorted(zones | {zone for pool in spec.node_pools for zone in zones_of(pool)})
+        self.driven = {str(entry.target) for entry in spec.demand if entry.target is not None}
+        """The workloads that spec.demand is about."""
         self.scaled_objects = [manifest for manifest in objects if manifest.kind == "ScaledObject"]
         self.autoscalers = [manifest for manifest in objects if manifest.kind == "HorizontalPodAutoscaler"]
 

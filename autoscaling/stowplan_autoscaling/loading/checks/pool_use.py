@@ -7,6 +7,7 @@ from typing import Any
 
 import msgspec
 
+from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.spec.demand import Demand
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, MachineType, Offer, Pool
@@ -85,7 +86,10 @@ def _pods(objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[tu
 def pod_of(metadata: Mapping[str, Any], spec: Mapping[str, Any]) -> Pod:
     """A pod without a name, of a manifest or a template that has been checked."""
     names = {name: metadata[name] for name in ("labels", "annotations") if metadata.get(name)}
-    return msgspec.convert({"metadata": names, "spec": spec}, Pod)
+    try:
+        return msgspec.convert({"metadata": names, "spec": spec}, Pod)
+    except msgspec.ValidationError:
+        return msgspec.convert(without_nulls({"metadata": names, "spec": spec}), Pod)
 
 
 def problem_of(pod: Pod, pool: Pool) -> str:

@@ -10,8 +10,8 @@ from typing import Final
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
-from stowplan_autoscaling.loading.dumps import owner_of
 from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import owner_of
 from stowplan_autoscaling.spec.demand import Demand, RunTime
 from stowplan_autoscaling.spec.errors import near, some_of
 from stowplan_autoscaling.spec.metrics import MetricsSpec
