@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, BinaryIO, Final, NamedTuple
 
-from stowplan_autoscaling.inputs.decode import plain
+from stowplan_autoscaling.inputs.documents import plain_object, read_documents
 from stowplan_autoscaling.inputs.errors import InputError, shown
-from stowplan_autoscaling.inputs.json_reader import read_json
-from stowplan_autoscaling.inputs.sources import Format, Progress, open_source
-from stowplan_autoscaling.inputs.yaml_reader import read_yaml
+from stowplan_autoscaling.inputs.sources import Progress, open_source
 from stowplan_scheduler.quantity import NANOS, QuantityError, parse_quantity
 from stowplan_scheduler.timestamps import TimestampError, parse_time
 
@@ -42,15 +40,15 @@ class Key(NamedTuple):
         return {"kind": self.kind, "namespace": self.namespace, "name": self.name}
 
 
-def read_objects(path: str, stdin: BinaryIO | None = None) -> list[Object]:
-    """The objects of a YAML or JSON file, with lists unpacked. Raises InputError."""
+def read_objects(path: str, stdin: BinaryIO | None = None, skip: Callable[[str], None] | None = None) -> list[Object]:
+    """The objects of a YAML or JSON file, with lists unpacked. `skip`: see `read_documents`. Raises InputError."""
     with open_source(path, max_bytes=None, stdin=stdin, progress=Progress(None, 0)) as opened:
-        name = opened.name
-        if opened.format is Format.JSON:
-            found = [(plain(value), kind, version) for _, kind, version, value in read_json(opened.stream, name)]
-        else:
-            found = [(document.value, "", "") for document in read_yaml(opened.stream.read(), name)]
-    return [each for value, kind, version in found for each in _unpacked(value, kind, version, name)]
+        documents = read_documents(opened.stream, opened.name, opened.format, skip=skip, strays=("Simulation",))
+        return [
+            each
+            for value, place, kind, version in documents
+            for each in _unpacked(plain_object(value, place), kind, version, opened.name)
+        ]
 
 
 def _unpacked(value: Any, kind: str, version: str, source: str) -> Iterator[Object]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from typing import Any, BinaryIO, Final, NamedTuple
 
 import msgspec
@@ -38,11 +38,13 @@ def read_documents(
     form: Format,
     *,
     skip: Callable[[str], None] | None = None,
+    strays: Collection[str] = _STRAY_KINDS,
     progress: Callable[[float], None] | None = None,
 ) -> Iterator[Document]:
     """Yields the objects of a file. Raises InputError. `progress` is told the share of a YAML file that is done.
 
-    With `skip`, for a file that was found in a directory: if it holds no object, `skip` gets a warning instead.
+    With `skip`, for a file that was found in a directory: if it holds no objects, or only of the kinds in `strays`,
+    `skip` gets a warning instead.
     """
     if skip is None:
         yield from _documents(stream, name, form, progress)
@@ -53,7 +55,7 @@ def read_documents(
     try:
         for document in documents:
             first.append(document)
-            if _kind_of(document) not in {"", *_STRAY_KINDS}:
+            if _kind_of(document) not in {"", *strays}:
                 break
         else:
             if first:

@@ -11,6 +11,7 @@ import msgspec
 
 from stowplan_autoscaling.cluster.kubelet.allocatable import allocatable
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
+from stowplan_autoscaling.inputs.json_reader import json_documents
 from stowplan_autoscaling.inputs.sources import Format
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.prices import CatalogType, read_catalog
@@ -70,14 +71,19 @@ def _read(data: bytes, form: Format, path: str, region: str) -> HardwareList | S
     if form is not Format.JSON and not data.lstrip().startswith((b"[", b"{")):
         return read_csv_catalog(data, path)
     try:
-        value: Any = msgspec.json.decode(data)
+        pages: list[Any] = [msgspec.json.decode(each) for each in json_documents(data, path)]
+    except InputError as error:
+        raise InputError(path, "", "", f"not a list of instance types in JSON: {error.message}") from None
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
         raise InputError(path, "", "", f"not a list of instance types in JSON: {error}") from None
-    if isinstance(value, dict):
-        if value.get("NextToken"):
-            raise InputError(path, "", "NextToken", "the list is only one page: run the command without --max-items")
-        value = next((value[key] for key in _LISTS if key in value), None)
-    found = read_json_catalog(value, path, region) if isinstance(value, list) else None
+    if isinstance(pages[-1], dict) and pages[-1].get("NextToken"):
+        raise InputError(path, "", "NextToken", "the list is only one page: run the command without --max-items")
+    lists = [
+        next((page[key] for key in _LISTS if key in page), None) if isinstance(page, dict) else page for page in pages
+    ]
+    found = None
+    if all(isinstance(each, list) for each in lists):
+        found = read_json_catalog([entry for each in lists for entry in each or ()], path, region)
     return read_catalog(data, path) if found is None else found
 
 

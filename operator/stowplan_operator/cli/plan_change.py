@@ -11,6 +11,7 @@ from stowplan_autoscaling.fitting import Change, read_objects
 from stowplan_autoscaling.fitting.snapshot import Object, dig
 from stowplan_autoscaling.inputs.config_maps import NAMES, SCHEDULER_CONFIGURATION, SNAPSHOT
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.scheduler_files import find_configurations, upgraded
 from stowplan_autoscaling.inputs.sources import STDIN, find_files
 from stowplan_operator.resources.compile import compile_profile
 from stowplan_operator.resources.documents import configuration_of
@@ -30,13 +31,18 @@ def may_be_stored(value: Object) -> bool:
     return value["kind"] != "Secret" and (value["kind"] != "ConfigMap" or dig(value, "metadata", "name") in NAMES)
 
 
-def read_change_files(paths: Sequence[str]) -> dict[str, list[Object]]:
-    """The objects of files, directories and standard input, by file. Raises InputError."""
+def read_change_files(paths: Sequence[str], warnings: list[str]) -> dict[str, list[Object]]:
+    """The objects of files, directories and standard input, by file. Adds to `warnings`. Raises InputError."""
     stdin = sys.stdin.buffer if STDIN in paths and sys.stdin else None
-    files = {
-        "stdin" if path == STDIN else path: [each for each in read_objects(path, stdin) if may_be_stored(each)]
-        for path in dict.fromkeys(find_files(paths))
-    }
+    files: dict[str, list[Object]] = {}
+    for path in dict.fromkeys(find_files(paths)):
+        name = "stdin" if path == STDIN else path
+        objects = read_objects(path, stdin, None if path in paths else warnings.append)
+        files[name] = [each for each in objects if may_be_stored(each) and each["kind"] != CONFIGURATION_KIND]
+        for _, found in find_configurations({"items": objects}, name):
+            configuration, notes = upgraded(found)
+            files[name].append(configuration)
+            warnings.extend(f"{name}: {note}" for note in notes)
     if not any(files.values()):
         raise InputError(
             ", ".join(files), "", "", "holds nothing that a simulation reads; without -f the cluster runs as it is"

@@ -112,7 +112,8 @@ def write_plan(arguments: PlanArguments) -> str:
 def _fitted(arguments: PlanArguments, report: Report) -> dict[str, bytes]:
     """What is local and quick to check comes before the cluster and Prometheus are asked."""
     third_party = third_party_plugins()
-    files = read_change_files(arguments.files) if arguments.files else {}
+    notes: list[str] = []
+    files = read_change_files(arguments.files, notes) if arguments.files else {}
     change_of(files, (), arguments.scheduler_for, third_party)
     prices, catalog = (
         None if path is None else Files("").read(path)[0] for path in (arguments.prices, arguments.catalog)
@@ -125,6 +126,7 @@ def _fitted(arguments: PlanArguments, report: Report) -> dict[str, bytes]:
     end = arguments.end or int(time.time() - _INGESTION) // 15 * 15
     endpoint, absence = _endpoint(arguments, credentials, connection, end)
     objects, warnings = _cluster(arguments.snapshot, connection, report)
+    warnings += notes
     claim_directory(arguments.results)
     history: History | None = None
     if endpoint is None:

@@ -13,6 +13,7 @@ from autoscaling.cosim.scenes import deployment, node, scene, visits
 from stowplan_autoscaling.inputs import InputError, load_cluster
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_operator.cli import cli
+from stowplan_operator.cli.plan_change import change_of, read_change_files
 
 CLUSTER = yaml.safe_dump_all([node("n1"), node("n2"), deployment(replicas=2)])
 PACKING = {
@@ -181,6 +182,16 @@ def test_every_command_finds_the_configuration(form):
         assert ("upgraded from" in said) == ("SelectorSpread was left out" in said) == ("beta" in form)
 
 
+@pytest.mark.parametrize("form", CONFIGURATIONS)
+def test_plan_finds_it_in_a_directory(form):
+    save("change/config.yaml", CONFIGURATIONS[form])
+    save("change/values.yaml", "replicaCount: 2\n")
+    warnings = []
+    change = change_of(read_change_files(["change"], warnings), (), (), {})
+    assert "MostAllocated" in repr(change.scheduler)
+    assert "values.yaml: skipped" in warnings[-1]
+
+
 def test_two_configurations_in_one_file_are_ambiguous():
     with pytest.raises(
         InputError, match=r"holds 2 KubeSchedulerConfigurations \(data\[config-0.yaml\]; data\[config-1"
@@ -224,6 +235,17 @@ def test_a_price_list_prices_the_nodes(content, settings):
     group = {"name": "g", "count": 3, "instanceType": "m5.large", "capacity": {"cpu": 2, "memory": "8Gi"}}
     loaded = simulation(cluster={"nodeGroups": [group]}, prices={"file": save("prices.csv", content), **settings})
     assert [offer.price for offer in loaded.node_offers.values()] == [1.096] * 3
+
+
+def test_a_catalog_may_be_pages_that_were_appended():
+    def page(name, **more):
+        entry = {"InstanceType": name, "VCpuInfo": {"DefaultVCpus": 2}, "MemoryInfo": {"SizeInMiB": 8192}}
+        return json.dumps({"InstanceTypes": [entry], **more})
+
+    path = save("types.json", page("x1.large", NextToken="more") + "\n" + page("x2.large"))
+    pool = {"name": "main", "instanceTypes": ["x1.large", "x2.large"]}
+    loaded = simulation(instanceTypesFile=path, nodePools=[pool], supply={"karpenter": {}})
+    assert [each.name for each in loaded.pools[0].types] == ["x1.large", "x2.large"]
 
 
 def test_too_fine_a_noise_names_its_field():
