@@ -26,16 +26,11 @@ from msgspec.structs import replace
 
 from stowplan_scheduler.defaulting import fold_label_keys
 from stowplan_scheduler.objects import (
-    Affinity,
     DaemonSet,
     Deployment,
     Job,
     LabelSelector,
     Node,
-    NodeAffinity,
-    NodeSelector,
-    NodeSelectorRequirement,
-    NodeSelectorTerm,
     ObjectMeta,
     OwnerReference,
     PersistentVolumeClaimVolumeSource,
@@ -53,6 +48,7 @@ from stowplan_scheduler.objects import (
 from stowplan_scheduler.selectors import LabelQuery, NodeQuery
 from stowplan_scheduler.tolerations import find_untolerated_taint
 
+from .daemon_pods import daemon_tolerations, pinned
 from .errors import FieldError
 
 Admit = Callable[[Pod], Pod]
@@ -66,15 +62,6 @@ _COMPLETION_INDEX_LABEL: Final = "batch.kubernetes.io/job-completion-index"
 
 _HASH_LETTERS: Final = "bcdfghjklmnpqrstvwxz2456789"
 """Upstream's alphabet for generated names: no vowels, so no words."""
-
-_DAEMON_TAINTS: Final = (
-    ("not-ready", "NoExecute"),
-    ("unreachable", "NoExecute"),
-    ("disk-pressure", "NoSchedule"),
-    ("memory-pressure", "NoSchedule"),
-    ("pid-pressure", "NoSchedule"),
-    ("unschedulable", "NoSchedule"),
-)
 
 
 def template_hash(template: PodTemplateSpec, collisions: int = 0) -> str:
@@ -183,17 +170,17 @@ def pods_of_daemon_set(daemon_set: DaemonSet, nodes: Sequence[Node], admit: Admi
     spec, meta = daemon_set.spec, daemon_set.metadata
     check_template(spec)
     labels = {REVISION_HASH_LABEL: template_hash(spec.template), "pod-template-generation": "1"}
-    template = replace(spec.template, spec=_with_daemon_tolerations(spec.template.spec))
+    own = spec.template.spec
     # The template's node name picks nodes; the pods themselves go through the scheduler.
-    bound_to = template.spec.node_name
-    template = replace(template, spec=replace(template.spec, node_name=""))
+    bound_to = own.node_name
+    template = replace(spec.template, spec=replace(own, node_name="", tolerations=daemon_tolerations(own)))
     pod = admit(_prototype(template, meta.namespace, _owner("apps/v1", "DaemonSet", meta), labels))
     affinity = template.spec.affinity.node_affinity if template.spec.affinity else None
     query = NodeQuery.of(template.spec.node_selector, affinity)
     for node in nodes:
         if bound_to in {"", node.metadata.name} and _runs_daemon(node, query, template.spec.tolerations):
             name = f"{meta.name}-{node.metadata.name}"
-            yield _named(pod, name, spec=replace(pod.spec, affinity=_only_node(pod.spec.affinity, node.metadata.name)))
+            yield _named(pod, name, spec=replace(pod.spec, affinity=pinned(pod.spec.affinity, node.metadata.name)))
 
 
 def check_template(spec: WorkloadSpec) -> None:
@@ -207,28 +194,10 @@ def check_template(spec: WorkloadSpec) -> None:
 # ---- daemon sets ---------------------------------------------------------------------------------------------------
 
 
-def _with_daemon_tolerations(spec: PodSpec) -> PodSpec:
-    taints = (*_DAEMON_TAINTS, *((("network-unavailable", "NoSchedule"),) if spec.host_network else ()))
-    added = [Toleration(key=f"node.kubernetes.io/{name}", operator="Exists", effect=effect) for name, effect in taints]
-    kept = [toleration for toleration in spec.tolerations if replace(toleration, toleration_seconds=None) not in added]
-    return replace(spec, tolerations=(*kept, *added))
-
-
 def _runs_daemon(node: Node, query: NodeQuery, tolerations: Sequence[Toleration]) -> bool:
     if not query.matches(node.metadata.labels, node.metadata.name):
         return False
     return find_untolerated_taint(node.spec.taints, tolerations) is None
-
-
-def _only_node(affinity: Affinity | None, name: str) -> Affinity:
-    """The affinity with its required node terms replaced by the node's name."""
-    term = NodeSelectorTerm(match_fields=(NodeSelectorRequirement(key="metadata.name", operator="In", values=(name,)),))
-    affinity = affinity or Affinity()
-    node_affinity = replace(
-        affinity.node_affinity or NodeAffinity(),
-        required_during_scheduling_ignored_during_execution=NodeSelector(node_selector_terms=(term,)),
-    )
-    return replace(affinity, node_affinity=node_affinity)
 
 
 # ---- pods of a template --------------------------------------------------------------------------------------------

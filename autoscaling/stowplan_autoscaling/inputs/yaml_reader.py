@@ -15,6 +15,8 @@ from typing import Any, Final
 
 import yaml
 
+from stowplan_scheduler.config.yaml_scalars import number_key, resolve_plain
+
 from .errors import InputError, shown
 
 MAX_DEPTH: Final = 100
@@ -27,18 +29,6 @@ MAX_DOCUMENTS: Final = 100_000
 
 _PARSER: Final = getattr(yaml, "CSafeLoader", yaml.SafeLoader)  # the slow one where PyYAML was built without libyaml
 _TAG: Final = "tag:yaml.org,2002:"
-_BOOLS: Final = {
-    text: value
-    for words, value in ((("y", "yes", "on", "true"), True), (("n", "no", "off", "false"), False))
-    for word in words
-    for text in (word, word.capitalize(), word.upper())
-}
-_NULLS: Final = frozenset({"", "~", "null", "Null", "NULL"})
-_INT: Final = re.compile(r"[-+]?(?:0x[0-9a-fA-F]+|0o?[0-7]+|0b[01]+|0|[1-9][0-9]*)\Z")
-_FLOAT: Final = re.compile(r"[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?\Z")
-_SPECIAL_FLOATS: Final = {
-    sign + dot: float(sign + dot[1:].lower()) for sign in ("", "+", "-") for dot in (".inf", ".Inf", ".INF")
-} | dict.fromkeys((".nan", ".NaN", ".NAN"), float("nan"))
 _TEMPLATE: Final = "this looks like a template: render it first, as with helm template"
 _HINTS: Final = (
     (r"\{\{", _TEMPLATE),
@@ -104,37 +94,6 @@ def check_utf8(data: bytes, source: str) -> None:
         line = data.count(b"\n", 0, error.start) + 1
         message = f"not UTF-8 text (byte 0x{data[error.start]:02x} in line {line}): input must be UTF-8"
         raise InputError(source, "", "", message) from None
-
-
-def resolve_plain(text: str) -> Any:
-    """The value of a scalar without quotes: None, a boolean, a number, or the text itself."""
-    if text in _NULLS:
-        return None
-    if text in _BOOLS:
-        return _BOOLS[text]
-    if text[0] in "0123456789+-.":
-        return _number(text)
-    return text
-
-
-def _number(text: str) -> Any:
-    """A number, or the text if it is none. Whole numbers beyond 64 bits become floats, as in Go."""
-    plain = text.replace("_", "")
-    if _INT.match(plain) and len(plain) < 70:
-        value = _integer(plain)
-        if -(2**63) <= value < 2**64:
-            return value
-    if _FLOAT.match(plain):
-        return float(plain)
-    return _SPECIAL_FLOATS.get(text, text)
-
-
-def _integer(plain: str) -> int:
-    digits = plain.lstrip("+-")
-    sign = -1 if plain[0] == "-" else 1
-    if len(digits) > 1 and digits[0] == "0" and digits[1].isdigit():  # YAML 1.1: 0755 is octal
-        return sign * int(digits, 8)
-    return sign * int(digits, 0)
 
 
 def _problem(error: yaml.MarkedYAMLError) -> str:
@@ -284,7 +243,7 @@ class _Composer:
                 and stack[-1].key is None
                 and isinstance(stack[-1].container, dict)
             ):
-                return text  # a number as key: Kubernetes' reader makes it a text as well
+                return number_key(value)  # a number as key: Kubernetes' reader makes it a text as well
             return value
         if event.implicit[1] or event.tag == "!":
             return text

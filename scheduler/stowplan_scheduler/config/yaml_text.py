@@ -1,8 +1,7 @@
 """YAML text to a tree, with the scalar rules of the YAML library that kube-scheduler reads its configuration with.
 
-Follows go.yaml.in/yaml/v2 (decode.go, resolve.go) and sigs.k8s.io/yaml (yaml.go). That library differs from PyYAML: `y`
-and `n` are booleans, `1:30` is a string, `08` and `1e3` are numbers, later documents of a stream are ignored. Only the
-tokenizer is PyYAML's, which is the same libyaml.
+Follows go.yaml.in/yaml/v2 (decode.go, resolve.go) and sigs.k8s.io/yaml (yaml.go). Scalars are resolved by
+`yaml_scalars.py`; later documents of a stream are ignored. Only the tokenizer is PyYAML's, which is the same libyaml.
 
 Reading is bounded: aliases may not expand without limit, an anchor may not contain itself, and nesting is limited.
 """
@@ -11,7 +10,6 @@ from __future__ import annotations
 
 import base64
 import binascii
-import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any, Literal
@@ -20,24 +18,14 @@ import yaml
 
 from .document import MAX_DEPTH, Members, Number
 from .gotext import json_float, quote
+from .yaml_scalars import number_key, resolve_plain
 
 _LONG_TAG = "tag:yaml.org,2002:"
 _STR, _BOOL, _INT, _FLOAT, _NULL = (_LONG_TAG + name for name in ("str", "bool", "int", "float", "null"))
 _BINARY, _MERGE, _TIMESTAMP = (_LONG_TAG + name for name in ("binary", "merge", "timestamp"))
 _RESOLVABLE = frozenset({"", _STR, _BOOL, _INT, _FLOAT, _NULL, _TIMESTAMP})
 
-_CONSTANTS: dict[str, tuple[str, object]] = {
-    **{word: (_BOOL, True) for word in "y Y yes Yes YES true True TRUE on On ON".split()},
-    **{word: (_BOOL, False) for word in "n N no No NO false False FALSE off Off OFF".split()},
-    **{word: (_NULL, None) for word in ("", "~", "null", "Null", "NULL")},
-    **{word: (_FLOAT, float("nan")) for word in (".nan", ".NaN", ".NAN")},
-    **{word: (_FLOAT, float("inf")) for word in (".inf", ".Inf", ".INF", "+.inf", "+.Inf", "+.INF")},
-    **{word: (_FLOAT, float("-inf")) for word in ("-.inf", "-.Inf", "-.INF")},
-    "<<": (_MERGE, "<<"),
-}
-_STYLED_FLOAT = re.compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?")
-_INTEGER = re.compile(r"([-+]?)(?:0[xX]([0-9a-fA-F]+)|0[bB]([01]+)|0[oO]?([0-7]+)|(0|[1-9][0-9]*))")
-_MIN_INT64, _MAX_UINT64 = -(1 << 63), (1 << 64) - 1
+_TAGS: dict[type, str] = {str: _STR, bool: _BOOL, int: _INT, float: _FLOAT, type(None): _NULL}
 
 _ALIASES_ALWAYS_ALLOWED = 100
 _NODES_ALWAYS_ALLOWED = 1000
@@ -261,7 +249,8 @@ def _scalar(node: _Node) -> object:
             raise YamlError("yaml: !!binary value contains invalid base64 data") from None
     if node.tag not in _RESOLVABLE or node.tag == _STR:
         return node.value
-    tag, value = _resolve(node.value)
+    value = resolve_plain(node.value)
+    tag = _MERGE if value == "<<" else _TAGS[type(value)]
     if node.tag == _FLOAT and tag == _INT and isinstance(value, int):
         return float(value)
     if node.tag not in {"", tag, _TIMESTAMP}:
@@ -271,35 +260,6 @@ def _scalar(node: _Node) -> object:
 
 def _short(tag: str) -> str:
     return "!!" + tag.removeprefix(_LONG_TAG) if tag.startswith(_LONG_TAG) else tag
-
-
-def _resolve(text: str) -> tuple[str, object]:
-    if text in _CONSTANTS:
-        return _CONSTANTS[text]
-    if text[:1] == ".":
-        return (_FLOAT, float(text)) if _STYLED_FLOAT.fullmatch(text) else (_STR, text)
-    if text[:1] and text[0] in "+-0123456789":
-        plain = text.replace("_", "")
-        integer = _integer(plain)
-        if integer is not None:
-            return _INT, integer
-        if _STYLED_FLOAT.fullmatch(plain):
-            number = float(plain)
-            # A number beyond float64 is an error for Go's parser, and the scalar stays a string.
-            return (_STR, text) if number in {float("inf"), float("-inf")} else (_FLOAT, number)
-    return _STR, text
-
-
-def _integer(text: str) -> int | None:
-    """`strconv.ParseInt(text, 0, 64)`, or the unsigned form: hexadecimal, binary and two kinds of octal."""
-    match = _INTEGER.fullmatch(text)
-    if match is None:
-        return None
-    sign, hexadecimal, binary, octal, decimal = match.groups()
-    digits, base = next((d, b) for d, b in ((hexadecimal, 16), (binary, 2), (octal, 8), (decimal, 10)) if d)
-    value = int(digits, base) * (-1 if sign == "-" else 1)
-    limit = _MAX_UINT64 if not sign else (1 << 63) - 1
-    return value if _MIN_INT64 <= value <= limit else None
 
 
 def _as_json(value: object) -> object:
@@ -319,10 +279,8 @@ def _key_text(key: object) -> str:
         return value
     if isinstance(value, bool):
         return "true" if value else "false"
-    if isinstance(value, int):
-        return str(value)
-    if isinstance(value, float):
-        return {"nan": ".nan", "inf": ".inf", "-inf": "-.inf"}.get(str(value)) or json_float(value)
+    if isinstance(value, int | float):
+        return number_key(value)
     return "<nil>" if value is None else "..."
 
 

@@ -13,6 +13,8 @@ from hypothesis import strategies as st
 
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.yaml_reader import read_yaml
+from stowplan_scheduler.config.document import to_json
+from stowplan_scheduler.config.yaml_text import parse_yaml
 
 
 def values(text: str) -> list[Any]:
@@ -57,9 +59,27 @@ def test_scalars_are_read_as_go_yaml_reads_them(text: str, expected: object) -> 
     assert type(document["a"]) is type(expected)
 
 
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("a: 1e400", {"a": "1e400"}),
+        ("a: 0XF", {"a": 15}),
+        ("a: ._5", {"a": "._5"}),
+        ("1.0: a", {"1": "a"}),
+        ("0x10: a", {"16": "a"}),
+        ("1000000.0: a", {"1e+06": "a"}),
+        ("0.123456789: a", {"0.12345679": "a"}),
+    ],
+)
+def test_manifests_and_scheduler_configurations_have_the_same_scalars(text, expected):
+    """Those of sigs.k8s.io/yaml, which writes a float key with 32 bits."""
+    assert next(read_yaml(text.encode(), "in.yaml")).value == expected
+    assert json.loads(to_json(parse_yaml(text)[0])) == expected
+
+
 def test_keys_that_are_numbers_become_text() -> None:
     """JSON has no other keys; Kubernetes' reader does the same."""
-    assert values("{1: a, 0x1F: b, 2.5: c}") == [{"1": "a", "0x1F": "b", "2.5": "c"}]
+    assert values("{1: a, 0x1F: b, 2.5: c}") == [{"1": "a", "31": "b", "2.5": "c"}]
 
 
 def test_aliases_and_merges_share_values() -> None:

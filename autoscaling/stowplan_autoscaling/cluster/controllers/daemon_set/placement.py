@@ -12,18 +12,13 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from msgspec.structs import replace
 
 from stowplan_autoscaling.cluster.pod_template import pod_from_template
+from stowplan_autoscaling.inputs.daemon_pods import NODE_NAME_FIELD, daemon_tolerations, pinned
 from stowplan_scheduler.objects import (
-    Affinity,
-    NodeAffinity,
-    NodeSelector,
-    NodeSelectorRequirement,
-    NodeSelectorTerm,
     OwnerReference,
     PodSpec,
-    Toleration,
 )
 from stowplan_scheduler.selectors import NodeQuery
-from stowplan_scheduler.tolerations import NO_EXECUTE, NO_SCHEDULE, find_untolerated_taint
+from stowplan_scheduler.tolerations import NO_EXECUTE, find_untolerated_taint
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.objects.daemon_set import DaemonSet
@@ -31,18 +26,6 @@ if TYPE_CHECKING:
     from stowplan_scheduler.objects import Node
 
 REVISION_LABEL: Final = "controller-revision-hash"
-NODE_NAME_FIELD: Final = "metadata.name"
-
-_PREFIX: Final = "node.kubernetes.io/"
-_TOLERATED: Final = (
-    ("not-ready", NO_EXECUTE),
-    ("unreachable", NO_EXECUTE),
-    ("disk-pressure", NO_SCHEDULE),
-    ("memory-pressure", NO_SCHEDULE),
-    ("pid-pressure", NO_SCHEDULE),
-    ("unschedulable", NO_SCHEDULE),
-)
-_HOST_NETWORK: Final = ("network-unavailable", NO_SCHEDULE)
 
 
 class Eligibility(NamedTuple):
@@ -62,7 +45,7 @@ class Placement:
 
     def __init__(self, daemon_set: DaemonSet) -> None:
         spec = daemon_set.spec.template.spec
-        self.spec = replace(spec, tolerations=_with_daemon_tolerations(spec))
+        self.spec = replace(spec, tolerations=daemon_tolerations(spec))
         """The spec of its pods, but for the node."""
         affinity = spec.affinity.node_affinity if spec.affinity else None
         self._query = NodeQuery.of(spec.node_selector, affinity)
@@ -82,34 +65,8 @@ class Placement:
         """The spec of the pod for a node; the same object each time."""
         made = self._specs.get(node_name)
         if made is None:
-            made = self._specs[node_name] = replace(self.spec, affinity=_pinned(self.spec.affinity, node_name))
+            made = self._specs[node_name] = replace(self.spec, affinity=pinned(self.spec.affinity, node_name))
         return made
-
-
-def _with_daemon_tolerations(spec: PodSpec) -> tuple[Toleration, ...]:
-    """Those of the template, and those that keep a daemon on a node in trouble."""
-    tolerations = list(spec.tolerations)
-    for name, effect in (*_TOLERATED, *((_HOST_NETWORK,) if spec.host_network else ())):
-        added = Toleration(key=_PREFIX + name, operator="Exists", effect=effect)
-        same = [each for each in tolerations if replace(each, toleration_seconds=None) == added]
-        if added in same:
-            continue
-        if same:
-            tolerations = [added if each in same else each for each in tolerations]
-        else:
-            tolerations.append(added)
-    return tuple(tolerations)
-
-
-def _pinned(affinity: Affinity | None, node_name: str) -> Affinity:
-    """The affinity with its required node terms replaced by the name of the node."""
-    name = NodeSelectorRequirement(key=NODE_NAME_FIELD, operator="In", values=(node_name,))
-    required = NodeSelector(node_selector_terms=(NodeSelectorTerm(match_fields=(name,)),))
-    affinity = affinity or Affinity()
-    node_affinity = replace(
-        affinity.node_affinity or NodeAffinity(), required_during_scheduling_ignored_during_execution=required
-    )
-    return replace(affinity, node_affinity=node_affinity)
 
 
 def new_pod(daemon_set: DaemonSet, digest: str) -> ClusterPod:
