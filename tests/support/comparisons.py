@@ -25,6 +25,7 @@ from stowplan_autoscaling.experiment.comparison import (
 from stowplan_autoscaling.experiment.run_tables import Held, read_rows
 from stowplan_autoscaling.experiment.statistics import BOOTSTRAP_SEED, RESAMPLES, band, paired, quantile
 from stowplan_autoscaling.results import RunReport
+from stowplan_autoscaling.results.backtest import Backtest, BacktestCurve, BacktestFigure
 
 from .run_folders import Plan, write_run
 
@@ -37,6 +38,18 @@ METRICS: tuple[tuple[str, str, str, str, Better, str], ...] = (
     ("slo.fast-pages", "fast-pages", "service", "share", "higher", "The share of requests within the objective."),
     ("requested.cpu", "cpu requested", "packing", "share", "higher", "Of what nodes have to give."),
     ("throttled", "throttled", "contention", "core s", "lower", "What pods wanted and did not get."),
+)
+
+BACKTEST = Backtest(
+    start="2026-03-02T00:00:00Z",
+    duration=1800.0,
+    totals=(BacktestFigure(name="nodeHours", title="node-hours", unit="h", recorded=2.0, predicted=2.1, error=0.05),),
+    workloads=(
+        BacktestFigure(
+            name="Deployment shop/web", title="shop/web", unit="h", recorded=4.0, predicted=3.0, error=-0.25
+        ),
+    ),
+    curves=(BacktestCurve(name="nodeHours", title="node-hours", unit="nodes", recorded=(3, 5), predicted=(3, 5.4)),),
 )
 
 

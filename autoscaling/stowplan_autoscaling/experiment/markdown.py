@@ -19,7 +19,8 @@ _LONGEST: Final = 600
 _LARGEST: Final = 60_000
 """Characters of one text and of the comment; GitHub refuses more than 65,536."""
 
-_MARKUP: Final = re.compile(r"[\\`*_\[\]|~$!#]|^[-+]|(?<=^\d)[.)]")
+_MARKUP: Final = re.compile(r"[\\`*_\[\]|~$!#]|^[-+](?!\d)")
+_NUMBERED: Final = re.compile(r"^(\d+)(?=[.)](?: |$))")
 _ENTITIES: Final = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;"})
 _LINKED: Final = re.compile(
     r"(?<=[@#!])(?=\w)|(?<=:)(?=//|[\w+\\-]+:)(?!\d\d:)|(?<=www)(?=\.)|(?<=GH)(?=-\d)", re.IGNORECASE
@@ -35,31 +36,14 @@ def markdown(report: ComparisonReport) -> str:
         parts.append(escaped(answer.backtest_sentence(report.backtest)))
     parts += [f"**{escaped(report.verdict.summary)}**", "\n".join(_table(report))]
     parts.append(f"{escaped(answer.heading(report))}. {escaped(answer.table_note(report))}")
-    found = [f"{who}: " * bool(who) + each.text for who, each in answer.findings(report, _FINDINGS)]
-    changes = [
-        f"{one.name}: {each.path}: {each.baseline or 'not set'} → {each.value or 'not set'}"
-        for one in report.candidates
-        for each in one.changes
-    ]
-    optional = [
-        *(
-            f"**{title}**\n\n{_list(items)}"
-            for title, items in (("Findings", found), ("Assumptions", report.assumptions))
-            if items
-        ),
-        *(
-            f"<details><summary>{title}</summary>\n\n{_list(items)}\n\n</details>"
-            for title, items in (
-                ("Evidence", report.verdict.lines),
-                ("Changes", changes),
-                ("Warnings", answer.warnings(report)),
-            )
-            if items
-        ),
-    ]
-    for part in optional:
-        if sum(map(len, parts)) + len(part) < _LARGEST:
-            parts.append(part)
+    found: Sequence[str] = [f"{who}: " * bool(who) + each.text for who, each in answer.findings(report, _FINDINGS)]
+    for title, items in (("Findings", found), ("Assumptions", report.assumptions)):
+        parts += [f"**{title}**\n\n{_list(items)}"] * bool(items)
+    # The settings that differ are left out: the baseline's may come from a cluster, and a comment may be public.
+    for title, items in (("Evidence", report.verdict.lines), ("Warnings", answer.warnings(report))):
+        folded = f"<details><summary>{title}</summary>\n\n{_list(items)}\n\n</details>"
+        if items and sum(map(len, parts)) + len(folded) < _LARGEST:
+            parts.append(folded)
     return "\n\n".join(parts) + "\n"
 
 
@@ -67,7 +51,8 @@ def escaped(text: str) -> str:
     """Anybody's text as text: no markup, HTML, link, mention or control character comes of it."""
     text = one_line(text).strip()
     text = text if len(text) <= _LONGEST else f"{text[:_LONGEST]}..."
-    return _LINKED.sub("&#8203;", _MARKUP.sub(r"\\\g<0>", text.translate(_ENTITIES)))
+    text = _NUMBERED.sub(r"\1\\", _MARKUP.sub(r"\\\g<0>", text.translate(_ENTITIES)))
+    return _LINKED.sub("&#8203;", text)
 
 
 def _list(items: Sequence[str]) -> str:

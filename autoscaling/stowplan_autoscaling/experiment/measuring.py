@@ -94,7 +94,7 @@ def measure(folder: str, report: RunReport, loaded: LoadedSimulation) -> Measure
         findings=report.findings,
         finding_details=report.finding_details,
         warnings=report.warnings,
-        is_estimate=bool(loaded.estimated_prices),
+        is_estimate=report.cost is not None and report.cost.estimated,
     )
 
 

@@ -65,7 +65,7 @@ def overdue_seconds(replicas: Replicas, readied: Floats, grid: Grid) -> float:
     `readied`: when pods of the workload first became ready. While nodes are drained one after the other, some replica
     is always missing, but none for long.
     """
-    if not np.any(replicas.ready.values < replicas.wanted.values):
+    if not np.any(replicas.ready.at(grid.moments) < replicas.wanted.at(grid.moments)):
         return 0.0
     ready = grid.windows(replicas.ready)
     count = np.searchsorted(np.sort(readied), grid.moments, side="right")

@@ -194,15 +194,17 @@ def _bill(name: str, evidence: Evidence, outcome: str = "") -> str:
 
 
 def _changes(name: str, goals: Sequence[GoalReport], evidence: Evidence) -> str:
-    """The first family in full, by its largest member; of the others, how many they are."""
+    """The first family in full, by its largest member; the others by name."""
     if not goals:
         return ""
-    families = list(dict.fromkeys(family_of(goal.metric) for goal in goals))
-    own = [goal for goal in goals if family_of(goal.metric) == families[0]]
-    members = [goal for goal in own if goal.metric != families[0]] or own
-    goal = max(members, key=lambda each: abs(evidence.differences[name, evidence.baseline, each.metric].median))
-    more = len(families) - 1 + len({each.metric for each in members}) - 1
-    return _change(name, goal, evidence) + f" (and {more} more {_what(evidence)}{'s' * (more > 1)})" * bool(more)
+    metrics = {goal.metric: goal for goal in goals}
+    with_members = {family_of(metric) for metric in metrics if family_of(metric) != metric}
+    told = [goal for metric, goal in metrics.items() if metric not in with_members]
+    first = [goal for goal in told if family_of(goal.metric) == family_of(goals[0].metric)]
+    goal = max(first, key=lambda each: abs(evidence.differences[name, evidence.baseline, each.metric].median))
+    others = [evidence.metrics[each.metric].title for each in told if each is not goal]
+    also = f" (also {outcome_of(goal, name).against}: {some_of(others, 1)})" * bool(others)
+    return _change(name, goal, evidence) + also
 
 
 def _change(name: str, goal: GoalReport, evidence: Evidence) -> str:

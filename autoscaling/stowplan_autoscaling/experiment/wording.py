@@ -22,6 +22,8 @@ def amount(value: float, unit: str) -> str:
     match unit:
         case "s":
             return seconds(value)
+        case "share" if not value:
+            return "0%"
         case "share" if _NINES < value < 1:
             return f"{round(100 * value, 3)}%"
         case "share":
@@ -78,7 +80,7 @@ def step(value: float, unit: str) -> str:
 
 def percent(share: float) -> str:
     """A relative difference: "-19.6%"."""
-    return f"{100 * share:+,.1f}%"
+    return f"{100 * share:+,.{0 if abs(share) >= 1 else 1}f}%"
 
 
 def is_relative(difference: Difference, unit: str) -> bool:

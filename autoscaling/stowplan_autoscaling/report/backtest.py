@@ -19,6 +19,7 @@ from .markup import Child, Markup, key, legend, table, tag
 from .sections import panel, section
 
 WORKLOADS: Final = 10
+_TITLES: Final = {"replicaHours": "Replicas", "nodeHours": "Nodes", "cost": "Cost per hour"}
 
 
 def build(comparison: ComparisonReport, backtest: Backtest, documents: Documents) -> Markup:
@@ -32,7 +33,7 @@ def build(comparison: ComparisonReport, backtest: Backtest, documents: Documents
         [f"{curve.title}: {words}" for curve, words in zip(backtest.curves, captions, strict=True)],
     )
     panels = [
-        panel(curve.title, curve.unit, place, words)
+        panel(_TITLES.get(curve.name, curve.title), curve.unit, place, words)
         for curve, place, words in zip(backtest.curves, places, captions, strict=True)
     ]
     rows = [_row(each) for each in (*backtest.totals, *backtest.workloads[:WORKLOADS])]

@@ -31,14 +31,14 @@ def _table(loops: Sequence[LoopReport]) -> Child:
         return tag("p", "No autoscaler of pods or nodes.", class_="empty")
     head = [
         "loop",
-        "looks at",
-        "aims at",
-        "every",
+        "metric",
+        "target",
+        "interval",
         "delay",
         "minimum",
         "maximum",
-        "looked",
-        "acted",
+        "runs",
+        "decisions",
         "blocked by",
     ]
     rows: list[list[Child]] = [

@@ -105,7 +105,7 @@ def _overlay(
             step_line(made, data, f"behind{number}", palette.OFFERED, dash="dashed", choice=choice)
         lines = [
             step_line(made, data, f"median{number}_{order.index(name)}", colours[name], choice=choice)
-            for name in sorted(curves, key=lambda name: name in named)
+            for name in reversed(curves)
         ]
         rows = [("offered", f"@behind{number}{form}")] if behind else []
         for name in named:

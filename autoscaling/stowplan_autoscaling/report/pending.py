@@ -168,7 +168,7 @@ def _figure(
     lines = []
     colours = palette.of_candidates(comparison)
     named = [name for name in found if colours[name] != palette.OTHERS]
-    for name in sorted(found, key=lambda name: name in named):
+    for name in reversed(list(found)):
         index, colour = order.index(name), colours[name]
         if name in named:
             low, high = f"low{index}", f"high{index}"

@@ -98,7 +98,7 @@ def _ranking(comparison: ComparisonReport) -> Markup:
 def _figure(figure: Figure) -> Child:
     kind = _KINDS.get(figure.outcome, "same")
     change = tag("span", tag("b", figure.change), class_=f"delta {kind}", title=figure.outcome or "inconclusive")
-    return (change, " ", figure.value) if figure.change else figure.value
+    return ((change, " ") if figure.change else None, tag("span", figure.value, class_="whole"))
 
 
 def _listing(title: str, items: Sequence[Child]) -> Child:

@@ -4,12 +4,27 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from msgspec.structs import replace
+
 from stowplan_autoscaling.experiment.answer import heading
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.experiment.pods import read_pods
 from stowplan_autoscaling.results.folder import replace_file
 
-from . import backtest, loops, metric_table, origin, packing, pending, settings, supply, timeline, verdict, waiting
+from . import (
+    backtest,
+    loops,
+    metric_table,
+    origin,
+    packing,
+    palette,
+    pending,
+    settings,
+    supply,
+    timeline,
+    verdict,
+    waiting,
+)
 from .embedding import Documents
 from .page import page
 from .runs import load_runs
@@ -25,6 +40,10 @@ def write_report(comparison: ComparisonReport, folder: str, path: str) -> None:
 
 def render(comparison: ComparisonReport, folder: Path) -> str:
     """The page as text."""
+    # Everywhere on the page the baseline comes first, then the others by rank.
+    places = {name: place for place, name in enumerate(palette.of_candidates(comparison))}
+    ordered = sorted(comparison.candidates, key=lambda one: places[one.name])
+    comparison = replace(comparison, candidates=tuple(ordered))
     runs = load_runs(comparison, folder)
     pods = {one.name: [read_pods(run.folder, one.candidate.placeholders) for run in one.runs] for one in runs}
     documents = Documents()

@@ -127,12 +127,14 @@ def _cut(text: str, most: int) -> str:
 
 
 def _notes(report: ComparisonReport, width: int, room: int) -> list[Text]:
-    """In at most `room` lines; the assumptions get up to half of them."""
-    findings = [f"{who}: " * bool(who) + each.text for who, each in answer.findings(report, _FINDINGS)]
-    assumed = _section(
-        "Assumptions", report.assumptions, len(report.assumptions), width, room // 2 if findings else room
-    )
-    return _section("Findings", findings, len(answer.findings(report)), width, room - len(assumed)) + assumed
+    """In at most `room` lines. The findings leave the assumptions half of them, if these need as many."""
+
+    def assumptions(lines: int) -> list[Text]:
+        return _section("Assumptions", report.assumptions, len(report.assumptions), width, lines)
+
+    texts = [f"{who}: " * bool(who) + each.text for who, each in answer.findings(report, _FINDINGS)]
+    found = _section("Findings", texts, len(answer.findings(report)), width, room - len(assumptions(room // 2)))
+    return found + assumptions(room - len(found))
 
 
 def _section(title: str, texts: Sequence[str], total: int, width: int, room: int) -> list[Text]:

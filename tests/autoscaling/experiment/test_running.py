@@ -123,15 +123,15 @@ def test_all_candidates_are_checked_before_any_runs(tmp_path: Path) -> None:
         plan_of(written(tmp_path, candidates=candidates))
 
 
-def test_without_goals_it_is_about_waiting_and_objectives(tmp_path: Path) -> None:
-    """And about cost, where there are prices."""
+def test_without_goals_it_is_about_outcomes(tmp_path: Path) -> None:
+    """Node-hours stand in for cost where there are no prices."""
     slo = [{"name": "fast", "demand": "visits", "latency": "1s"}]
-    always = ["waiting.p95", "stuck", "unavailable", "oomKills", "evictions", "underProvisioned"]
+    always = ["unserved.visits", "downtime", "notRunning", "autoscalerFailing", "oomKills"]
     names = [goal.metric for goal in plan_of(written(tmp_path, goals=[], slo=slo)).goals]
-    assert names == [*always, "sloMisses", "unserved.visits", "slo.fast"]
+    assert names == ["nodeHours", *always, "sloMisses", "slo.fast", "capacityWait", "replicaHours"]
     priced = {"nodeGroups": [{"name": "plain", "count": 2, "capacity": {"cpu": "4", "memory": "8Gi"}, "price": "0.2"}]}
     plan = plan_of(written(tmp_path, goals=[], cluster=priced, candidates=[{"name": "today"}]))
-    assert [goal.metric for goal in plan.goals] == ["cost", *always, "unserved.visits", "latency.visits"]
+    assert [goal.metric for goal in plan.goals] == ["cost", *always, "latency.visits", "capacityWait", "replicaHours"]
 
 
 def test_a_comparison_has_bands_differences_and_a_verdict(finished: tuple[Plan, Path]) -> None:
@@ -391,7 +391,7 @@ def test_an_objective_that_all_miss_still_counts_without_goals(tmp_path: Path) -
     )
     report = compare(plan_of(path), str(tmp_path / "out"), InProcess())
     assert [each.metrics["sloMisses"].median for each in report.candidates] == [1, 1]
-    assert report.verdict.summary.startswith("Keep today, or weigh up")
+    assert report.verdict.summary.startswith("Trade-off: slow saves 730 USD/month (50%), but cuts SLO fast")
 
 
 def test_a_candidate_without_a_pool_has_no_hours_of_it(tmp_path: Path) -> None:

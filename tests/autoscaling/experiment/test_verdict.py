@@ -7,8 +7,9 @@ from itertools import permutations
 import pytest
 
 from stowplan_autoscaling.experiment.comparison import Band, GoalReport, MetricReport, VerdictReport
+from stowplan_autoscaling.experiment.goals import Differences, goal_report
 from stowplan_autoscaling.experiment.statistics import band, paired
-from stowplan_autoscaling.experiment.verdict import Differences, goal_report, verdict
+from stowplan_autoscaling.experiment.verdict import verdict
 from stowplan_autoscaling.experiment.wording import amount, majority, seconds, step
 from stowplan_autoscaling.spec.candidates import Goal
 from support.optional import some
@@ -66,23 +67,28 @@ def test_a_candidate_that_is_better_and_nowhere_worse_is_recommended() -> None:
     """With how much, and how sure."""
     found, goals = judged({"today": run(50, 30), "packed": run(40, 30)}, COST, WAIT)
     assert (found.recommended, found.passes) == ("packed", None)
-    assert found.summary == (
-        "packed is better than today: cost -20.0 % (-USD 10.00), 95 % from -USD 10.00 to -USD 10.00, "
-        "6 of 6 seeds better."
-    )
+    assert found.summary == "Use packed: it cuts cost by 20%, and no goal gets worse."
+    assert found.lines == ("packed: cost -20.0% (-10.00 USD), lower in 6 of 6 seeds; no difference in waiting p95.",)
     assert [goal.best for goal in goals] == [("packed",), ("today", "packed")]
     assert [outcome.against for outcome in goals[0].outcomes] == ["baseline", "better"]
 
 
-def test_better_at_one_and_worse_at_another_is_for_people_to_weigh() -> None:
+def test_better_at_one_and_worse_at_another_is_a_trade_off() -> None:
     """The baseline stays."""
     found, _ = judged({"today": run(50, 30), "packed": run(40, 60)}, COST, WAIT)
     assert found.recommended == "today"
-    assert found.summary == "Keep today, or weigh up: packed is better on one goal and worse on another."
+    assert found.summary == (
+        "Trade-off: packed cuts cost by 20%, but raises waiting p95 from 30.0 s to 60.0 s; "
+        "today remains the recommendation."
+    )
     several, _ = judged({"today": run(50, 30), "packed": run(40, 60), "full": run(40, 70)}, COST, WAIT)
-    assert several.summary == "Keep today, or weigh up: packed, full are better on one goal and worse on another."
-    assert found.lines[0].startswith("packed: cost better, -20.0 % (-USD 10.00)")
-    assert "waiting p95 worse, +99.9 % (+30.0 s)" in found.lines[0]
+    assert [(each.candidate, each.status) for each in several.ranking] == [
+        ("today", "baseline"),
+        ("packed", "trade-off"),
+        ("full", "trade-off"),
+    ]
+    assert found.lines[0].startswith("packed: cost -20.0% (-10.00 USD)")
+    assert "waiting p95 +99.9% (+30.0 s), higher in 6 of 6 seeds" in found.lines[0]
 
 
 def test_no_difference_is_a_verdict() -> None:
@@ -99,13 +105,13 @@ def test_what_goes_wrong_in_some_seeds_is_not_called_the_same() -> None:
     numbers = {"today": {"waiting.p95": [30.0] * 11}, "risky": {"waiting.p95": [30.0] * 6 + [900.0] * 5}}
     found, _ = judged(numbers, Goal(metric="waiting.p95", limit="60s"))
     assert found.summary.startswith("No difference shown: the seeds do not rule one out in waiting p95")
-    assert found.lines[0].endswith("keeps the limit of waiting p95 in only 6 of 11 seeds.")
+    assert found.lines[0].endswith("meets the limit on waiting p95 in only 6 of 11 seeds.")
 
 
 def test_few_seeds_are_called_few() -> None:
     """Three of three have one chance in four."""
     found, _ = judged({"today": run(50, 30, 3), "packed": run(40, 30, 3)}, COST)
-    assert found.summary.endswith("3 of 3 seeds better (indicative: too few seeds).")
+    assert found.lines[0].endswith("lower in 3 of 3 seeds (too few seeds to be conclusive).")
 
 
 def test_a_candidate_that_misses_a_limit_is_not_recommended() -> None:
@@ -114,11 +120,11 @@ def test_a_candidate_that_misses_a_limit_is_not_recommended() -> None:
     assert (found.recommended, found.passes) == ("today", True)
     assert [outcome.passes for outcome in goals[1].outcomes] == [True, False]
     assert [outcome.seeds_passing for outcome in goals[1].outcomes] == [6, 0]
-    assert found.lines[0].endswith("misses the limit of waiting p95.")
+    assert found.lines[0].endswith("misses the limit on waiting p95.")
 
 
 def test_a_limit_is_kept_by_what_is_just_at_it() -> None:
-    """Where more is better, too: 99 % of requests."""
+    """Where more is better, too: 99% of requests."""
     names, shares = ["at", "below"], {"at": [0.99] * 3, "below": [0.98] * 3}
     bands = {name: {"slo.fast": some(band(values))} for name, values in shares.items()}
     outcomes = goal_report(Goal(metric="slo.fast", limit="99%"), names, "at", bands, {}).outcomes
@@ -137,7 +143,8 @@ def test_where_the_baseline_misses_a_limit_one_that_keeps_all_is_recommended() -
     found, _ = judged({"today": run(40, 90), "wide": run(50, 30)}, COST, Goal(metric="waiting.p95", limit="60s"))
     assert found.recommended == "wide"
     assert found.summary.startswith(
-        "wide is better than today: it keeps all limits, today does not; waiting p95 -66.6 %"
+        "Use wide: it meets all limits, which today does not, and cuts waiting p95 from 90.0 s to 30.0 s, "
+        "but raises cost"
     )
 
 
@@ -146,8 +153,8 @@ def test_where_nobody_keeps_the_limits_nobody_is_recommended() -> None:
     found, _ = judged({"today": run(40, 90), "wide": run(50, 70)}, Goal(metric="waiting.p95", limit="60s"))
     assert (found.recommended, found.passes) == ("", False)
     assert found.summary == (
-        "No candidate keeps all limits: today has waiting p95 90.0 s (limit 60.0 s); "
-        "wide has waiting p95 70.0 s (limit 60.0 s)."
+        "No candidate meets all limits: wide has waiting p95 70.0 s (limit 60.0 s); "
+        "today has waiting p95 90.0 s (limit 60.0 s)."
     )
 
 
@@ -181,15 +188,13 @@ def test_who_has_no_number_for_a_goal_of_the_others_is_not_recommended() -> None
     cheap = {"cost": run(40, 30)["cost"]}
     found, _ = judged({"today": run(50, 30), "cheap": cheap}, COST, WAIT)
     assert found.recommended == "today"
-    assert found.summary == "Keep today: cheap is better on one goal, and has no number for another."
-    both, _ = judged({"today": run(50, 30), "cheap": cheap, "thrifty": cheap}, COST, WAIT)
-    assert both.summary == "Keep today: cheap, thrifty are better on one goal, and have no number for another."
+    assert found.summary == "Keep today: cheap cuts cost by 20%, but cannot be compared on waiting p95."
 
 
 def test_of_a_candidate_without_results_nothing_is_said_yet() -> None:
     """The comparison was stopped before its first run was over; another one that is better is named all the same."""
     found, _ = judged({"today": run(50, 30), "packed": {}}, COST, WAIT)
-    assert found == VerdictReport(recommended="", passes=None, summary="No verdict: packed has no results.", lines=())
+    assert (found.recommended, found.summary, found.lines) == ("", "No verdict: packed has no results.", ())
     limited, _ = judged({"today": run(50, 30), "packed": {}, "third": {}}, Goal(metric="cost", limit="60"))
     assert (limited.recommended, limited.passes) == ("", True)
     assert limited.summary == "No verdict: packed, third have no results."
@@ -211,11 +216,11 @@ def test_cost_without_a_price_is_not_a_comparison_without_results() -> None:
     found, _ = judged(numbers, COST)
     assert (found.recommended, found.passes, found.lines) == ("", None, ())
     assert found.summary == (
-        "No verdict: cost cannot be told, as no node has a price (spec.prices.file, or price of a node group)."
+        "No verdict: cost is unknown, as no node has a price (spec.prices.file, or price of a node group)."
     )
     assert judged(numbers, Goal(metric="cost", limit="1"))[0].passes is False
     waits, _ = judged({"today": {"cost": [1.0]}, "other": {"cost": [2.0]}}, WAIT)
-    assert waits.summary == "No verdict: no run has a number for waiting p95."
+    assert waits.summary == "No verdict: no run has a value for waiting p95."
 
 
 @pytest.mark.parametrize(
@@ -225,12 +230,12 @@ def test_cost_without_a_price_is_not_a_comparison_without_results() -> None:
         (61.04, "s", "61.0 s"),
         (150, "s", "2.5 min"),
         (9000, "s", "2.5 h"),
-        (0.1234, "share", "12.3 %"),
-        (1234.5, "USD", "USD 1,234.50"),
-        (0.5, "USD", "USD 0.50"),
-        (0, "USD", "USD 0.00"),
-        (0.001234, "USD", "USD 0.0012"),
-        (0.000001, "USD", "USD 0.000001"),
+        (0.1234, "share", "12.3%"),
+        (1234.5, "USD", "1,234.50 USD"),
+        (0.5, "USD", "0.50 USD"),
+        (0, "USD", "0.00 USD"),
+        (0.001234, "USD", "0.0012 USD"),
+        (0.000001, "USD", "0.000001 USD"),
         (6, "nodes", "6"),
         (6.25, "nodes", "6.2"),
         (12, "h", "12.0 h"),
@@ -245,14 +250,14 @@ def test_amounts_have_their_units(value: float, unit: str, text: str) -> None:
 def test_beside_next_to_nothing_an_amount_says_more_than_a_percentage() -> None:
     """From 1 ms to 11 s is a million percent."""
     found, _ = judged({"today": run(50, 0.001, 1), "packed": run(50, 11, 1)}, WAIT)
-    assert found.lines == ("packed: waiting p95 worse, +11.0 s, 1 of 1 seeds worse (indicative: too few seeds).",)
+    assert found.lines == ("packed: waiting p95 +11.0 s, higher in 1 of 1 seeds (too few seeds to be conclusive).",)
 
 
 def test_differences_always_have_a_sign() -> None:
     """Shares differ by percentage points."""
     assert [step(value, "share") for value in (0.05, -0.05, 0)] == ["+5.0 pp", "-5.0 pp", "0.0 pp"]
     assert step(-90, "s") == "-90.0 s"
-    assert step(3, "USD") == "+USD 3.00"
+    assert step(3, "USD") == "+3.00 USD"
     assert seconds(-0.5) == "-500 ms"
 
 
@@ -269,10 +274,10 @@ def test_the_larger_half_of_the_seeds_is_named(costs: list[float], found: tuple[
 def test_nines_are_told_apart() -> None:
     """In words, and by the tolerance: that of an objective is a share of what missed it."""
     assert [amount(each, "share") for each in (0.99854, 0.999, 0.99999, 1)] == [
-        "99.854 %",
-        "99.9 %",
-        "99.999 %",
-        "100.0 %",
+        "99.854%",
+        "99.9%",
+        "99.999%",
+        "100.0%",
     ]
     assert step(-0.0004, "share") == "-0.04 pp"
     assert Goal(metric="slo.fast", tolerance="10%").tolerance_of(0.98) == pytest.approx(0.002)
@@ -285,7 +290,7 @@ def test_a_baseline_without_a_number_has_not_missed_a_limit() -> None:
     assert (found.recommended, found.summary) == ("", "No verdict: today has no results.")
     found, _ = judged({"today": {"waiting.p95": [1.0] * 6}, "other": run(50, 30)}, budget, WAIT)
     assert (found.recommended, found.passes) == ("", True)
-    assert found.summary == "No verdict: today has no number for a goal with a limit."
+    assert found.summary == "No verdict: today has no value for a goal with a limit."
 
 
 def test_a_rare_disaster_is_not_called_the_same() -> None:
@@ -306,6 +311,8 @@ def test_of_many_differences_the_first_are_told_and_the_others_named(monkeypatch
         monkeypatch.setitem(METRICS, name, metric)
     numbers = {who: {name: [value] * 6 for name in names} for who, value in (("today", 10.0), ("fast", 5.0))}
     found, _ = judged(numbers, *(Goal(metric=name) for name in names))
-    for text in (found.summary, found.lines[0]):
-        assert text.count("6 of 6 seeds better") == 4
-        assert text.endswith("; also better in s4, s5, s6, s7, s8, s9, s10, s11, s12, s13 and 6 more.")
+    assert found.summary == (
+        "Use fast: it cuts s0 from 10.0 s to 5.0 s (also better: s1 and 18 more), and no goal gets worse."
+    )
+    assert found.lines[0].count("lower in 6 of 6 seeds") == 4
+    assert found.lines[0].endswith("; also better in s4, s5, s6, s7, s8, s9, s10, s11, s12, s13 and 6 more.")

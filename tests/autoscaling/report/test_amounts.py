@@ -22,7 +22,7 @@ from stowplan_autoscaling.report.amounts import NOTHING, amount, counted, listed
         (2.0, "pods", "2 pods"),
         (0.0221, "", "0.022"),
         (-0.0001, "", "0"),
-        (0.125, "share", "12.5 %"),
+        (0.125, "share", "12.5%"),
     ],
 )
 def test_three_digits_count(value: float, unit: str, words: str) -> None:
@@ -33,7 +33,7 @@ def test_three_digits_count(value: float, unit: str, words: str) -> None:
 def test_a_missing_number_is_a_dash() -> None:
     """Never a zero."""
     assert amount(None, "USD") == NOTHING
-    assert amount(51.2, "USD") == "USD 51.20"
+    assert amount(51.2, "USD") == "51.20 USD"
 
 
 def test_of_many_names_the_first_are_listed() -> None:

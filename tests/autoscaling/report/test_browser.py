@@ -7,6 +7,11 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 import pytest
+from msgspec.structs import replace
+
+from stowplan_autoscaling.report import write_report
+from support.comparisons import BACKTEST, write_comparison
+from support.run_folders import Plan
 
 from .conftest import Written
 
@@ -266,9 +271,36 @@ def test_the_page_prints(browser: Browser, shop: Written) -> None:
         assert watched.page.pdf().startswith(b"%PDF")
 
 
-def test_on_a_phone_a_candidates_numbers_fit_beside_their_names(browser: Browser, shop: Written) -> None:
-    """They stand at the right of their column: of one that is too wide, only blanks are seen."""
-    with opened(browser, shop, width=NARROW) as watched:
+CLIPPED = """() => { document.querySelectorAll('details').forEach(one => { one.open = true; });
+  return Array.from(document.querySelectorAll('html, nav, .scroll'))
+    .filter(one => one.scrollWidth > one.clientWidth).map(one => one.ariaLabel || one.tagName); }"""
+
+
+@pytest.fixture(scope="module")
+def crowd(tmp_path_factory):
+    """Twenty candidates with long names, and a backtest."""
+    folder = tmp_path_factory.mktemp("crowd")
+    plans = {f"most-allocated-with-spot-{number}": Plan(duration=1800.0, step=120.0) for number in range(20)}
+    comparison = replace(write_comparison(folder, plans, seeds=(1,)), backtest=BACKTEST)
+    write_report(comparison, str(folder), str(folder / "report.html"))
+    return Written(comparison, folder, folder / "report.html")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("width", [WIDE, NARROW])
+@pytest.mark.parametrize("which", ["shop", "crowd"])
+def test_no_table_is_clipped(browser, request, which, width):
+    with opened(browser, request.getfixturevalue(which), width=width) as watched:
+        assert watched.page.evaluate(CLIPPED) == []
+
+
+@pytest.mark.slow
+def test_the_backtest_comes_first_and_its_curves_are_overlaid(browser, crowd):
+    drawn = """() => Array.from(stowplan.drawn.values()).flatMap(figures => figures.roots())
+      .flatMap(plot => plot.renderers).map(one => one.glyph.y && one.glyph.y.field)"""
+    with opened(browser, crowd) as watched:
         page = watched.page
-        names, *columns = page.locator("#metrics thead th").evaluate_all("all => all.map(one => one.offsetWidth)")
-        assert names + max(columns) <= page.locator("#metrics .scroll").evaluate("one => one.clientWidth")
+        assert page.locator("#verdict p").first.inner_text().startswith("Backtest over 30.0 min")
+        assert page.locator("#verdict .ranking tbody tr").count() == 20
+        page.locator("#backtest .plot").first.scroll_into_view_if_needed()
+        eventually(page, drawn, lambda fields: {"recorded", "predicted"} <= set(fields))

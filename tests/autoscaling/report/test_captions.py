@@ -14,6 +14,7 @@ from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.experiment import LocalExecutor, compare, plan_of, read_comparison
 from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, ComparisonReport
 from stowplan_autoscaling.report import write_report
+from stowplan_autoscaling.report.markup import text
 from support.simulations import write
 
 
@@ -38,9 +39,9 @@ def test_shares_are_weighted_as_the_metrics_are_and_curves_of_cost_have_commitme
     full = deployment(resources={"requests": {"cpu": "4"}})
     report, page = reported(tmp_path, pooled(full, pool=pool, duration="1h", prices={"file": "prices.csv"}))
     (today,) = report.candidates
-    said = re.findall(r"general: on average ([\d.]+) % requested", page)[0]
+    said = re.findall(r"general: on average ([\d.]+)% requested", page)[0]
     assert float(said) / 100 == pytest.approx(today.metrics["requested.cpu"].median, abs=0.01)
-    assert f"added up over the run: today {100 * today.metrics['requested.cpu'].median:.1f} %" in page
+    assert f"added up over the run: today {100 * today.metrics['requested.cpu'].median:.1f}%" in page
     assert set(next(curve.median for curve in today.curves if curve.name == "cost")) == {20}
     assert "20 USD/h at the end" in page
 
@@ -55,7 +56,7 @@ def test_a_candidate_that_saves_by_leaving_work_undone_is_not_recommended(tmp_pa
     short = {"name": "short", "spec": {"nodePools": {"general": {"disruption": {"expireAfter": "10m"}}}}}
     report, page = reported(tmp_path, document, short)
     assert (report.verdict.recommended, report.goals[0].best) == ("today", ("short",))
-    assert "Jobs have failed or were replaced: 1 in all" in page
+    assert "raises Jobs failed from 0 to 1" in page
 
 
 def test_replicas_that_a_quota_refuses_are_stuck(tmp_path: Path) -> None:
@@ -63,7 +64,7 @@ def test_replicas_that_a_quota_refuses_are_stuck(tmp_path: Path) -> None:
     quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": metadata, "spec": {"hard": {"pods": "2"}}}
     report, page = reported(tmp_path, pooled(deployment(replicas=5), quota, duration="15m"))
     assert report.candidates[0].metrics["stuck"].median == 3
-    assert "were never made: 3 at the end" in page
+    assert text(report.candidates[0].findings[0].message) in page
 
 
 def test_the_command_that_makes_it_again_has_seeds_and_duration(tmp_path: Path) -> None:

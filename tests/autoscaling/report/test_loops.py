@@ -19,4 +19,4 @@ def test_what_stopped_a_loop_most_comes_first() -> None:
         maximum="",
         stopped_by={"Backoff": 1, "OutOfStock": 1200, "MaxSize": 1200},
     )
-    assert "<td>MaxSize 1,200, OutOfStock 1,200, Backoff 1</td>" in text(_table([loop]))
+    assert ">MaxSize 1,200, OutOfStock 1,200, Backoff 1</td>" in text(_table([loop]))

@@ -39,5 +39,5 @@ def test_a_table_says_which_cells_are_headings() -> None:
     """Of columns and of rows; words stand to the left."""
     made = table(["name", "kind", "count"], [["a", "b", "1"]], label="Things", words=2)
     assert '<th scope="col" class="left">kind</th><th scope="col">count</th>' in made
-    assert '<th scope="row">a</th><td class="left">b</td><td>1</td>' in made
+    assert '<th scope="row">a</th><td class="left" data-label="kind">b</td><td data-label=' in made
     assert 'role="region" aria-label="Things" tabindex="0"' in made

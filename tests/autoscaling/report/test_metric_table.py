@@ -22,7 +22,7 @@ def test_better_is_good_and_worse_is_bad(value: float, kind: str) -> None:
 
 
 def test_a_share_differs_by_percentage_points() -> None:
-    """From 50 % to 60 % it is ten of them, not a fifth."""
+    """From 50% to 60% it is ten of them, not a fifth."""
     words = difference_words(difference(0.6, 0.5, "higher"), "share")
     assert words == '<span class="delta good"><b>+10.0 pp</b></span>'
 
@@ -30,4 +30,4 @@ def test_a_share_differs_by_percentage_points() -> None:
 def test_an_amount_differs_by_a_percentage_of_what_was_before() -> None:
     """From 10 to 8."""
     words = difference_words(difference(8, 10), "USD")
-    assert words == '<span class="delta good"><b>-20.0 %</b><span class="unit"> -USD 2.00</span></span>'
+    assert words == '<span class="delta good"><b>-20.0%</b><span class="unit"> -2.00 USD</span></span>'

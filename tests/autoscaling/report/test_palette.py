@@ -10,7 +10,7 @@ from stowplan_autoscaling.report import palette
 from stowplan_autoscaling.report.page import asset
 from stowplan_autoscaling.results.records import Waiting
 
-COLOURS = {*palette.SERIES, *palette.END_REASONS.values(), *palette.WAITING.values()}
+COLOURS = {*palette.CANDIDATES, *palette.POOLS, *palette.END_REASONS.values(), *palette.WAITING.values()}
 TEXT = ("--text", "--soft", "--link")
 
 
@@ -66,3 +66,8 @@ def test_every_part_of_waiting_has_a_colour_of_its_own() -> None:
     """In the order in which they happen."""
     assert tuple(palette.WAITING) == Waiting._fields
     assert len(set(palette.WAITING.values())) == len(Waiting._fields)
+
+
+def test_the_colour_of_a_candidate_is_that_of_no_pool_and_no_state():
+    states = {palette.OFFERED, palette.SERVED, palette.STARTING, palette.PENDING, palette.COST}
+    assert not set(palette.CANDIDATES) & {*palette.POOLS, *states, palette.GREEN, palette.RED}

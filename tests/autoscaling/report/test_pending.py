@@ -47,7 +47,7 @@ def test_a_band_goes_from_the_smallest_to_the_largest_of_few_seeds() -> None:
 
 
 def test_a_band_of_twenty_seeds_leaves_out_the_tails() -> None:
-    """One of 20 is through at 1 s, the others at 100 s: at 5 s the 95 % quantile of 19 zeros and a one is 0.05."""
+    """One of 20 is through at 1 s, the others at 100 s: at 5 s the 95% quantile of 19 zeros and a one is 0.05."""
     found, times = distributions({"a": [waits((1, True)), *[waits((100, True))] * 19]})
     at = int(np.searchsorted(times, 5))
     assert (found["a"].low[at], found["a"].median[at]) == (0, 0)
@@ -56,13 +56,13 @@ def test_a_band_of_twenty_seeds_leaves_out_the_tails() -> None:
     assert few["a"].high[int(np.searchsorted(times, 5))] == 1
 
 
-@pytest.mark.parametrize(("seeds", "band"), [(19, "smallest to largest"), (20, "5 % to 95 % quantile")])
+@pytest.mark.parametrize(("seeds", "band"), [(19, "min to max"), (20, "p5 to p95")])
 def test_the_note_says_which_band_it_is(shop: Written, seeds: int, band: str) -> None:
     """From twenty seeds on another one."""
     comparison = replace(shop.comparison, seeds=tuple(range(seeds)))
     runs = load_runs(shop.comparison, shop.folder)[:1]
     pods = {one.name: [read_pods(run.folder) for run in one.runs] for one in runs}
-    assert f"bands the {band}." in build(comparison, runs, pods, Documents())
+    assert f"shaded areas span {band}." in build(comparison, runs, pods, Documents())
 
 
 def test_the_axis_spans_what_there_is() -> None:

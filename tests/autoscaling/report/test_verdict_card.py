@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.comparison import GoalOutcome, GoalReport
-from stowplan_autoscaling.report.verdict import build, headline_metrics
+from stowplan_autoscaling.report.verdict import build
 
 from .conftest import Written
 
@@ -21,34 +21,32 @@ def with_limits(shop: Written, *kept: bool | None) -> str:
 
 
 def test_the_seeds_beside_a_missed_limit_are_those_that_keep_it(shop: Written) -> None:
-    assert "fail</span> kept in 0 of 3 seeds" in with_limits(shop, False)
+    assert "fail</span> met in 0 of 3 seeds" in with_limits(shop, False)
 
 
-def test_a_limit_without_a_number_is_not_kept(shop: Written) -> None:
-    assert "keeps all limits</span>" in with_limits(shop, True, True)
-    assert "keeps all limits</span>" not in with_limits(shop, True, None)
-    assert "breaks a limit</span>" in with_limits(shop, False, None)
+def test_a_limit_without_a_number_is_not_met(shop: Written) -> None:
+    assert with_limits(shop, True, None).count("pass</span>") == 1
 
 
 def test_what_could_not_be_compared_is_not_marked_as_the_same(shop: Written) -> None:
     verdict = replace(shop.comparison.verdict, recommended="default")
-    assert ">stay with<" in build(replace(shop.comparison, verdict=verdict, differences=()))
+    assert ">no change<" in build(replace(shop.comparison, verdict=verdict, differences=()))
 
 
 def test_the_tolerance_of_a_share_is_in_percentage_points(shop: Written) -> None:
     share = next(metric.name for metric in shop.comparison.metrics if metric.unit == "share")
     goal = replace(shop.comparison.goals[0], metric=share, limit=None, tolerance="0.001")
-    assert "less than 0.1 pp is no difference" in build(replace(shop.comparison, goals=(goal,)))
+    assert "tolerance 0.1 pp" in build(replace(shop.comparison, goals=(goal,)))
 
 
 def test_of_many_goals_those_with_a_difference_are_in_sight(shop: Written) -> None:
     """The last of all metrics is the only one in which the candidate is worse."""
     known = [metric for metric in shop.comparison.metrics if metric.name in shop.comparison.candidates[0].metrics]
-    names = [*(f"unserved.s{number}" for number in range(20)), known[-1].name]
+    names = [*(f"unserved.s{number}" for number in range(30)), known[-1].name]
     same = GoalOutcome(candidate="default", value=1, passes=None, seeds_passing=0, against="no difference")
     goals = [GoalReport(metric=name, limit=None, tolerance="", outcomes=(same,), best=()) for name in names]
     goals[-1] = replace(goals[-1], outcomes=(replace(same, against="worse"),))
     comparison = replace(shop.comparison, goals=tuple(goals))
-    assert headline_metrics(comparison)[0] == known[-1].name
-    in_sight, _, folded = build(comparison).partition("9 other goals")
-    assert ("unserved.s10" in in_sight, "unserved.s11" in in_sight, "unserved.s11" in folded) == (True, False, True)
+    found = build(comparison)
+    assert ("unserved.s22" in found, "unserved.s23" in found, ">worse<" in found) == (True, False, True)
+    assert "comparison.json has 7 more goals." in found

@@ -19,7 +19,7 @@ def test_the_second_bar_is_about_one_pod_of_twenty(shop: Written) -> None:
     one = shop.comparison.candidates[0]
     found = build([CandidateRuns(one, (), None)], {one.name: [Pods(here, here, here, here, waiting)]})
     assert f"{one.name}, ready pods: 2.0 s, most of it queue (2.0 s)" in found
-    assert f"{one.name}, the slowest 5 %: 21.0 s, most of it queue (21.0 s)" in found
+    assert f"{one.name}, the slowest 5%: 21.0 s, most of it queue (21.0 s)" in found
     assert "21.0 s, 1 pod<" in found
 
 

@@ -192,7 +192,7 @@ def test_without_a_verdict_the_page_says_why_and_nothing_else(shop: Written, tmp
     text = Page(tmp_path / "report.html").text
     assert "no recommendation" in text
     assert "No verdict: why." in text
-    assert "No candidate keeps all limits" not in text
+    assert "No candidate meets all limits" not in text
 
 
 def test_a_fixed_cluster_without_prices_has_a_page(tmp_path: Path) -> None:
@@ -205,7 +205,7 @@ def test_a_fixed_cluster_without_prices_has_a_page(tmp_path: Path) -> None:
     (folder / "summary.json").write_bytes(msgspec.json.encode({**summary, "pools": [], "cost": None, "loops": []}))
     write_report(comparison, str(tmp_path), str(tmp_path / "report.html"))
     text = Page(tmp_path / "report.html").text
-    assert "No node of a pool came or went." in text
+    assert "No node of a pool was added or removed." in text
     assert "No autoscaler of pods or nodes." in text
     assert "Nodes by pool" not in text
 

@@ -49,15 +49,34 @@ def report(done: tuple[str, Path, Result]) -> ComparisonReport:
     return read_comparison((done[1] / "comparison.json").read_bytes())
 
 
-def test_a_comparison_begins_with_its_verdict(done: tuple[str, Path, Result]) -> None:
-    """Then come all metrics, curves, and the settings."""
+def test_the_answer_fits_one_screen(done: tuple[str, Path, Result]) -> None:
+    """The verdict, the ranked candidates, and where the rest is."""
     _, folder, result = done
     assert result.exit_code == 0, result.output
+    *lines, last = result.stdout.splitlines()
+    assert lines[0].startswith(("Keep today", "No difference", "Use lean", "Trade-off"))
+    assert {"today", "more", "lean"} <= {line.split(" ")[0] for line in lines}
+    assert len(lines) < 30
+    assert max(map(len, lines)) <= 80
+    assert last == f"results: {folder}"
+
+
+def test_markdown_is_a_pull_request_comment(done: tuple[str, Path, Result]) -> None:
+    path, folder, _ = done
+    result = invoke("-f", path, "--results", str(folder), "--no-report", "-q", "-o", "markdown")
+    assert result.stdout.startswith("### Stowplan: small\n\n**")
+    assert "| more | worse | **0.50 h (+50.0%, worse)** |" in result.stdout
+
+
+def test_details_come_before_the_answer(done: tuple[str, Path, Result]) -> None:
+    """All metrics, curves, and the settings."""
+    path, folder, short = done
+    result = invoke("-f", path, "--results", str(folder), "--no-report", "-q", "--details")
+    assert result.stdout.endswith(short.stdout)
     lines = result.stdout.splitlines()
-    assert lines[0] == "small: 3 candidates, seeds 0 to 1, 00:10:00 each from 2026-01-05T00:00:00Z"
-    assert lines[2].startswith(("Keep today", "No difference", "lean is better than today"))
-    assert "limit of waiting p95, 5.0 min: kept by today, more, lean" in result.stdout
-    assert "+50.0 % worse?" in result.stdout
+    assert lines[0] == "small: 3 candidates, 2 seeds, 10.0 min from 2026-01-05T00:00:00Z"
+    assert "limit on waiting p95, 5.0 min: met by today, more, lean" in result.stdout
+    assert "+50.0% worse?" in result.stdout
     assert "cluster.nodeGroups[plain].count" in result.stdout
     assert "today (baseline)" in result.stdout
     assert "visits offered" in result.stdout
@@ -93,7 +112,7 @@ def test_limits_can_fail_a_pipeline(tmp_path: Path) -> None:
     arguments = ("-f", path, "--results", str(tmp_path / "out"), "--no-report")
     result = invoke(*arguments)
     assert result.exit_code == 0
-    assert "No candidate keeps all limits: today has nodes, peak 2 (limit 1)." in result.stdout
+    assert "No candidate meets all limits: today has nodes, peak 2 (limit 1)." in result.stdout
     assert invoke(*arguments, "--require-limits").exit_code == 3
     # Nor is it lost on a reader that has seen enough, as in `| head -1`.
     with python_piped(CLI, "compare", *arguments, "--require-limits", "-q") as process:
@@ -230,7 +249,7 @@ def test_runs_that_fail_are_named_and_the_others_kept_and_shown(tmp_path: Path) 
     assert result.stderr == "stowplan: error: tight (seed 0): spec.bounds.pods: more than 1 pods exist\n"
     assert (tmp_path / "out" / "runs" / "today" / "seed-0" / "measures.json").exists()
     lines = result.stdout.splitlines()
-    assert "not complete" in " ".join(result.stdout.split())
+    assert "Not complete." in result.stdout
     assert "No verdict: tight has no results." in lines
 
 
@@ -282,10 +301,7 @@ def test_a_signal_ends_it_and_the_message_says_how_to_go_on(
     os.killpg(running.pid, name)
     _, errors = running.communicate(timeout=60)
     assert running.returncode == code
-    assert (
-        errors
-        == "stowplan: interrupted: 0 of 2 runs are finished and kept in out; the same command goes on from there\n"
-    )
+    assert errors == "stowplan: interrupted: 0 of 2 runs are finished and kept in out; the same command resumes\n"
     found = read_comparison((tmp_path / "out" / "comparison.json").read_bytes())
     assert [run.stopped for each in found.candidates for run in each.runs] == ["interrupted", "interrupted"]
 
@@ -351,7 +367,7 @@ def test_a_worker_that_dies_ends_it_with_one_message(running: subprocess.Popen[s
     assert running.returncode == 1
     [line] = errors.splitlines()
     assert line.startswith("stowplan: error: the process that ran ")
-    assert line.endswith("finished runs are kept in out, the same command goes on from there")
+    assert line.endswith("finished runs are kept in out, the same command resumes")
 
 
 # ---- tables and progress ---------------------------------------------------------------------------------------------
@@ -387,7 +403,7 @@ def test_money_is_shown_with_its_currency(report: ComparisonReport) -> None:
     """Once in each cell."""
     metric = msgspec.structs.replace(report.metrics[0], name="nodeHours", title="cost", unit="EUR")
     text = shown(msgspec.structs.replace(report, metrics=(metric, *report.metrics[1:])))
-    assert "EUR 0.33" in text
+    assert "0.33 EUR" in text
 
 
 def test_an_output_without_block_characters_gets_others(report: ComparisonReport) -> None:

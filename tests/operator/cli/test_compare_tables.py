@@ -114,14 +114,13 @@ def lines_of(report: ComparisonReport) -> list[str]:
     return [" ".join(line.split()) for line in screen.getvalue().splitlines()]
 
 
-def test_the_title_and_the_verdict_come_first() -> None:
-    """With the first and the last seed; a comparison that lacks runs says so."""
+def test_the_details_come_first_and_the_answer_last() -> None:
+    """A comparison that lacks runs says so."""
     lines = lines_of(comparison())
-    title = "small: 2 candidates, seeds 4 to 5, 00:10:00 each from 2026-01-05T00:00:00Z"
-    assert lines[:4] == [title, "", "Keep today.", "lean: no better."]
+    title = "small: 2 candidates, 2 seeds, 10.0 min from 2026-01-05T00:00:00Z"
+    assert lines[:3] == [title, "", "lean: no better."]
+    assert lines.index("Keep today.") > len(lines) - 10
     assert lines_of(comparison(is_complete=False))[0] == f"{title}, not complete"
-    one = lines_of(comparison(candidate("today"), seeds=(4,)))
-    assert one[0] == "small: 1 candidate, seed 4, 00:10:00 each from 2026-01-05T00:00:00Z"
 
 
 def test_a_limit_says_who_keeps_it_who_misses_it_and_who_has_no_number() -> None:
@@ -134,9 +133,9 @@ def test_a_limit_says_who_keeps_it_who_misses_it_and_who_has_no_number() -> None
     )  # fmt: skip
     goal = GoalReport(metric="wait", limit=300, tolerance="", outcomes=outcomes, best=())
     lines = lines_of(comparison(goals=(goal,), metrics=(metric("wait", "s"),)))
-    assert lines[4] == (
-        "limit of wait, 5.0 min: kept by today, more (kept in 1 of 2 seeds); "
-        "missed by lean, mixed (kept in 1 of 2 seeds); unknown for none"
+    assert lines[3] == (
+        "limit on wait, 5.0 min: met by today, more (met in 1 of 2 seeds); "
+        "missed by lean, mixed (met in 1 of 2 seeds); unknown for none"
     )
 
 
@@ -151,9 +150,9 @@ def test_a_cell_has_the_median_the_band_and_the_difference() -> None:
     assert lines[head + 2 : head + 7] == [
         "waiting",
         "wait 30.0 s [20.0 s to 40.0 s] 60.0 s",
-        "+100.0 % worse?",
+        "+100% worse?",
         "packing",
-        "used 50.0 % [25.0 to 75.0] -",
+        "used 50.0% [25.0 to 75.0] -",
     ]
 
 
@@ -163,8 +162,8 @@ def test_only_a_difference_that_is_not_sure_has_a_question_mark_and_none_is_not_
     sure = difference("better", share=-0.5, is_indicative=False)
     none = difference("no difference", share=0.001, is_indicative=False)
     shown = comparison(today, lean, metrics=(metric("wait", "s"),))
-    assert "-50.0 % better" in lines_of(replace(shown, differences=(sure,)))
-    assert not any("difference" in line for line in lines_of(replace(shown, differences=(none,)))[:-2])
+    assert "-50.0% better" in lines_of(replace(shown, differences=(sure,)))
+    assert not any("0.1%" in line for line in lines_of(replace(shown, differences=(none,))))
 
 
 def test_metrics_that_are_zero_are_counted_unless_they_are_goals() -> None:
@@ -215,7 +214,7 @@ def test_settings_show_the_value_of_each_candidate_and_what_it_moved() -> None:
     )
     shown = comparison(metrics=(metric("wait", "s"),), settings=settings)
     lines = lines_of(shown)
-    head = lines.index("setting today lean moved")
+    head = lines.index("setting today lean affects")
     assert lines[head + 2 : head + 5] == ["count 2 3 wait", "cpu - 1 wait (with others)", "idle 2 3 nothing"]
     many = tuple(replace(settings[0], path=f"s{number}") for number in range(26))
     lines = lines_of(replace(shown, settings=many))
@@ -232,13 +231,13 @@ def test_settings_of_many_candidates_stand_below_each_other_too(monkeypatch: pyt
         SettingReport(path="cpu", values={"today": "1", "more": "1", "lean": "4"}, is_alone=True, mattered=()),
     )
     lines = lines_of(replace(comparison(*map(candidate, ("today", "more", "lean"))), settings=settings))
-    first, second = lines.index("setting today more moved"), lines.index("setting today lean moved")
+    first, second = lines.index("setting today more affects"), lines.index("setting today lean affects")
     assert lines[first + 2] == "count 2 3 nothing"
     assert lines[second + 2] == "cpu 1 4 nothing"
     assert "count 2 2 nothing" not in lines
 
 
-@pytest.mark.parametrize(("kind", "words"), [("min-max", "smallest and largest"), ("5-95 %", "5 % and 95 %")])
+@pytest.mark.parametrize(("kind", "words"), [("min-max", "min to max"), ("5-95 %", "p5 to p95")])
 def test_notes_name_findings_with_their_seeds_and_say_what_brackets_are(kind: str, words: str) -> None:
     """One seed, or seeds."""
     findings = (Finding(text="oscillates", seeds=(4,)), Finding(text="is late", seeds=(4, 5)))
@@ -246,7 +245,7 @@ def test_notes_name_findings_with_their_seeds_and_say_what_brackets_are(kind: st
     lines = lines_of(comparison(candidate("today"), lean))
     assert "lean: oscillates (seed 4)" in lines
     assert "lean: is late (seeds 4, 5)" in lines
-    assert any(line.startswith(f"Medians over 2 seeds, in brackets {words}. Below, ") for line in lines)
+    assert any(line.startswith(f"Medians over 2 seeds, in brackets {words}. Below each, ") for line in lines)
 
 
 def test_curves_below_each_other_have_one_scale() -> None:

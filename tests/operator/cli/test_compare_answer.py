@@ -1,0 +1,110 @@
+"""The answer fits one screen, and users' text stays text in the terminal and in a pull-request comment."""
+
+from io import StringIO
+
+import pytest
+from markdown_it import MarkdownIt
+from msgspec.structs import replace
+
+from stowplan_autoscaling.experiment.comparison import Finding, Rank, SettingReport, VerdictReport
+from stowplan_autoscaling.experiment.markdown import escaped, markdown
+from stowplan_operator.cli.compare_answer import print_answer
+from stowplan_operator.cli.compare_tables import print_comparison
+from support.comparisons import BACKTEST
+
+from .test_compare_tables import band, candidate, comparison, difference, metric
+
+HOSTILE = "\x1b[31m\x1b]0;x\r\n# a | b <img src=x> [c](http://e.test) **d** `e` ~~f~~ $g$ &amp; \\ \u202e"
+
+
+def crowd(text="a long sentence " * 20, count=20):
+    """Candidates with long names and findings of their own; the baseline ranks last."""
+    names = [*(f"most-allocated-with-spot-and-short-consolidation-{number}" for number in range(count - 1)), "today"]
+    units = {"costPerMonth": "USD", "downtime": "s", "capacityWait": "s", "replicaHours": "h", "latency.checkout": "s"}
+    candidates = [
+        candidate(
+            name,
+            description=text,
+            metrics=dict.fromkeys(units, band(12_000, 12_345, 13_000)),
+            findings=(Finding(text=f"{place} {text}", seeds=(4,)),),
+            warnings=(text,),
+        )
+        for place, name in enumerate(names)
+    ]
+    worse = difference("worse", share=0.5, is_indicative=False)
+    ranking = tuple(Rank(candidate=name, status="misses a limit") for name in names)
+    return comparison(
+        *candidates,
+        name=text,
+        metrics=tuple(metric(name, unit) for name, unit in units.items()),
+        differences=tuple(replace(worse, candidate=names[0], metric=name) for name in units),
+        verdict=VerdictReport(recommended="", passes=None, summary=text, lines=(text,), ranking=ranking),
+        settings=(SettingReport(path=text, values={names[0]: text}, is_alone=True, mattered=()),),
+        backtest=BACKTEST,
+        assumptions=(text,) * 5,
+        is_estimate=True,
+    )
+
+
+def shown(report, printer=print_answer):
+    screen = StringIO()
+    printer(report, screen, "out", "out/report.html")
+    return screen.getvalue()
+
+
+@pytest.mark.parametrize("columns", [60, 80, 200])
+@pytest.mark.parametrize("count", [1, 2, 20])
+@pytest.mark.parametrize("text", ["short", "a long sentence " * 40, "x" * 900])
+def test_the_answer_has_at_most_30_lines_of_80_columns(monkeypatch, columns, count, text):
+    monkeypatch.setenv("COLUMNS", str(columns))
+    lines = shown(crowd(text, count)).splitlines()
+    assert len(lines) <= 30
+    assert max(map(len, lines)) <= min(columns, 80)
+    assert lines[0].startswith("Backtest over 30.0 min, predicted against recorded:")
+    assert any(line.startswith("today ") for line in lines)
+    assert [line.split()[0] for line in lines if line.startswith(("Findings", "Assumptions"))] == [
+        "Findings",
+        "Assumptions",
+    ]
+
+
+def test_what_is_left_out_is_counted_and_estimates_are_labelled():
+    text = shown(crowd("short"))
+    for words in ("and 12 more", "Findings (3 of 20; --details shows all)", "Costs are estimates.", "12,345 +50.0%!"):
+        assert words in text
+
+
+def test_a_finding_of_all_candidates_is_shown_once():
+    findings = (Finding(text="node churn", seeds=(4, 5)),)
+    text = shown(comparison(candidate("today", findings=findings), candidate("lean", findings=findings)))
+    assert text.count("node churn") == text.count("\n- node churn\n") == 1
+
+
+@pytest.mark.parametrize("printer", [print_answer, print_comparison])
+def test_control_characters_are_made_visible(printer):
+    text = shown(crowd(HOSTILE, 2), printer)
+    assert text.replace("\n", "").isprintable()
+    assert "\\x1b[31m" in text
+
+
+def test_no_markup_comes_of_users_text():
+    def elements(text):
+        tokens = MarkdownIt("commonmark").enable(["table", "strikethrough"]).parse(markdown(crowd(text, 2)))
+        return [each.type for token in tokens for each in (token, *(token.children or ())) if each.type != "text"]
+
+    assert elements(HOSTILE) == elements("- 1. plain") == elements("12. plain") == elements("plain")
+    assert markdown(crowd(HOSTILE, 2)).replace("\n", "").isprintable()
+
+
+@pytest.mark.parametrize("text", ["@team", "#12", "https://example.test", "www.example.test", ":tada:", "GH-12"])
+def test_nobody_is_mentioned_and_nothing_linked(text):
+    rendered = MarkdownIt().renderInline(escaped(text))
+    assert text not in rendered
+    assert rendered.replace("\u200b", "") == text
+
+
+def test_a_comment_starts_with_the_backtest_and_stays_below_githubs_limit():
+    text = markdown(crowd("<>" * 2000, 200))
+    assert text.split("\n\n")[1].startswith("Backtest over 30.0 min")
+    assert "| and 174 more |" in text
+    assert len(text) < 65_536
