@@ -53,6 +53,7 @@ class VolumeController:
         self._delay = provision
         self._zones = zones
         self._provisioner = Provisioner(server.all(VOLUME).values())
+        self._available = {name: each for name, each in server.all(VOLUME).items() if each.status.phase == "Available"}
         self._numbers = count(1)
         self._provisioning: set[str] = set()
         """Claims, by uid, whose volume is being made."""
@@ -60,6 +61,10 @@ class VolumeController:
         server.observe(self._volume_changed, VOLUME)
 
     def _volume_changed(self, _: str, old: PersistentVolume | None, new: PersistentVolume | None) -> None:
+        if old is not None:
+            self._available.pop(old.metadata.name, None)
+        if new is not None and new.status.phase == "Available":
+            self._available[new.metadata.name] = new
         ref = None if new is None else new.spec.claim_ref
         if new is not None and ref is not None and old is not None and old.spec.claim_ref != ref:
             claim = self._server.find(CLAIM, f"{ref.namespace}/{ref.name}")
@@ -77,7 +82,7 @@ class VolumeController:
         found: StorageClass | None = self._server.find(CLASS, claim.class_name)
         waits = found is not None and found.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
         if is_new:
-            volumes = self._server.all(VOLUME).values()
+            volumes = self._available.values()
             volume = next((each for each in volumes if _is_meant_for(each, claim)), None)
             if volume is None and not waits and not claim.spec.volume_name:
                 volume = best_match(claim, volumes)
