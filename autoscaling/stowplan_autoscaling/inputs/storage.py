@@ -75,7 +75,7 @@ _NAMED: Final = 3
 
 
 class CompleteStorage(NamedTuple):
-    """All storage objects of a run, classes and volumes before claims; and at most one warning."""
+    """All storage objects of a run, classes and volumes before claims; and warnings about them."""
 
     objects: tuple[StorageObject, ...] = ()
     warnings: tuple[str, ...] = ()

@@ -33,7 +33,6 @@ from stowplan_scheduler.objects import (
     Node,
     ObjectMeta,
     OwnerReference,
-    PersistentVolumeClaimVolumeSource,
     Pod,
     PodAffinityTerm,
     PodSpec,
@@ -42,12 +41,12 @@ from stowplan_scheduler.objects import (
     ReplicationController,
     StatefulSet,
     Toleration,
-    Volume,
     WorkloadSpec,
 )
 from stowplan_scheduler.selectors import LabelQuery, NodeQuery
 from stowplan_scheduler.tolerations import find_untolerated_taint
 
+from .claims import with_claim_volumes
 from .daemon_pods import daemon_tolerations, pinned
 from .errors import FieldError
 
@@ -132,20 +131,7 @@ def pods_of_stateful_set(stateful_set: StatefulSet, admit: Admit) -> Iterator[Po
     names = ((f"{meta.name}-{index}", index) for index in range(_count(spec.replicas)))
     pods = _labelled(pod, ((name, {_POD_NAME_LABEL: name, _POD_INDEX_LABEL: str(index)}) for name, index in names))
     templates = [template.metadata.name for template in spec.volume_claim_templates]
-    return (_with_claims(pod, templates) for pod in pods) if templates else pods
-
-
-def _with_claims(pod: Pod, templates: Sequence[str]) -> Pod:
-    """The pod with a volume per template; a volume of the same name in its spec gives way."""
-    kept = tuple(volume for volume in pod.spec.volumes if volume.name not in templates)
-    claims = tuple(
-        Volume(
-            name=name,
-            persistent_volume_claim=PersistentVolumeClaimVolumeSource(claim_name=f"{name}-{pod.metadata.name}"),
-        )
-        for name in templates
-    )
-    return replace(pod, spec=replace(pod.spec, volumes=(*kept, *claims)))
+    return (with_claim_volumes(pod, templates) for pod in pods) if templates else pods
 
 
 def pods_of_job(job: Job, admit: Admit) -> Iterator[Pod]:

@@ -11,8 +11,10 @@ from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.storage import STORAGE_KINDS, CompleteStorage, complete_storage
 from stowplan_autoscaling.spec.demand import Demand
 from stowplan_autoscaling.supply.pools import Pool
-from stowplan_scheduler.objects import DEFAULT_NAMESPACE, ObjectMeta, Pod, PodSpec
+from stowplan_scheduler.names import ZONE_LABEL
+from stowplan_scheduler.objects import DEFAULT_NAMESPACE, ObjectMeta, Pod, PodSpec, claim_keys
 
+from .checks.storage import not_shareable, out_of_reach
 from .loads import Load, job_of
 from .manifests import Manifest
 from .typed import typed_object
@@ -34,14 +36,23 @@ def storage_of(
     templates = list(_templates(objects, demands, loads))
     if not (pods or templates):
         return CompleteStorage()
-    return complete_storage(
+    typed_pods = [typed_object(each) for each in pods]
+    nodes = [typed_object(each) for each in objects if each.kind == "Node"]
+    zones = zones_of(pools)
+    found = complete_storage(
         [typed_object(each) for each in objects if each.kind in STORAGE_KINDS and each.kind != "VolumeAttachment"],
-        map(typed_object, pods),
-        [typed_object(each) for each in objects if each.kind == "Node"],
+        typed_pods,
+        nodes,
         [typed_object(each) for each in sets],
         templates=templates,
-        zones=zones_of(pools),
+        zones=zones,
     )
+    used = {key for pod in (*typed_pods, *templates) for key in claim_keys(pod)}
+    replicated = [each for each in objects if not each.dumped and _replicas(each) > 1]
+    shared = {key for pod in _templates(replicated, (), ()) for key in claim_keys(pod)}
+    reached = {*zones, *(node.metadata.labels.get(ZONE_LABEL, "") for node in nodes)}
+    doubts = (*out_of_reach(found.objects, used, reached), *not_shareable(found.objects, shared))
+    return CompleteStorage(found.objects, (*found.warnings, *doubts))
 
 
 def zones_of(pools: Sequence[Pool]) -> list[str]:
@@ -60,7 +71,7 @@ def _templates(objects: Sequence[Manifest], demands: Sequence[Demand], loads: It
     values += [(_part(each, "metadata").get("namespace") or DEFAULT_NAMESPACE, each) for each in later]
     for namespace, value in values:
         spec = _part(value, "spec")
-        spec = _part(spec, "jobTemplate", "spec") or spec
+        spec = _part(spec, "jobTemplate", "spec") or _part(spec, "jobTargetRef") or spec
         made = {_part(each, "metadata").get("name"): each for each in spec.get("volumeClaimTemplates") or ()}
         # A claim template replaces the volume of its name.
         volumes = [each for each in _claim_volumes(_part(spec, "template")) if each.get("name") not in made]
@@ -76,7 +87,12 @@ def _templates(objects: Sequence[Manifest], demands: Sequence[Demand], loads: It
 
 
 def _is_old_revision(manifest: Manifest) -> bool:
-    return manifest.kind == "ReplicaSet" and _part(manifest.value, "spec").get("replicas") == 0
+    return manifest.kind == "ReplicaSet" and _replicas(manifest) == 0
+
+
+def _replicas(manifest: Manifest) -> int:
+    replicas = _part(manifest.value, "spec").get("replicas")
+    return replicas if isinstance(replicas, int) else 1
 
 
 def _claim_volumes(pod: Mapping[str, Any]) -> list[dict[str, Any]]:

@@ -57,7 +57,10 @@ class GrownPart(Part):
     def _write(self, handler: SerializerFunctionWrapHandler) -> dict[str, Any]:
         written: dict[str, Any] = handler(self)
         for name in self.LATER:
-            if getattr(self, name) == type(self).model_fields[name].default:
+            value, default = getattr(self, name), type(self).model_fields[name].default
+            if isinstance(value, Part) and isinstance(default, dict):
+                default = type(value).model_validate(default)
+            if value == default:
                 written.pop(name, None)
                 written.pop(to_camel(name), None)
         return written

@@ -148,6 +148,7 @@ def test_only_a_shared_claim_serves_pods_on_two_nodes(drive, mode, running):
     ).played
     assert {pod.node for pod in played.pods(WEB)} == {"n0", "n1"}
     assert len(ready(played, WEB)) == running
+    assert sum("share the ReadWriteOnce" in each for each in played.report.warnings) == 2 - running
 
 
 def test_a_pod_that_waits_for_its_volume_can_be_deleted(drive):
@@ -215,6 +216,23 @@ def test_static_local_volumes_serve_as_many_pods_as_there_are_of_them(drive):
     run = drive(on_nodes(storage_class("disk", "kubernetes.io/no-provisioner"), *disks, stateful_set(3), zones="aaa"))
     assert sorted(pod.node for pod in run.played.pods(DB)) == ["", "n1", "n2"]
     assert run.names("VolumeAttachment") == []
+
+
+@pytest.mark.parametrize(("zone", "warnings"), [("b", 0), ("z", 1)])
+def test_a_volume_in_a_zone_without_nodes_gets_a_warning(tmp_path, zone, warnings):
+    document = on_nodes(volume("pv", {EBS_ZONE: zone}), claim(volumeName="pv"), mounting(small()))
+    found = load_simulation(write(tmp_path, document)).warnings
+    assert ["shop/data are in a zone that no node" in each for each in found] == [True] * warnings
+
+
+def test_settings_of_volumes_count_in_the_digest_only_where_they_are_changed(tmp_path):
+    """Results that were stored before there were such settings keep their digests."""
+
+    def written(**spec):
+        return load_simulation(write(tmp_path, scene(small(), **spec))).spec.model_dump(mode="json", by_alias=True)
+
+    assert "volumes" not in written()
+    assert written(volumes={"attach": "9s"})["volumes"]["attach"] == "9s"
 
 
 def test_a_quota_with_storage_lets_claims_be_made(drive):
