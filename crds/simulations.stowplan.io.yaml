@@ -66,7 +66,6 @@ spec:
             type: object
             required:
             - duration
-            - cluster
             properties:
               duration:
                 description: How much virtual time passes.
@@ -91,7 +90,7 @@ spec:
                 maxLength: 64
                 pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
               cluster:
-                description: Nodes, and objects that are there.
+                description: Nodes, and objects that are there. Not needed where all nodes come from pools.
                 type: object
                 properties:
                   objects:
@@ -705,7 +704,7 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
               supply:
-                description: Who decides about the nodes of the pools.
+                description: 'The node autoscaler. Absent: Karpenter if there is a NodePool of it among the objects.'
                 type: object
                 oneOf:
                 - required:

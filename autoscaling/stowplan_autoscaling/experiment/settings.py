@@ -33,6 +33,12 @@ def settings_of(loaded: LoadedSimulation) -> Settings:
     # Of an engine only what is set: another one has other settings, and a list of defaults says nothing.
     spec["supply"] = loaded.spec.supply.model_dump(mode="json", by_alias=True, exclude_unset=True)
     found.update({f"supply.{engine}": "yes" for engine in spec["supply"]})
+    # A pool that comes from an object is compared as that object.
+    of_objects = {pool.name for pool in loaded.pools if pool.origin}
+    spec["nodePools"] = [pool for pool in spec["nodePools"] if pool["name"] not in of_objects]
+    for each in loaded.pool_objects:
+        if each.kind != "NodeClaim":
+            found.update(_flat(f"{each.described}: ", {"spec": each.value.get("spec")}))
     for name, value in spec.items():
         if name not in _ELSEWHERE:
             found.update(_flat(name, _without_objects(name, value)))

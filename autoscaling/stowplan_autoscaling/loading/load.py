@@ -82,6 +82,8 @@ class LoadedSimulation:
     digest: str = ""
     files: str = ""
     pools: tuple[Pool, ...] = ()
+    pool_objects: tuple[Manifest, ...] = ()
+    """NodePools, NodeClaims and node classes; `spec` and `pools` hold what was made of them."""
     storage: tuple[StorageObject, ...] = ()
     """The storage objects that a run begins with, given and assumed; none if no pod has a claim."""
     node_offers: Mapping[str, Offer] = field(default_factory=dict)
@@ -269,10 +271,12 @@ def _loaded(
     manifests.objects, spec, scheduler = ready.objects, ready.spec, ready.scheduler
     warnings += ready.warnings
     spec, manifests.objects, notes = with_node_groups(
-        spec, base, manifests.objects, manifests.settings, may_select=True
+        spec, base, manifests.objects, manifests.settings, may_select=not manifests.pool_objects.has_karpenter
     )
-    simulation = simulation.model_copy(update={"spec": spec})
     warnings += [*notes, *more]
+    supply = node_supply(spec, base, manifests.objects, manifests.pool_objects, files, _prices(spec, files))
+    spec, manifests.objects, pools = supply.spec, supply.objects, supply.pools
+    simulation = simulation.model_copy(update={"spec": spec})
     clock = Clock(duration=spec.duration, start=spec.start, streams=Streams(spec.seed), files=files)
     warnings += [
         *manifests.warnings(),
@@ -281,8 +285,6 @@ def _loaded(
     for index, entry in enumerate(spec.demand):
         if entry.jobs is not None:
             typed_object(manifests.check(job_of(entry), f"spec.demand[{index}].jobs.template"))
-    supply = node_supply(spec, base, manifests.objects, files, _prices(spec, files))
-    pools = supply.pools
     warnings.extend(supply.warnings)
     warnings.extend(hidden_kills(spec, manifests.objects))
     warnings.extend(unusable_pools(pools, manifests.objects, spec.demand))
@@ -306,6 +308,7 @@ def _loaded(
         unscheduled=ready.unscheduled,
         recording=recording,
         pools=pools,
+        pool_objects=manifests.pool_objects.all,
         storage=storage.objects,
         node_offers=supply.node_offers,
         estimated_prices=supply.estimates,

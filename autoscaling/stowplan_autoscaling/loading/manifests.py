@@ -25,6 +25,7 @@ from stowplan_autoscaling.inputs.sources import Format, Progress, find_files, op
 from stowplan_scheduler.objects import DEFAULT_NAMESPACE
 
 from .cluster_settings import ClusterSettings
+from .pool_objects import PoolObjects, is_pool_kind
 
 MORE_KINDS: Final[Mapping[str, tuple[str, ...]]] = {
     "HorizontalPodAutoscaler": ("autoscaling/v2", "autoscaling/v1"),
@@ -84,6 +85,7 @@ class Files:
         """The same reader, for files that do not count for the digest."""
         other = copy(self)
         other.digests = []
+        other.pool_objects = PoolObjects()
         return other
 
     def path(self, name: str) -> str:
@@ -142,6 +144,7 @@ class Manifests:
         self._hooks: list[str] = []
         self.objects: list[Manifest] = []
         self.settings = ClusterSettings()
+        self.pool_objects = PoolObjects()
 
     def apart(self) -> Manifests:
         """One for the objects of a candidate, which may have the names of these. Its warnings are given here."""
@@ -198,6 +201,8 @@ class Manifests:
         elif kind in KINDS and KINDS[kind].has_group(version or KINDS[kind].group + "/v1"):
             self._checker.add(value, Place(where), kind, version)
             self._keep(_known(value, kind, version, where))
+        elif is_pool_kind(kind, version):
+            self.pool_objects.add(_manifest(value, kind, version, where, ""))
         elif not self.settings.take(value, kind, version):
             self._ignored[kind] += 1
 

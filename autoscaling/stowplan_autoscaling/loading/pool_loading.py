@@ -120,11 +120,14 @@ def machines_of(
     for name in names:
         if name in left_out:
             continue
-        stated = {terms for (_, terms), price in prices[name].items() if price is not None}
+        # A zone without a price of its own gets the highest of the other zones.
+        known = sorted((price, terms) for (_, terms), price in prices[name].items() if price is not None)
+        stated = {terms: price for price, terms in known}
         is_closed = bool(stated) and node_class is None and types.lists_its_offers(name)
         offers = []
-        for (zone, terms), known in prices[name].items():
-            price = known if terms in stated or is_closed else types.estimate(name, zone, terms)
+        for (zone, terms), price in prices[name].items():
+            if price is None and not is_closed:
+                price = stated[terms] if terms in stated else types.estimate(name, zone, terms)
             if price is not None:
                 offers.append(Offer(zone, terms, price))
         machines.append(replace(types.machine(name, members, node_class), offers=tuple(offers)))

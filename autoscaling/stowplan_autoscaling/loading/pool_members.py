@@ -86,7 +86,7 @@ def completed(pool: NodePool, nodes: Collection[Manifest], of_types: Collection[
 def strangers(pools: Sequence[Pool], objects: Sequence[Manifest]) -> Iterator[str]:
     """A warning for each pool that could not take all the nodes which name it."""
     for pool in pools:
-        members = members_of(pool.name, objects).values()
+        members = members_of(pool.name, objects, (KARPENTER_POOL_LABEL,) if pool.origin else _POOL_LABELS).values()
         left = [offering_of(labels_of_node(node)) for node in members if node.name not in pool.given]
         if left:
             kinds = some_of(sorted({f"{each.instance_type or 'no type'} {each.capacity_type}" for each in left}))

@@ -2,25 +2,41 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
+from typing import Annotated, Any
 
+from pydantic import Field
+
+from stowplan_autoscaling.inputs.decode import without_nulls
+from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.loading.checks.price_use import doubtful_prices, unused_prices
 from stowplan_autoscaling.prices import PriceBook
+from stowplan_autoscaling.spec.base import FromList
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.node_pools import InstanceType, NodePool, ProviderSpec
 from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.spec.supply import SupplySpec
 from stowplan_autoscaling.supply.pools import Offer, Pool
 
 from .manifests import Files, Manifest
 from .pool_catalogs import catalog_of
-from .pool_loading import check_stock_outs, node_offers, pools_of
+from .pool_loading import check_stock_outs, node_offers, pool_of, pools_of
 from .pool_members import strangers
+from .pool_objects import CLAIM, KARPENTER, POOL, STOWPLAN, PoolObjects
 from .pool_types import Estimate, InstanceTypes
+from .typed import typed_object
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NodeSupply:
-    """`node_offers`: what the nodes among the objects cost. `estimates`: the offerings without a known price."""
+    """`spec`: with the pools of NodePool objects and the node autoscaler that they select. `objects`: with the nodes of
+    NodeClaims. `node_offers`: what the nodes among them cost. `estimates`: the offerings without a known price.
+    """
 
+    spec: SimulationSpec
+    objects: list[Manifest]
     pools: tuple[Pool, ...]
     node_offers: Mapping[str, Offer]
     prices: PriceBook
@@ -28,28 +44,156 @@ class NodeSupply:
     warnings: tuple[str, ...]
 
 
+class _OwnPool(NodePool):
+    """The spec of a stowplan.io NodePool, with the object's name: it holds its instance types and its provider."""
+
+    instance_types: tuple[str, ...] = ()
+    machines: Annotated[tuple[InstanceType, ...], FromList] = Field(min_length=1, max_length=256)
+    provider: ProviderSpec = Field(default={})
+
+
 def node_supply(
-    spec: SimulationSpec, base: SimulationSpec, objects: Sequence[Manifest], files: Files, prices: PriceBook
+    spec: SimulationSpec,
+    base: SimulationSpec,
+    objects: Sequence[Manifest],
+    pool_objects: PoolObjects,
+    files: Files,
+    prices: PriceBook,
 ) -> NodeSupply:
-    """`base`: spec without a candidate's changes. Raises FieldError."""
+    """`base`: spec without a candidate's changes. Raises FieldError, InputError."""
     catalog = catalog_of(spec, files, objects)
-    warnings = []
+    warnings: list[str] = []
     if catalog.currency and not prices.rows and not spec.prices.currency:
         prices = replace(prices, currency=catalog.currency)
     elif catalog.currency not in {"", prices.currency}:
         warnings.append(
             f"spec.instanceTypesFile: its prices in {catalog.currency} are not converted to {prices.currency}"
         )
-    types = InstanceTypes(spec, catalog, prices, objects)
-    pools = pools_of(spec, types, objects)
+    maker = _ObjectPools(spec, objects, pool_objects, warnings)
+    types = InstanceTypes(maker.spec, catalog, prices, maker.objects)
+    more = maker.pools(types)
+    pools = (*pools_of(maker.spec, types, maker.objects), *more)
+    spec = maker.spec if pools else spec
+    spec = spec.model_copy(update={"node_pools": (*spec.node_pools, *(pool.spec for pool in more))}) if more else spec
     check_stock_outs(spec, pools, types)
-    offers = node_offers(spec, types, objects)
+    offers = node_offers(spec, types, maker.objects)
     warnings += [
-        *unused_prices(prices, (base, spec), {*types.names, *types.inferred}, objects),
-        *strangers(pools, objects),
-        *doubtful_prices(prices, pools, offers, objects),
+        *unused_prices(prices, (base, spec), {*types.names, *types.inferred}, maker.objects),
+        *strangers(pools, maker.objects),
+        *doubtful_prices(prices, pools, offers, maker.objects),
         *types.warnings(),
     ]
     return NodeSupply(
-        pools=pools, node_offers=offers, prices=prices, estimates=frozenset(types.estimates), warnings=tuple(warnings)
+        spec=spec,
+        objects=maker.objects,
+        pools=pools,
+        node_offers=offers,
+        prices=prices,
+        estimates=frozenset(types.estimates),
+        warnings=tuple(dict.fromkeys(warnings)),
     )
+
+
+class _ObjectPools:
+    """The pools that objects describe. `spec` has the node autoscaler and the provider that they ask for."""
+
+    def __init__(
+        self, spec: SimulationSpec, objects: Sequence[Manifest], pool_objects: PoolObjects, warnings: list[str]
+    ) -> None:
+        self.spec = spec
+        self.objects = list(objects)
+        self._pool_objects = pool_objects
+        self._warnings = warnings
+        self._waiting: list[Manifest] = []
+        self._own: list[tuple[Manifest, _OwnPool]] = []
+        self._karpenters = self._not_in_spec(KARPENTER)
+        for manifest in self._not_in_spec(STOWPLAN):
+            with self._about(manifest):
+                self._own.append((manifest, self._own_pool(manifest)))
+        if "supply" not in spec.model_fields_set and (pool_objects.has_karpenter or self._own):
+            # Only the Cluster Autoscaler keeps a minimum.
+            has_minimum = any(pool.min for pool in (*spec.node_pools, *(pool for _, pool in self._own)))
+            engine = "karpenter" if not has_minimum else "none" if pool_objects.has_karpenter else "clusterAutoscaler"
+            if engine == "none":
+                warnings.append(
+                    "spec.supply: Karpenter is not selected, because a pool has a min; nodes stay as they are"
+                )
+            self.spec = self.spec.model_copy(update={"supply": SupplySpec.model_validate({engine: {}})})
+        if self._karpenters and self.spec.supply.cluster_autoscaler is not None:
+            names = some_of([each.name for each in self._karpenters])
+            warnings.append(f"spec.supply: with the Cluster Autoscaler, Karpenter's NodePools are left out: {names}")
+            self._karpenters = []
+        if pool_objects.of(CLAIM, KARPENTER):
+            from .pool_karpenter import launched_nodes
+
+            nodes, self._waiting = launched_nodes(pool_objects, objects)
+            for node in nodes:
+                self._add_node(node)
+
+    def pools(self, types: InstanceTypes) -> list[Pool]:
+        """Also adds the nodes of NodeClaims that stand alone. Raises InputError."""
+        found = []
+        for manifest, own in self._own:
+            with self._about(manifest):
+                for index, machine in enumerate(own.machines):
+                    if types.own(machine.name) != machine:
+                        types.add(machine, f"spec.machines[{index}]")
+                fields = {name: getattr(own, name) for name in NodePool.model_fields}
+                pool = NodePool.model_construct(
+                    **fields | {"instance_types": tuple(each.name for each in own.machines)}
+                )
+                found.append(replace(pool_of(pool, self.spec, types, self.objects, "spec"), origin=manifest.described))
+        if not self._karpenters and not self._waiting:
+            return found
+        # Importing Karpenter's engine takes time that other simulations need not spend.
+        from .pool_karpenter import KarpenterPools, UnusableError
+
+        maker = KarpenterPools(self.spec, types, self._pool_objects, self._warnings)
+        for claim in self._waiting:
+            with self._about(claim):
+                self._add_node(maker.node(claim, self.objects))
+        has_nodes = bool(self.spec.node_pools) or any(each.kind == "Node" for each in self.objects)
+        for manifest in self._karpenters:
+            is_last_hope = not (found or has_nodes) and manifest is self._karpenters[-1]
+            is_needed = is_last_hope or self._pool_objects.before(manifest) is not manifest
+            with self._about(manifest, tolerated=() if is_needed else (UnusableError,)):
+                found.append(maker.pool(manifest, self.objects))
+        return found
+
+    @contextmanager
+    def _about(self, manifest: Manifest, tolerated: tuple[type[FieldError], ...] = ()) -> Iterator[None]:
+        """A problem is an error in what a user wrote. An object from a cluster is frozen instead."""
+        try:
+            yield
+        except FieldError as error:
+            if not (self._pool_objects.is_from_cluster(manifest) or isinstance(error, tolerated)):
+                raise InputError.of(manifest.place, manifest.described, error) from None
+            self._warnings.append(f"{manifest.described} is frozen (it adds and removes no nodes): {error}")
+
+    def _add_node(self, node: Manifest) -> None:
+        typed_object(node)
+        self.objects.append(node)
+
+    def _not_in_spec(self, group: str) -> list[Manifest]:
+        """The NodePools of an API group, but for those that spec.nodePools replaces."""
+        found = []
+        for manifest in self._pool_objects.of(POOL, group):
+            if any(each.name == manifest.name for each in self.spec.cluster.node_groups):
+                raise manifest.error("metadata.name", "occurs twice among node groups and pools")
+            if any(each.name == manifest.name for each in self.spec.node_pools):
+                self._warnings.append(f"{manifest.described} is replaced by the pool of that name in spec.nodePools")
+            else:
+                found.append(manifest)
+        return found
+
+    def _own_pool(self, manifest: Manifest) -> _OwnPool:
+        value: Any = without_nulls(manifest.value).get("spec")
+        if not isinstance(value, dict):
+            raise FieldError("spec", f"must be a mapping, got {shown(value)}")
+        own = self._pool_objects.spec_of(manifest, _OwnPool, self._warnings, {**value, "name": manifest.name})
+        if own.provider not in (ProviderSpec(), self.spec.provider):
+            if self.spec.provider == ProviderSpec():
+                self.spec = self.spec.model_copy(update={"provider": own.provider})
+            else:
+                self._warnings.append(f"{manifest.described}: spec.provider is not used: a run has one for all pools")
+        return own

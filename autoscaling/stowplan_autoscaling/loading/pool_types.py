@@ -117,6 +117,16 @@ class InstanceTypes:
         """Of the types that the simulation, the dump or the catalog has."""
         return sorted({*self.catalog.hardware, *self.catalog.complete, *self._nodes, *self._own})
 
+    @property
+    def has_own(self) -> bool:
+        """Whether the user wrote any type."""
+        return bool(self._own)
+
+    @property
+    def own_label_keys(self) -> set[str]:
+        """The labels that the user gave to types."""
+        return {key for own, _ in self._own.values() for key in own.labels}
+
     def own(self, name: str) -> InstanceType | None:
         """The type as the user wrote it."""
         return self._own[name][0] if name in self._own else None

@@ -63,9 +63,13 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
         changes = manifests.apart()
         changes.add_inline(candidate.objects, f"{field}.objects")
         changes.add_files(candidate.files, f"{field}.files")
-        objects = patched(applied(given, changes.objects), candidate, field)
+        pools = manifests.pool_objects
+        pools_before = [each.value for each in pools.all]
+        pools.apply(changes.pool_objects.all)
+        objects = pools.apply(patched([*applied(given, changes.objects), *pools.all], candidate, field))
         objects, spec = schedulers.pointed(as_deployments(objects, given), spec, candidate, profiles, field)
         is_same = base.spec == spec and [each.value for each in live] == [each.value for each in objects]
+        is_same = is_same and pools_before == [each.value for each in pools.all]
         warnings.extend(without_effect(spec.candidates, candidate, is_same=is_same))
         warnings.extend(other_work(candidate, spec.workloads, field))
 

@@ -66,7 +66,7 @@ class SimulationSpec(GrownPart):
         "Time before the start in which the workloads come up, without demand, without autoscalers, and without being "
         "recorded. 0s: the run begins with their creation.",
     )
-    cluster: ClusterSpec = needed("Nodes, and objects that are there.")
+    cluster: ClusterSpec = option({}, "Nodes, and objects that are there. Not needed where all nodes come from pools.")
     instance_types: Annotated[tuple[InstanceType, ...], FromList] = parts(
         "Kinds of machines that node pools are made of.", max_length=2000
     )
@@ -79,7 +79,9 @@ class SimulationSpec(GrownPart):
     node_pools: Annotated[tuple[NodePool, ...], FromList] = parts(
         "Nodes that come and go, as spec.supply decides.", max_length=256
     )
-    supply: SupplySpec = option({"none": {}}, "Who decides about the nodes of the pools.")
+    supply: SupplySpec = option(
+        {"none": {}}, "The node autoscaler. Absent: Karpenter if there is a NodePool of it among the objects."
+    )
     provider: ProviderSpec = option({}, "Whoever rents out the machines of the pools.")
     scheduler_profiles: SchedulerSpec = option({}, "Scheduler profiles. Without any: kube-scheduler's default profile.")
     workloads: WorkloadsSpec = option({}, "What runs, autoscalers included.")

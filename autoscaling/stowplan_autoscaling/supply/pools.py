@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.spec.cluster import Taint as TaintSpec
     from stowplan_autoscaling.spec.node_pools import NodePool
 
+    from .karpenter.requirement import Requirement
+
 ON_DEMAND: Final = "on-demand"
 SPOT: Final = "spot"
 
@@ -27,6 +29,8 @@ KARPENTER_POOL_LABEL: Final = "karpenter.sh/nodepool"
 HOSTNAME_LABEL: Final = "kubernetes.io/hostname"
 ARCH_LABEL: Final = "kubernetes.io/arch"
 OS_LABEL: Final = "kubernetes.io/os"
+WINDOWS_ONLY: Final = "stowplan.io/windows-only"
+"""The taint of a Windows pool in a simulation whose pods all need Linux."""
 
 
 class Offer(NamedTuple):
@@ -56,12 +60,21 @@ class Pool:
 
     `changes`: what becomes of it during the run, by time in nanoseconds from the start of the run. `given`: the
     nodes among the simulation's objects that are its machines, by name; it need not buy such ones any more.
+
+    The rest is for pools that come from an object. `origin`: its kind and name. `requirements`: those that choosing the
+    types has not settled: minValues, and labels that can have several values. `open_labels`: the values of those labels
+    unless pods ask for others. `drifted`: the given nodes that were made from another template.
     """
 
     spec: NodePool
     types: tuple[MachineType, ...]
     changes: tuple[tuple[int, Pool], ...] = ()
     given: Mapping[str, tuple[MachineType, Offer]] = field(default_factory=dict)
+    origin: str = ""
+    requirements: tuple[Requirement, ...] = ()
+    open_labels: Mapping[str, str] = field(default_factory=dict)
+    annotations: Mapping[str, str] = field(default_factory=dict)
+    drifted: frozenset[str] = frozenset()
     taints: tuple[Taint, ...] = field(init=False)
     """Those of every node."""
     startup_taints: tuple[Taint, ...] = field(init=False)
@@ -87,7 +100,17 @@ class Pool:
         }
         if offer.zone:
             labels[ZONE_LABEL] = offer.zone
-        return {**labels, **machine.labels, **self.spec.labels}
+        return {**self.open_labels, **labels, **machine.labels, **self.spec.labels}
+
+    @property
+    def open_requirements(self) -> list[Requirement]:
+        """Those about labels whose value depends on the pods that a node is launched for."""
+        return [each for each in self.requirements if each.min_values is None or each.key in self.open_labels]
+
+    def narrowed(self, requirements: Iterable[Requirement]) -> Pool:
+        """The pool for one node, whose open labels meet these requirements."""
+        keys = {each.key for each in self.open_requirements}
+        return replace(self, open_labels=picked(each for each in requirements if each.key in keys)) if keys else self
 
     @property
     def may_drift(self) -> bool:
@@ -106,7 +129,7 @@ class Pool:
             known = found.get(machine.name)
             offers = () if known is None else known.offers
             more = tuple(offer for offer in machine.offers if offer not in offers)
-            found[machine.name] = replace(machine, offers=(*offers, *more))
+            found[machine.name] = machine if known is None else replace(machine, offers=(*offers, *more))
         return tuple(found[name] for name in sorted(found))
 
     def cheapest(self) -> tuple[MachineType, Offer]:
@@ -114,6 +137,17 @@ class Pool:
         choices = [(offer.price, machine.name, offer, machine) for machine in self.types for offer in machine.offers]
         _, _, offer, machine = min(choices, key=lambda each: (each[0], each[1], each[2].capacity_type, each[2].zone))
         return machine, offer
+
+
+def picked(requirements: Iterable[Requirement]) -> dict[str, str]:
+    """A value for each label that must have one: the first that is allowed, where Karpenter draws one at random."""
+    found = {}
+    for each in requirements:
+        if not each.tolerates_absence:
+            first = each.gte or 0
+            values = map(str, range(first, first + len(each.values) + 1)) if each.complement else sorted(each.values)
+            found[each.key] = next(filter(each.has, values), "")
+    return found
 
 
 def platform_labels(architecture: str, os: str) -> dict[str, str]:
@@ -137,7 +171,9 @@ def node_of(pool: Pool, machine: MachineType, offer: Offer, name: str, *, ready:
         type="Ready", status="True" if ready else "False", reason="KubeletReady" if ready else "KubeletNotReady"
     )
     return Node(
-        metadata=ObjectMeta(name=name, labels={**pool.labels(machine, offer), HOSTNAME_LABEL: name}),
+        metadata=ObjectMeta(
+            name=name, labels={**pool.labels(machine, offer), HOSTNAME_LABEL: name}, annotations=dict(pool.annotations)
+        ),
         spec=NodeSpec(taints=taints, provider_id=provider_id(offer, name)),
         status=NodeStatus(
             capacity=dict(machine.capacity), allocatable=dict(machine.allocatable), conditions=(condition,)

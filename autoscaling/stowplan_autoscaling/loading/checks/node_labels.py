@@ -35,7 +35,7 @@ def check_group(group: NodeGroup, field: str) -> None:
         **({INSTANCE_TYPE_LABEL: "instanceType of the group sets it"} if group.instance_type else {}),
     }
     for key, value in group.labels.items():
-        _check_key(key, f"{field}.labels")
+        check_key(key, f"{field}.labels")
         if key in taken:
             raise FieldError(f"{field}.labels", f"{shown(key)}: cannot be set here: {taken[key]}")
         check_value(value, field_path(f"{field}.labels", key))
@@ -50,7 +50,7 @@ def check_group(group: NodeGroup, field: str) -> None:
 def check_labels(labels: Mapping[str, str], field: str) -> None:
     """Of a pool or an instance type: none that follows from another field. Raises FieldError."""
     for key, value in labels.items():
-        _check_key(key, field)
+        check_key(key, field)
         if key in SET_ELSEWHERE:
             raise FieldError(field, f"{shown(key)}: cannot be set here: {SET_ELSEWHERE[key]}")
         domain, slash, _ = key.partition("/")
@@ -64,7 +64,7 @@ def check_taints(taints: Sequence[Taint], field: str) -> None:
     """Keys, values, and each key and effect once. Raises FieldError."""
     seen: set[tuple[str, str]] = set()
     for index, taint in enumerate(taints):
-        _check_key(taint.key, f"{field}[{index}].key")
+        check_key(taint.key, f"{field}[{index}].key")
         check_value(taint.value, f"{field}[{index}].value")
         if (taint.key, taint.effect) in seen:
             raise FieldError(f"{field}[{index}]", f"{taint.key}:{taint.effect}: occurs twice")
@@ -77,6 +77,7 @@ def check_value(value: str, field: str) -> None:
         raise FieldError(field, f"{shown(value)}: {error}")
 
 
-def _check_key(key: str, field: str) -> None:
+def check_key(key: str, field: str) -> None:
+    """What is to be the key of a label or a taint. Raises FieldError."""
     for error in label_key_errors(key):
         raise FieldError(field, f"{shown(key)}: {error}")

@@ -10,9 +10,9 @@ import msgspec
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.spec.demand import Demand
-from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, MachineType, Offer, Pool
+from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, OS_LABEL, WINDOWS_ONLY, Pool
 from stowplan_scheduler.names import ZONE_LABEL
-from stowplan_scheduler.objects import Affinity, NodeAffinity, Pod
+from stowplan_scheduler.objects import Affinity, NodeAffinity, NodeSelectorRequirement, Pod
 from stowplan_scheduler.quantity import parse_quantity
 from stowplan_scheduler.resources import pod_requests
 from stowplan_scheduler.selectors import required_node_affinity_matches
@@ -23,16 +23,16 @@ def unusable_pools(pools: Sequence[Pool], objects: Sequence[Manifest], demands: 
     """A warning for each such pool, with what keeps the first workload off it."""
     if not pools:
         return
-    pods = list(_pods(objects, demands))
-    if not pods:
-        return
     for index, pool in enumerate(pools):
-        reasons = [problem_of(pod, pool) for _, pod in pods]
-        if all(reasons):
-            yield (
-                f"spec.nodePools[{index}]: no pod can use {pool.name}: {pods[0][0]} "
-                f"{reasons[0]}{f', and {len(pods) - 1} others neither' if len(pods) > 1 else ''}"
-            )
+        reasons = []
+        for name, pod in pods_of(objects, demands):
+            if not (reason := problem_of(pod, pool)):
+                break
+            reasons.append(f"{name} {reason}")
+        else:
+            if reasons:
+                others = f", and {len(reasons) - 1} others neither" if len(reasons) > 1 else ""
+                yield f"{pool.origin or f'spec.nodePools[{index}]'}: no pod can use {pool.name}: {reasons[0]}{others}"
 
 
 def groups_over_zones(pools: Sequence[Pool], objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[str]:
@@ -41,7 +41,7 @@ def groups_over_zones(pools: Sequence[Pool], objects: Sequence[Manifest], demand
     if not wide:
         return
     with_disks = {each.described for each in objects if (each.value.get("spec") or {}).get("volumeClaimTemplates")}
-    picky = [(name, pod) for name, pod in _pods(objects, demands) if name in with_disks or _minds_zones(pod)]
+    picky = [(name, pod) for name, pod in pods_of(objects, demands) if name in with_disks or _minds_zones(pod)]
     for index, pool in wide:
         name = next((name for name, pod in picky if not problem_of(pod, pool)), None)
         if name is not None:
@@ -60,13 +60,27 @@ def _minds_zones(pod: Pod) -> bool:
     ]
     for rules in filter(None, (affinity.pod_affinity, affinity.pod_anti_affinity)):
         keys += [term.topology_key for term in rules.required_during_scheduling_ignored_during_execution]
-    nodes = (affinity.node_affinity or NodeAffinity()).required_during_scheduling_ignored_during_execution
-    if nodes is not None:
-        keys += [each.key for term in nodes.node_selector_terms for each in term.match_expressions]
+    keys += [each.key for each in _expressions(pod)]
     return ZONE_LABEL in keys or any(each.persistent_volume_claim is not None for each in spec.volumes)
 
 
-def _pods(objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[tuple[str, Pod]]:
+def _expressions(pod: Pod) -> list[NodeSelectorRequirement]:
+    """Those of its required node affinity."""
+    affinity = (pod.spec.affinity or Affinity()).node_affinity or NodeAffinity()
+    nodes = affinity.required_during_scheduling_ignored_during_execution
+    return [] if nodes is None else [each for term in nodes.node_selector_terms for each in term.match_expressions]
+
+
+def wants_windows(pod: Pod) -> bool:
+    """Whether it selects Windows nodes, or tolerates their usual taint."""
+    values = [value for key, value in (pod.spec.node_selector or {}).items() if key.endswith(OS_LABEL)]
+    values += [each.value for each in pod.spec.tolerations]
+    for each in _expressions(pod):
+        values += each.values if each.key.endswith(OS_LABEL) and each.operator == "In" else ()
+    return "windows" in values
+
+
+def pods_of(objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[tuple[str, Pod]]:
     """A pod of each workload. Those of DaemonSets are no reason for a node; what cannot be read is reported before."""
     for manifest in objects:
         if manifest.kind == "Pod":
@@ -104,23 +118,33 @@ def problem_of(pod: Pod, pool: Pool) -> str:
 
 def _problem(pod: Pod, pool: Pool) -> str:
     taint = find_untolerated_taint(pool.taints, pod.spec.tolerations)
+    if taint is not None and taint.key == WINDOWS_ONLY:
+        return f"needs Linux (it does not select {OS_LABEL}: windows), and the pool's nodes run Windows"
     if taint is not None:
         return f"does not tolerate {taint.key}={taint.value}:{taint.effect}"
-    problem = ""
+    selector, expressions = pod.spec.node_selector or {}, _expressions(pod)
+    affinity = None if pod.spec.affinity is None else pod.spec.affinity.node_affinity
+    keys = sorted({*selector, *(each.key for each in expressions)})
+    requests = pod_requests(pod, use_status=False, pod_level=True)
+    asked = [*selector.items(), *((e.key, value) for e in expressions if e.operator == "In" for value in e.values)]
+    chosen = {
+        key: value for key, value in asked for each in pool.open_requirements if each.key == key and each.has(value)
+    }
+    matches: dict[tuple[str | None, ...], bool] = {}
+    problem = "asks for other labels of nodes"
     for machine in pool.types:
         for offer in machine.offers:
-            problem = _misfit(pod, pool, machine, offer)
-            if not problem:
-                return ""
+            labels = {**pool.labels(machine, offer), **chosen, HOSTNAME_LABEL: pool.name}
+            seen = tuple(map(labels.get, keys))
+            if seen not in matches:
+                matches[seen] = required_node_affinity_matches(selector, affinity, labels, pool.name)
+            if matches[seen]:
+                has = machine.allocatable
+                short = next(
+                    (name for name, amount in requests.items() if amount > parse_quantity(has.get(name, 0))), ""
+                )
+                if not short:
+                    return ""
+                problem = f"requests more {short} than {machine.name} has"
+                break
     return problem
-
-
-def _misfit(pod: Pod, pool: Pool, machine: MachineType, offer: Offer) -> str:
-    labels = {**pool.labels(machine, offer), HOSTNAME_LABEL: pool.name}
-    affinity = None if pod.spec.affinity is None else pod.spec.affinity.node_affinity
-    if not required_node_affinity_matches(pod.spec.node_selector, affinity, labels, pool.name):
-        return "asks for other labels of nodes"
-    for name, amount in pod_requests(pod, use_status=False, pod_level=True).items():
-        if amount > parse_quantity(machine.allocatable.get(name, 0)):
-            return f"requests more {name} than {machine.name} has"
-    return ""

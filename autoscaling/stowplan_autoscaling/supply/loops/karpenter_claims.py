@@ -68,7 +68,7 @@ class Claims:
             provider_id=provider_id(offer, machine.node),
             created=now - age,
             labels=machine.pool.labels(kind, offer),
-            annotations=self._drift.stamp(pool.name),
+            annotations=self._drift.stamp(pool.name, is_outdated=machine.node in machine.pool.drifted),
             taints=pool.taints,
             startup_taints=pool.startup_taints,
             capacity=numbers.capacity,

@@ -278,7 +278,7 @@ class KarpenterLoop:
         for price, name, capacity_type, zone in sorted(found):
             kind, offer = self._types[pool.name, name], Offer(zone, capacity_type, price)
             if self._provider.is_in_stock(pool.name, name, zone, capacity_type):
-                machine = self._provider.request(pool, kind, offer, began)
+                machine = self._provider.request(pool.narrowed(claim.requirements), kind, offer, began)
                 self._claim(machine, self.node_pools[pool.name])
                 return machine
             self._out_of_stock(pool, kind, offer)

@@ -65,6 +65,7 @@ def node_pool_of(pool: Pool, *, names_types: bool = False) -> NodePool:
             one_of(ZONE, *sorted({offer.zone for offer in offers})),
             one_of(CAPACITY_TYPE, *sorted({offer.capacity_type for offer in offers})),
             *names,
+            *pool.requirements,
         ),
         weight=spec.weight,
         labels={POOL_LABEL: pool.name, **spec.labels},

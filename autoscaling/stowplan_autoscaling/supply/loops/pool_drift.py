@@ -81,11 +81,12 @@ class PoolDrift:
         what = f"other {', '.join(fields)}" if fields else "nothing is different"
         self._log.changed(pool.name, f"{what}: {nodes} drifted")
 
-    def stamp(self, pool: str) -> Mapping[str, str]:
-        """The annotations of a claim that is made now; none where the pool never changes."""
+    def stamp(self, pool: str, *, is_outdated: bool = False) -> Mapping[str, str]:
+        """The annotations of a claim; none where the pool never changes. `is_outdated`: made from an older template."""
         if pool not in self.changing:
             return {}
-        return {NODE_POOL_HASH: template_hash(self.node_pools[pool]), NODE_POOL_HASH_VERSION: HASH_VERSION}
+        made_from = "0" if is_outdated else template_hash(self.node_pools[pool])
+        return {NODE_POOL_HASH: made_from, NODE_POOL_HASH_VERSION: HASH_VERSION}
 
     def has_drifted(self, claim: NodeClaim, now: int) -> bool:
         """Whether the claim is no longer what its pool asks for."""

@@ -1,0 +1,319 @@
+"""Karpenter's NodePools as pools of a run, and its NodeClaims as nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, Final
+
+from pydantic import ValidationError
+
+from stowplan_autoscaling.inputs.decode import field_path, without_nulls
+from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.checks.node_labels import check_key, check_taints, check_value
+from stowplan_autoscaling.loading.checks.pool_use import pods_of, wants_windows
+from stowplan_autoscaling.spec.cluster import Taint
+from stowplan_autoscaling.spec.errors import field_error, some_of
+from stowplan_autoscaling.spec.karpenter import ClaimSpec, Kubelet, PoolSpec, Template
+from stowplan_autoscaling.spec.node_pools import NEVER, Disruption, NodePool, duration_of
+from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.supply.karpenter import labels as keys
+from stowplan_autoscaling.supply.karpenter.requirement import Requirement, exists, one_of
+from stowplan_autoscaling.supply.karpenter.requirements import Requirements
+from stowplan_autoscaling.supply.pools import ON_DEMAND, POOL_LABEL, SPOT, WINDOWS_ONLY, Pool, picked
+from stowplan_scheduler.quantity import parse_quantity
+
+from .manifests import Manifest
+from .pool_classes import class_of
+from .pool_loading import given_nodes, machines_of
+from .pool_members import completed, members_of
+from .pool_objects import CLAIM, KARPENTER, PoolObjects, group_of
+from .pool_selection import ZONE_ID, allowed_types, allowed_zones, is_about_types, satisfies
+from .pool_types import InstanceTypes
+
+_VERSIONS: Final = (f"{KARPENTER}/v1", f"{KARPENTER}/v1beta1")
+_TEMPLATE: Final = "spec.template"
+_OF_PLACES: Final = (keys.ZONE, ZONE_ID, keys.CAPACITY_TYPE, keys.NODE_POOL)
+
+
+class UnusableError(FieldError):
+    """A valid NodePool that cannot have a node in this simulation."""
+
+
+class KarpenterPools:
+    """Makes pools and nodes of Karpenter's objects. Methods raise FieldError about the object they are given."""
+
+    def __init__(
+        self, spec: SimulationSpec, types: InstanceTypes, pool_objects: PoolObjects, warnings: list[str]
+    ) -> None:
+        self._spec = spec
+        self._types = types
+        self._pool_objects = pool_objects
+        self._warnings = warnings
+
+    def pool(self, manifest: Manifest, objects: Sequence[Manifest]) -> Pool:
+        """A NodePool with the nodes that it has."""
+        spec = self._pool_spec(manifest, self._warnings)
+        earlier = self._pool_objects.before(manifest)
+        before = spec.template
+        if earlier is not manifest and group_of(earlier) == KARPENTER:
+            before = self._pool_spec(earlier, []).template
+        members = members_of(manifest.name, objects, (keys.NODE_POOL,))
+        pool = self._offering(manifest, spec.template, before, members, objects)
+        disruption = Disruption.model_construct(**dict(spec.disruption)).model_copy(
+            update={
+                "expire_after": spec.template.spec.expire_after,
+                "termination_grace_period": spec.template.spec.termination_grace_period,
+            }
+        )
+        fields: dict[str, Any] = {"weight": spec.weight, "limits": spec.limits, "disruption": disruption}
+        if spec.replicas is not None:
+            self._warnings.append(
+                f"{manifest.described}: a static pool keeps its nodes here: none expires, and a lost one is replaced "
+                "only for pending pods"
+            )
+            still = disruption.model_copy(update={"consolidate_after": NEVER, "expire_after": NEVER})
+            fields |= {"initial": spec.replicas, "max": spec.replicas, "disruption": still}
+        return replace(pool, spec=pool.spec.model_copy(update=fields))
+
+    def node(self, claim: Manifest, objects: Sequence[Manifest]) -> Manifest:
+        """The node that a NodeClaim which has not been launched would get: the cheapest with room for its requests."""
+        spec = self._pool_objects.spec_of(claim, ClaimSpec, self._warnings)
+        own = _mapping(claim.value["metadata"], "labels")
+        template = Template.model_validate({"metadata": {"labels": {k: str(v) for k, v in own.items()}}, "spec": spec})
+        pool = self._offering(claim, template, template, {}, objects)
+        requests = {name: parse_quantity(amount) for name, amount in spec.resources.requests.items()}
+        roomy = tuple(
+            machine
+            for machine in pool.types
+            if all(amount <= parse_quantity(machine.allocatable.get(name, 0)) for name, amount in requests.items())
+        )
+        if not roomy:
+            raise FieldError("spec.resources.requests", "no instance type that it allows has room for them")
+        machine, offer = replace(pool, types=roomy).cheapest()
+        labels = {**pool.labels(machine, offer), **own}
+        del labels[POOL_LABEL]
+        if keys.NODE_POOL not in own:
+            del labels[keys.NODE_POOL]
+        return _node(claim, claim.name, labels, machine.capacity, machine.allocatable)
+
+    def _pool_spec(self, manifest: Manifest, warnings: list[str]) -> PoolSpec:
+        if manifest.api_version not in _VERSIONS:
+            raise FieldError("apiVersion", f"{shown(manifest.api_version)}: must be {' or '.join(_VERSIONS)}")
+        is_beta = manifest.api_version.endswith("beta1")
+        value = without_nulls(manifest.value).get("spec", {})
+        disruption = _mapping(value, "disruption")
+        if is_beta and disruption.get("consolidationPolicy") == "WhenUnderutilized":
+            value = {**value, "disruption": {**disruption, "consolidationPolicy": "WhenEmptyOrUnderutilized"}}
+        spec = self._pool_objects.spec_of(manifest, PoolSpec, warnings, value)
+        for name in () if is_beta else sorted(disruption.keys() & {"expireAfter", "terminationGracePeriod"}):
+            raise FieldError(f"spec.disruption.{name}", f"belongs in {_TEMPLATE}.spec since {KARPENTER}/v1")
+        try:
+            Kubelet.model_validate(spec.template.spec.kubelet or {})
+        except ValidationError as error:
+            found = field_error(error, Kubelet)
+            raise FieldError(f"{_TEMPLATE}.spec.kubelet.{found.field}", found.message) from None
+        if not is_beta:
+            return spec
+        claim = spec.template.spec.model_copy(update={"expire_after": spec.disruption.expire_after})
+        return spec.model_copy(update={"template": spec.template.model_copy(update={"spec": claim})})
+
+    def _offering(
+        self,
+        manifest: Manifest,
+        template: Template,
+        before: Template,
+        members: Mapping[str, Manifest],
+        objects: Sequence[Manifest],
+    ) -> Pool:
+        """The pool that a template describes. `before`: the template that its members were made from."""
+        types, notes = self._types, list[str]()
+        wanted = _requirements(template, "spec" if manifest.kind == CLAIM else f"{_TEMPLATE}.spec")
+        resolved = class_of(template.spec, before.spec, self._pool_objects, self._warnings)
+        node_class = resolved.node_class
+        if wanted.get(keys.OS).single == "windows" and not node_class.settings.family:
+            node_class = replace(node_class, settings=replace(node_class.settings, family="Windows"))
+        of_types = [each for each in wanted if is_about_types(each.key, types)]
+        try:
+            allowed = allowed_types(of_types, types, node_class, notes)
+            zones = allowed_zones(wanted, resolved.zones, types, objects)
+            terms = _capacity_types(wanted.get(keys.CAPACITY_TYPE), members, notes)
+        except FieldError as error:
+            raise UnusableError(error.field, error.message) from None
+        custom = [each for each in wanted if each not in of_types and each.key not in _OF_PLACES]
+        labels = {**resolved.labels, **{each.key: each.single for each in custom if each.single is not None}}
+        taints = _plain(template.spec.taints)
+        if all(each[keys.OS] == "windows" for each in allowed.values()) and self._keeps_pods_off(
+            objects, taints, notes
+        ):
+            taints = (*taints, Taint(key=WINDOWS_ONLY, effect="NoSchedule"))
+        spec = NodePool.model_construct(name=manifest.name, instance_types=("*",)).model_copy(
+            update={
+                "capacity_types": terms,
+                "zones": zones,
+                "labels": labels,
+                "taints": taints,
+                "startup_taints": _plain(template.spec.startup_taints),
+                "disruption": Disruption(),
+            }
+        )
+        not_shared = {*wanted.keys, *before.metadata.labels, *(each.key for each in before.spec.requirements)}
+        not_shared |= {key for each in allowed.values() for key in each}
+        spec = completed(spec, members.values(), not_shared)
+        names = wanted.get(keys.INSTANCE_TYPE)
+        machines = machines_of(
+            spec, list(allowed), zones, types, members, wanted=() if names.complement else names.values,
+            node_class=node_class,
+        )  # fmt: skip
+        sold = [allowed[machine.name] for machine in machines]
+        flexible = [each for each in custom if each.single is None]
+        pool = Pool(
+            spec=spec,
+            types=machines,
+            origin=manifest.described,
+            requirements=(*flexible, *self._min_values(wanted, of_types, sold, notes)),
+            open_labels=picked(flexible),
+            annotations=template.metadata.annotations,
+        )
+        given = given_nodes(pool, members, types, node_class)
+        has_changed = resolved.has_changed or _hashed(template) != _hashed(before)
+        drifted = _drifted_claims(self._pool_objects) | {
+            name
+            for name, node in members.items()
+            if has_changed
+            or not all(satisfies(labels_of_node(node), each) for each in custom if _is_users(each, before))
+        }
+        self._warnings.extend(f"{manifest.described}: {note}" for note in notes)
+        return replace(pool, given=given, drifted=frozenset(drifted & given.keys()))
+
+    def _min_values(
+        self, wanted: Requirements, of_types: Sequence[Requirement], sold: Sequence[Mapping[str, str]], notes: list[str]
+    ) -> Iterator[Requirement]:
+        """What is left to the engine of the requirements about types and places."""
+        for each in wanted:
+            if each.min_values is None or not (each in of_types or each.key in {keys.ZONE, keys.CAPACITY_TYPE}):
+                continue
+            values = {labels.get(each.key) for labels in sold}
+            has_catalog = bool(self._types.catalog.hardware or self._types.catalog.complete)
+            if each in of_types and (None in values or (len(values) < each.min_values and not has_catalog)):
+                notes.append(f"minValues of {each.key} is not applied: too few instance types are known")
+                continue
+            if each in of_types and len(values) < each.min_values:
+                notes.append(
+                    f"it cannot launch a node: minValues of {each.key} is {each.min_values}, and the instance types "
+                    f"that it allows have {len(values)}"
+                )
+            yield exists(each.key)._replace(min_values=each.min_values)
+
+    def _keeps_pods_off(self, objects: Sequence[Manifest], taints: Sequence[Taint], notes: list[str]) -> bool:
+        """Whether a Windows pool is of no use. A pod that does not ask for Windows is taken to need Linux."""
+        pods = list(pods_of(objects, self._spec.demand))
+        if not any(wants_windows(pod) for _, pod in pods):
+            return True
+        linux = [name for name, pod in pods if not wants_windows(pod) and keys.OS not in (pod.spec.node_selector or ())]
+        if linux and not taints:
+            notes.append(
+                f"its nodes run Windows and have no taint, so pods of {some_of(linux)} can be placed there; a Linux "
+                "image would fail to start, which is not simulated"
+            )
+        return False
+
+
+def launched_nodes(pool_objects: PoolObjects, objects: Sequence[Manifest]) -> tuple[list[Manifest], list[Manifest]]:
+    """Of the NodeClaims without a node: nodes for the launched ones, and the claims that no pool will replace."""
+    nodes = [each for each in objects if each.kind == "Node"]
+    taken = {each.name for each in nodes} | {_mapping(each.value, "spec").get("providerID") for each in nodes} - {None}
+    found, waiting = [], []
+    for claim in pool_objects.of(CLAIM, KARPENTER):
+        status, meta = _mapping(claim.value, "status"), claim.value["metadata"]
+        name, labels = str(status.get("nodeName") or claim.name), _mapping(meta, "labels")
+        if name in taken or str(status.get("providerID")) in taken or meta.get("deletionTimestamp"):
+            continue
+        if keys.INSTANCE_TYPE in labels and _mapping(status, "allocatable"):
+            found.append(_node(claim, name, labels, _mapping(status, "capacity"), status["allocatable"]))
+        elif not (claim.dumped and keys.NODE_POOL in labels):
+            waiting.append(claim)
+    return found, waiting
+
+
+def _node(
+    claim: Manifest, name: str, labels: Mapping[str, str], capacity: Mapping[str, str], allocatable: Mapping[str, str]
+) -> Manifest:
+    value = {
+        "apiVersion": "v1",
+        "kind": "Node",
+        "metadata": {"name": name, "labels": {**labels, keys.HOSTNAME: name}},
+        "spec": {"taints": _mapping(claim.value, "spec").get("taints") or []},
+        "status": {
+            "capacity": dict(capacity),
+            "allocatable": dict(allocatable),
+            "conditions": [{"type": "Ready", "status": "True"}],
+        },
+    }
+    return replace(claim, kind="Node", api_version="v1", name=name, value=value, dumped=True)
+
+
+def _drifted_claims(pool_objects: PoolObjects) -> set[str]:
+    """The nodes that Karpenter had found to be drifted when the dump was taken."""
+    found = set()
+    for claim in pool_objects.of(CLAIM, KARPENTER):
+        status = _mapping(claim.value, "status")
+        conditions = status.get("conditions")
+        for each in conditions if isinstance(conditions, list) else ():
+            if isinstance(each, dict) and (each.get("type"), each.get("status")) == ("Drifted", "True"):
+                found.add(str(status.get("nodeName") or claim.name))
+    return found
+
+
+def _mapping(value: Any, key: str) -> dict[str, Any]:
+    found = value.get(key) if isinstance(value, dict) else None
+    return found if isinstance(found, dict) else {}
+
+
+def _requirements(template: Template, field: str) -> Requirements:
+    """Those of the template; each of its labels is one too."""
+    for index, each in enumerate(template.spec.requirements):
+        check_key(each.key, f"{field}.requirements[{index}].key")
+        for value in each.values:
+            check_value(value, f"{field}.requirements[{index}].values")
+    for key, value in template.metadata.labels.items():
+        check_key(key, f"{_TEMPLATE}.metadata.labels")
+        check_value(value, field_path(f"{_TEMPLATE}.metadata.labels", key))
+    check_taints(template.spec.taints, f"{field}.taints")
+    check_taints(template.spec.startup_taints, f"{field}.startupTaints")
+    expressions = (Requirement.of(e.key, e.operator, e.values, e.min_values) for e in template.spec.requirements)
+    return Requirements.of([*expressions, *(one_of(key, value) for key, value in template.metadata.labels.items())])
+
+
+def _capacity_types(wanted: Requirement, members: Mapping[str, Manifest], notes: list[str]) -> tuple[str, ...]:
+    found = [each for each in (ON_DEMAND, SPOT) if wanted.has(each)]
+    has_reserved = any(labels_of_node(node).get(keys.CAPACITY_TYPE) == keys.RESERVED for node in members.values())
+    if wanted.has(keys.RESERVED) and (has_reserved or not found):
+        notes.append("capacity reservations are not simulated: reserved nodes count as on-demand ones")
+        found = sorted({ON_DEMAND, *found})
+    if not found:
+        raise FieldError("", f"its requirement on {keys.CAPACITY_TYPE} allows neither on-demand nor spot")
+    return tuple(found)
+
+
+def _is_users(requirement: Requirement, before: Template) -> bool:
+    """Whether a dumped node that lacks the label has drifted; Karpenter tells the template's labels by its hash."""
+    return requirement.key not in before.metadata.labels and requirement.key != keys.REGION
+
+
+def _plain(taints: Sequence[Taint]) -> tuple[Taint, ...]:
+    return tuple(Taint(key=each.key, value=each.value, effect=each.effect) for each in taints)
+
+
+def _hashed(template: Template) -> object:
+    """What of a template drifts all nodes when it changes: everything but the requirements."""
+    spec = template.spec
+    taints = [{(each.key, each.value, each.effect) for each in given} for given in (spec.taints, spec.startup_taints)]
+    return (
+        template.metadata,
+        taints,
+        duration_of(spec.expire_after),
+        spec.termination_grace_period,
+        spec.node_class_ref.name,
+    )

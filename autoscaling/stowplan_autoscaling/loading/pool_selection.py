@@ -1,0 +1,155 @@
+"""Which instance types and zones the requirements of a Karpenter NodePool allow."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from stowplan_autoscaling.inputs.errors import FieldError
+from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.prices import generic
+from stowplan_autoscaling.prices.hardware import GKE_FAMILY, TYPE_PREFIXES
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.supply.karpenter.labels import ARCH, INSTANCE_TYPE, OS, ZONE
+from stowplan_autoscaling.supply.karpenter.requirement import Requirement
+from stowplan_autoscaling.supply.karpenter.requirements import Requirements
+from stowplan_autoscaling.supply.pools import ON_DEMAND
+
+from .manifests import Manifest
+from .pool_types import InstanceTypes, NodeClass
+
+ZONE_ID: Final = "topology.k8s.aws/zone-id"
+_DEFAULT_ZONES: Final = ("zone-a", "zone-b", "zone-c")
+_OPTIONAL: Final = ("-gpu-count", "-gpu-name", "-gpu-manufacturer", "-local-nvme", "-accelerator-")
+"""A type without such a label has no such device. If it lacks any other label, its value is just not known."""
+_FAMILIES: Final = ("/instance-family", GKE_FAMILY)
+
+Labels = Mapping[str, str]
+
+
+def satisfies(labels: Labels, requirement: Requirement) -> bool:
+    """Whether a node with these labels meets a requirement; it does if nobody knows the label of its type."""
+    value = labels.get(requirement.key)
+    if value is not None:
+        return requirement.has(value)
+    return requirement.tolerates_absence or _is_unknown(requirement.key, labels)
+
+
+def _is_unknown(key: str, labels: Labels) -> bool:
+    """For a label that the type does not have."""
+    if not key.startswith(TYPE_PREFIXES):
+        return False
+    if "-gpu-" in key:
+        return any(each.endswith("-gpu-count") for each in labels)
+    return not any(part in key for part in _OPTIONAL)
+
+
+def is_about_types(key: str, types: InstanceTypes) -> bool:
+    """Whether the instance type decides the label."""
+    return key in {INSTANCE_TYPE, ARCH, OS} or key.startswith(TYPE_PREFIXES) or key in types.own_label_keys
+
+
+def allowed_types(
+    requirements: Sequence[Requirement], types: InstanceTypes, node_class: NodeClass, warnings: list[str]
+) -> dict[str, Labels]:
+    """The types that meet requirements about types, by name, with their labels. Raises FieldError if there is none.
+
+    Without a catalog, the generic one fills in: always where no price is known, so that all prices are of one kind,
+    and otherwise only if nothing else is allowed.
+    """
+    known = types.names
+    if not types.catalog.hardware and not types.catalog.complete:
+        named = [*_named(requirements), *(each.instance_type for each in types.book.rows)]
+        is_priced = bool(types.book.rows) or any(types.price(name, "", ON_DEMAND) is not None for name in known)
+        known += types.assume(filter(None, map(generic.inferred, named)))
+        found = _meeting(requirements, known, types, node_class)
+        if not found or not (is_priced or types.has_own):
+            shapes = {_shape(types, name) for name in found}
+            names = types.assume(generic.generic_types(node_class.cloud))
+            known += [name for name in names if _shape(types, name) not in shapes]
+    found = _meeting(requirements, known, types, node_class)
+    if not found:
+        raise FieldError("", _why_none(requirements, known, types, node_class))
+    if assumed := [name for name in found if name in types.inferred]:
+        warnings.append(
+            f"there is no catalog, so {some_of(assumed)} are built-in shapes; name one in spec.instanceTypesFile"
+        )
+    elif not (types.catalog.hardware or types.catalog.complete or types.has_own):
+        warnings.append(
+            f"there is no catalog, so it can only buy {some_of(list(found))}; name one in spec.instanceTypesFile"
+        )
+    real = [labels for name, labels in found.items() if name not in types.inferred]
+    for key in (each.key for each in requirements):
+        if count := sum(key not in labels and _is_unknown(key, labels) for labels in real):
+            warnings.append(
+                f"{key} is not known of {count:,} instance types, so that requirement does not exclude them"
+            )
+    return found
+
+
+def _shape(types: InstanceTypes, name: str) -> tuple[float, int, str, int]:
+    hardware = types.hardware(name)
+    return hardware.cpus, hardware.memory, hardware.arch, hardware.gpus
+
+
+def _named(requirements: Iterable[Requirement]) -> Iterator[str]:
+    for each in requirements:
+        for value in () if each.complement else sorted(each.values):
+            if each.key == INSTANCE_TYPE:
+                yield value
+            elif each.key.endswith(_FAMILIES):
+                yield from generic.names_in_family(value)
+
+
+def _meeting(
+    requirements: Sequence[Requirement], names: Iterable[str], types: InstanceTypes, node_class: NodeClass
+) -> dict[str, Labels]:
+    candidates = ((name, types.labels(name, node_class)) for name in sorted(set(names)))
+    return {
+        name: labels
+        for name, labels in candidates
+        if all(satisfies(labels, each) for each in requirements) and (labels[OS], labels[ARCH]) != ("windows", "arm64")
+    }
+
+
+def _why_none(
+    requirements: Sequence[Requirement], names: Sequence[str], types: InstanceTypes, node_class: NodeClass
+) -> str:
+    """Names the first requirement that leaves no type."""
+    counts = range(1, len(requirements) + 1)
+    last = next((count for count in counts if not _meeting(requirements[:count], names, types, node_class)), 0)
+    about = f": none is left after the one on {requirements[last - 1].key}" if last else ""
+    return (
+        f"no known instance type meets its requirements{about}; name a catalog that has one in spec.instanceTypesFile"
+    )
+
+
+def allowed_zones(
+    requirements: Requirements, subnets: Mapping[str, str], types: InstanceTypes, objects: Sequence[Manifest]
+) -> tuple[str, ...]:
+    """The zones that a pool buys in. `subnets`: zone IDs by zone, of its node class. Raises FieldError."""
+    wanted, wanted_ids = requirements.get(ZONE), requirements.get(ZONE_ID)
+    nodes = [labels for labels in map(labels_of_node, objects) if labels.get(ZONE)]
+    ids = {**{labels[ZONE]: labels.get(ZONE_ID, "") for labels in nodes}, **subnets}
+    zones = set(subnets) or (set(ids) if wanted.complement else set(wanted.values))
+    zones = zones or {each.zone for each in types.book.rows if each.zone}
+    zones = zones or {offer.zone for each in types.catalog.complete.values() for offer in each.offers if offer.zone}
+    if not zones:
+        named = sorted({zone for each in objects for zone in _zones_in(each.value)})
+        zones = {*named, *_DEFAULT_ZONES[len(named) :]}
+    found = sorted(zone for zone in zones if wanted.has(zone) and (not ids.get(zone) or wanted_ids.has(ids[zone])))
+    if not found:
+        raise FieldError("", f"its requirements allow none of the zones {some_of(sorted(zones), 6)}")
+    return tuple(found)
+
+
+def _zones_in(value: Any) -> Iterator[str]:
+    """Those that an object's selectors name."""
+    if isinstance(value, dict):
+        if isinstance(value.get(ZONE), str):
+            yield value[ZONE]
+        if value.get("key") == ZONE and value.get("operator", "In") == "In":
+            yield from (each for each in value.get("values") or () if isinstance(each, str))
+        value = list(value.values())
+    for each in value if isinstance(value, list) else ():
+        yield from _zones_in(each)
