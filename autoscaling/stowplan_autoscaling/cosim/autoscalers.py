@@ -38,6 +38,8 @@ from stowplan_scheduler.objects import key_of
 from stowplan_scheduler.quantity import parse_quantity
 
 from .pressure import CpuPressures, Pressure, pressure_of
+from .scaled_jobs import ScaledJobLoop
+from .trigger_sources import TriggerSources
 from .waiting import Change
 
 if TYPE_CHECKING:
@@ -178,6 +180,10 @@ class Autoscalers:
         """By key of an HPA that KEDA made: the names of its metrics by the names of their triggers."""
         self._read: dict[tuple[str, str], int | None] = {}
         """By key of a ScaledObject and metric: when that was measured which KEDA has read last."""
+        self._trigger_sources = TriggerSources(world, loads, metrics)
+        self._scaled_jobs = [
+            ScaledJobLoop(world, each, self._trigger_sources) for each in world.simulation.of("ScaledJob")
+        ]
         self.keda = Keda(self, self._source, record=self._keda_event)
         self.asked = Asked(metrics, self.keda)
         book.cause = self._cause
@@ -252,28 +258,25 @@ class Autoscalers:
             )
 
     def start(self) -> None:
-        """Plan KEDA's first poll."""
+        """Plan KEDA's first polls."""
+        for loop in self._scaled_jobs:
+            loop.start()
+        self._plan()
+
+    def _plan(self) -> None:
         following = self.keda.next_event()
         if following is not None:
             self._world.kernel.later(following, self._poll)
 
     def _poll(self) -> None:
         self.keda.advance(self._world.kernel.now)
-        self.start()
+        self._plan()
 
     # ---- KEDA --------------------------------------------------------------------------------
 
     def _source(self, scaled_object: ScaledObject, trigger: ExternalTrigger, now: int) -> TriggerReading:
-        """Triggers of type prometheus see Prometheus' samples; others read their source itself."""
-        through = trigger.type == "prometheus"
-        name = trigger.source_among(self._metrics.externals)
-        try:
-            value = self._metrics.reading(name, through_prometheus=through, now=now)
-        except MetricsError as failure:
-            self._read[scaled_object.key, trigger.metric] = None
-            return TriggerReading(error=str(failure))
-        self._read[scaled_object.key, trigger.metric] = self._metrics.adapter.sampled if through else now
-        return TriggerReading(value)
+        reading, self._read[scaled_object.key, trigger.metric] = self._trigger_sources.read(trigger, now)
+        return reading
 
     def _keda_event(self, scaled_object: ScaledObject, event: Event, now: int) -> None:
         self._world.event(

@@ -36,6 +36,12 @@ class TriggerReading:
 
     value: float = 0.0
     error: str = ""
+    active: bool | None = None
+    """Set where the scaler judges activity by something other than the value."""
+
+    def is_active(self, trigger: ExternalTrigger) -> bool:
+        """Whether the trigger is active by this reading."""
+        return self.value > trigger.activation if self.active is None else self.active
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -63,7 +69,7 @@ def measure(
     """
     fallback = scaled_object.spec.fallback
     if not reading.error:
-        known = Measured(value=milli(reading.value), active=reading.value > trigger.activation)
+        known = Measured(value=milli(reading.value), active=reading.is_active(trigger))
         return known, status if fallback is None else _counted(status, trigger.metric, 0, fallback)
     if fallback is None:
         return Measured(error=reading.error), status

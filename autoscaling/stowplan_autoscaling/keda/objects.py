@@ -150,13 +150,18 @@ class ScaledObject(ApiStruct, frozen=True, kw_only=True):
 
     def flag(self, annotation: str) -> bool:
         """Whether an annotation is set and not false; what is no boolean counts as true."""
-        value = self.metadata.annotations.get(annotation)
-        return value is not None and value not in {"0", "f", "F", "false", "FALSE", "False"}
+        return is_set(self.metadata, annotation)
 
     @property
     def is_paused(self) -> bool:
         """Whether an annotation stops the scale loop."""
         return PAUSE_REPLICAS in self.metadata.annotations or self.flag(PAUSE)
+
+
+def is_set(metadata: ObjectMeta, annotation: str) -> bool:
+    """See ScaledObject.flag."""
+    value = metadata.annotations.get(annotation)
+    return value is not None and value not in {"0", "f", "F", "false", "FALSE", "False"}
 
 
 def _or(value: int | None, default: int) -> int:

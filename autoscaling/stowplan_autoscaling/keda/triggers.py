@@ -1,7 +1,8 @@
 """Triggers: what a scaler makes of its metadata. The name of the metric, its target, and when it counts as active.
 
-Only the scalers below are known; what their metadata says about addresses and credentials is not read. A cpu or memory
-trigger has no say in activation: the HPA alone looks at it.
+The scalers below are modelled one by one (see `queues.py` and `cron.py`); of any other type, only the target and the
+activation threshold are read. Addresses and credentials are not. A cpu or memory trigger has no say in activation: the
+HPA alone looks at it.
 
 Follows pkg/scalers/{prometheus,rabbitmq,kafka,aws_sqs_queue,redis,cpu_memory}_scaler.go and scaler.go of KEDA 2.21.
 """
@@ -9,8 +10,10 @@ Follows pkg/scalers/{prometheus,rabbitmq,kafka,aws_sqs_queue,redis,cpu_memory}_s
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Container, Mapping
-from dataclasses import dataclass
+import re
+from collections.abc import Callable, Container, Mapping, Sequence
+from dataclasses import dataclass, field
+from difflib import get_close_matches
 from typing import Final
 from urllib.parse import quote_plus
 
@@ -18,6 +21,7 @@ from stowplan_autoscaling.hpa.objects import AVERAGE_VALUE, UTILIZATION, VALUE
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
+from .cron import Window, label_of, window_of
 from .objects import ScaledObject, ScaleTrigger
 
 
@@ -37,6 +41,9 @@ class ExternalTrigger:
     metric_type: str = AVERAGE_VALUE
     cached: bool = False
     """The HPA gets the value of the last poll instead of a fresh one."""
+    metadata: Mapping[str, str] = field(default_factory=dict, compare=False)
+    window: Window | None = field(default=None, compare=False)
+    """Of a cron trigger, which reads the clock instead of a source."""
 
     def source_among(self, names: Container[str]) -> str:
         """Which of some sources it reads: the one with its name, else that of its metric, which may not be there."""
@@ -69,6 +76,22 @@ class _Scaler:
     whole: bool = True  # whether amounts are integers
 
 
+def _named(metadata: Mapping[str, str], name: str) -> str:
+    """A value, or else the name of the environment variable that holds it."""
+    return metadata.get(name) or metadata.get(f"{name}FromEnv", "")
+
+
+KAFKA: Final = ("kafka", "apache-kafka")
+QUEUE_LENGTH: Final = "QueueLength"
+
+_KAFKA: Final = _Scaler(
+    lambda m: f"kafka-{_named(m, 'topic')}" if _named(m, "topic") else f"kafka-{_named(m, 'consumerGroup')}-topics",
+    ("consumerGroup",),
+    ("lagThreshold",),
+    "activationLagThreshold",
+    10,
+)
+_REDIS: Final = _Scaler(lambda m: f"redis-{m['listName']}", ("listName",), ("listLength",), "activationListLength", 5)
 _SCALERS: Final[Mapping[str, _Scaler]] = {
     "prometheus": _Scaler(lambda _: "prometheus", ("query",), ("threshold",), "activationThreshold", whole=False),
     "rabbitmq": _Scaler(
@@ -76,49 +99,78 @@ _SCALERS: Final[Mapping[str, _Scaler]] = {
         ("queueName",),
         ("value", "queueLength"),
         "activationValue",
+        20,
         whole=False,
     ),
-    "kafka": _Scaler(
-        lambda m: f"kafka-{m['topic']}" if m.get("topic") else f"kafka-{m['consumerGroup']}-topics",
-        ("consumerGroup",),
-        ("lagThreshold",),
-        "activationLagThreshold",
-        10,
-    ),
     "aws-sqs-queue": _Scaler(
-        lambda m: f"aws-sqs-{m['queueURL'].rstrip('/').rpartition('/')[2]}",
+        lambda m: f"aws-sqs-{_named(m, 'queueURL').rstrip('/').rpartition('/')[2]}",
         ("queueURL",),
         ("queueLength",),
         "activationQueueLength",
         5,
     ),
-    "redis": _Scaler(lambda m: f"redis-{m['listName']}", ("listName",), ("listLength",), "activationListLength", 5),
+    "cron": _Scaler(label_of, ("timezone", "start", "end", "desiredReplicas"), ("",), "", 1),
+    **dict.fromkeys(KAFKA, _KAFKA),
+    **dict.fromkeys(("redis", "redis-cluster", "redis-sentinel"), _REDIS),
 }
+_FROM_ENV: Final = ("consumerGroup", "queueURL")
+_RABBIT_RATES: Final = ("MessageRate", "DeliverGetRate", "PublishedToDeliveredRatio", "ExpectedQueueConsumptionTime")
+
+# What the other scalers call their target, and its default where there is one: schema/generated/scalers-schema.json.
+_TARGETS: Final = (
+    "targetValue", "threshold", "targetMetricValue", "targetQueryValue", "queryValue", "queueLength", "messageCount",
+    "lagThreshold", "targetQueueSize", "shardCount", "blobCount", "unprocessedEventThreshold", "queueDepth",
+    "targetPipelinesQueueLength", "targetWorkflowQueueLength", "targetObjectCount", "objectCount", "thresholdValue",
+    "depthThreshold", "msgBacklogThreshold", "subscriptionSize", "lagCount", "pendingEntriesCount", "streamLength",
+    "messageCountTarget", "messageSpoolUsageTarget", "messageReceiveRateTarget", "aggregatedClientTxByteRateTarget",
+    "aggregatedClientAverageTxByteRateTarget", "aggregatedClientTxMsgRateTarget",
+    "aggregatedClientAverageTxMsgRateTarget", "value",
+)  # fmt: skip
+_DEFAULTS: Final[Mapping[float, tuple[str, ...]]] = {
+    # An external scaler names its target over gRPC: without one in the metadata, the source counts replicas.
+    1: ("azure-pipelines", "github-runner", "forgejo-runner", "selenium-grid", "external", "external-push"),
+    2: ("aws-dynamodb-streams", "aws-kinesis-stream", "openstack-swift"),
+    5: (
+        "azure-blob", "azure-queue", "azure-servicebus", "gcp-spanner", "gcp-stackdriver", "temporal", "redis-streams",
+        "redis-cluster-streams", "redis-sentinel-streams",
+    ),
+    10: ("activemq", "artemis-queue", "gcp-pubsub", "liiklus", "nats-jetstream", "nsq", "pulsar"),
+    20: ("ibmmq",),
+    64: ("azure-eventhub",),
+    100: ("gcp-cloudtasks", "gcp-storage", "graphite"),
+}  # fmt: skip
 _RESOURCES: Final = ("cpu", "memory")
 _DASHES: Final = str.maketrans(dict.fromkeys("/.:%()", "-"))
+_RANGE: Final = re.compile(r"\s*([0-9]{1,9})(?:-([0-9]{1,9}))?\s*")
 
 
 def triggers_of(scaled_object: ScaledObject) -> tuple[Trigger, ...]:
     """The triggers as their scalers read them. Raises FieldError."""
+    return read_triggers(scaled_object.spec.triggers)
+
+
+def read_triggers(triggers: Sequence[ScaleTrigger]) -> tuple[Trigger, ...]:
+    """The same of spec.triggers. Raises FieldError."""
     return tuple(
         _resource(trigger, index) if trigger.type in _RESOURCES else _external(trigger, index)
-        for index, trigger in enumerate(scaled_object.spec.triggers)
+        for index, trigger in enumerate(triggers)
     )
 
 
 def _external(trigger: ScaleTrigger, index: int) -> ExternalTrigger:
     path = f"spec.triggers[{index}]"
-    scaler = _SCALERS.get(trigger.type)
-    if scaler is None:
-        known = ", ".join((*sorted(_SCALERS), *_RESOURCES))
-        raise FieldError(f"{path}.type", f"{shown(trigger.type)}: must be one of {known}")
+    scaler = _SCALERS.get(trigger.type) or _other_scaler(trigger, path)
     if trigger.metric_type not in {"", AVERAGE_VALUE, VALUE}:
         raise FieldError(f"{path}.metricType", f"{shown(trigger.metric_type)}: must be AverageValue or Value")
     metadata = trigger.metadata
     for name in scaler.needs:
-        if not metadata.get(name):
+        if not (_named(metadata, name) if name in _FROM_ENV else metadata.get(name)):
             raise FieldError(f"{path}.metadata.{name}", "is required")
-    _check_mode(trigger, path)
+    if trigger.type == "rabbitmq":
+        _check_mode(metadata, f"{path}.metadata")
+    elif trigger.type in KAFKA and limited_partitions(metadata) == 0:
+        message = f"{shown(metadata['partitionLimitation'])}: must be partitions and ranges, as in 1,2,10-20"
+        raise FieldError(f"{path}.metadata.partitionLimitation", message)
     target = next((name for name in scaler.target if metadata.get(name)), scaler.target[0])
     return ExternalTrigger(
         index=index,
@@ -129,14 +181,49 @@ def _external(trigger: ScaleTrigger, index: int) -> ExternalTrigger:
         activation=_number(metadata, scaler.activation, scaler, path, 0),
         metric_type=trigger.metric_type or AVERAGE_VALUE,
         cached=trigger.use_cached_metrics,
+        metadata=metadata,
+        window=window_of(metadata, f"{path}.metadata") if trigger.type == "cron" else None,
     )
 
 
-def _check_mode(trigger: ScaleTrigger, path: str) -> None:
-    """RabbitMQ's other modes judge activity by several numbers, of which a trigger's source here gives one."""
-    mode = trigger.metadata.get("mode", "QueueLength")
-    if trigger.type == "rabbitmq" and mode != "QueueLength":
-        raise FieldError(f"{path}.metadata.mode", f"{shown(mode)}: only QueueLength is modelled")
+def _other_scaler(trigger: ScaleTrigger, path: str) -> _Scaler:
+    """One that reports the value of its source as it is. Its metric is named after its type."""
+    default = next((amount for amount, types in _DEFAULTS.items() if trigger.type in types), None)
+    if default is None and (meant := get_close_matches(trigger.type, [*_SCALERS, *_RESOURCES], n=1, cutoff=0.8)):
+        raise FieldError(f"{path}.type", f"{shown(trigger.type)}: is no scaler of KEDA; did you mean {meant[0]}?")
+    if not trigger.type or (default is None and not any(map(trigger.metadata.get, _TARGETS))):
+        message = "must be a scaler of KEDA with its target in the metadata, such as targetValue or threshold"
+        raise FieldError(f"{path}.type", f"{shown(trigger.type)}: {message}")
+    activation = min((name for name in trigger.metadata if name.startswith("activation")), default="")
+    return _Scaler(lambda _: trigger.type, (), _TARGETS, activation, default, whole=False)
+
+
+def is_http(metadata: Mapping[str, str]) -> bool:
+    """Whether a rabbitmq trigger asks the management API. A host in a Secret is AMQP, unless an option needs HTTP."""
+    protocol = metadata.get("protocol") or "auto"
+    if protocol != "auto":
+        return protocol == "http"
+    if "://" in metadata.get("host", ""):
+        return metadata["host"].startswith("http")
+    return metadata.get("mode") in _RABBIT_RATES or metadata.get("useRegex", "").lower() == "true"
+
+
+def limited_partitions(metadata: Mapping[str, str]) -> int | None:
+    """How many partitions a kafka trigger is limited to; None for all of them, 0 for a list that does not parse."""
+    if not metadata.get("partitionLimitation", "").strip():
+        return None
+    ranges = [_RANGE.fullmatch(each) for each in metadata["partitionLimitation"].split(",")]
+    return sum(max(int(each[2] or each[1]) - int(each[1]) + 1, 0) for each in ranges if each) if all(ranges) else 0
+
+
+def _check_mode(metadata: Mapping[str, str], path: str) -> None:
+    mode = metadata.get("mode")
+    if mode and mode not in {QUEUE_LENGTH, *_RABBIT_RATES}:
+        raise FieldError(f"{path}.mode", f"{shown(mode)}: must be one of {', '.join((QUEUE_LENGTH, *_RABBIT_RATES))}")
+    if mode and not (metadata.get("value") or metadata.get("queueLength")):
+        raise FieldError(f"{path}.value", "is required")
+    if mode in _RABBIT_RATES and not is_http(metadata):
+        raise FieldError(f"{path}.mode", f"{shown(mode)}: needs the protocol http")
 
 
 def _number(metadata: Mapping[str, str], name: str, scaler: _Scaler, path: str, default: float | None) -> float:

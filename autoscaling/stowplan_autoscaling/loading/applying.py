@@ -10,6 +10,7 @@ from typing import Any, Final
 import msgspec
 
 from stowplan_autoscaling.cluster.kubelet import probe_of
+from stowplan_autoscaling.inputs.annotations import is_in_snapshots
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_scheduler.defaulting import default_pod_spec
 from stowplan_scheduler.objects import PodSpec
@@ -87,8 +88,12 @@ def _pruned(value: Any) -> Any:
 
 def _is_same(live: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
     """Whether two pod templates are the same after defaulting, as far as the dump shows the live one."""
+    shown = at(live, "metadata", "annotations")
+    notes = {
+        key: text for key, text in at(new, "metadata", "annotations").items() if key in shown or is_in_snapshots(key)
+    }
     try:
-        if _comparable(live) != _comparable(new):
+        if _comparable(live) != _comparable(put(new, ("metadata", "annotations"), notes)):
             return False
     except (ValueError, TypeError):
         # The template of a custom resource, which is checked later.

@@ -81,7 +81,7 @@ class MetricSource(Part):
 
     name: str = needed(
         "Name of the metric, as HPAs give it. For a trigger of KEDA: its name, or that of its external metric "
-        "(s0-kafka-orders).",
+        "(s0-kafka-orders; s0-TYPE for scalers that are not modelled one by one).",
         min_length=1,
         max_length=253,
     )

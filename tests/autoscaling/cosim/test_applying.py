@@ -14,11 +14,12 @@ from support.simulations import write
 
 
 def from_git(kind="Deployment", **container):
-    """The dumped workload `web` as its owner keeps it: no defaults, no replicas, and values in the environment."""
+    """The dumped workload `web` as its owner keeps it: no defaults, no replicas, and what snapshots leave out."""
     found = {**deployment(), "kind": kind}
     if kind == "Rollout":
         found["apiVersion"] = "argoproj.io/v1alpha1"
     del found["spec"]["replicas"]
+    found["spec"]["template"]["metadata"]["annotations"] = {"checksum/config": "1f"}
     found["spec"]["template"]["spec"]["containers"] = [
         {
             "name": "app",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
 import msgspec
@@ -23,6 +23,8 @@ from stowplan_autoscaling.keda import (
 )
 from stowplan_autoscaling.keda.objects import PAUSE_REPLICAS
 from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.keda.triggers import KAFKA, Trigger
+from stowplan_autoscaling.loading.scaled_jobs import scaled_job_of
 from stowplan_autoscaling.spec.errors import near
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_scheduler.quantity import parse_quantity
@@ -77,6 +79,9 @@ def check_autoscaler(manifest: Manifest, spec: SimulationSpec, known: Known) -> 
 
 def measured_resources(manifest: Manifest, spec: SimulationSpec, known: Known) -> set[str]:
     """Which of cpu and memory an autoscaler scales on. Raises InputError for one that a run cannot model."""
+    if manifest.kind == "ScaledJob":
+        check_scaled_job(manifest, spec)
+        return set()
     if manifest.kind == "ScaledObject":
         check_scaled_object_of(manifest, spec, known)
         triggers = check_scaled_object(scaled_object_of(manifest))
@@ -123,7 +128,7 @@ def namesakes(spec: SimulationSpec, known: Known) -> Iterator[str]:
     for manifest in known.scaled_objects:
         scaled = scaled_object_of(manifest)
         for trigger in check_scaled_object(scaled):
-            if isinstance(trigger, ExternalTrigger):
+            if isinstance(trigger, ExternalTrigger) and trigger.window is None:
                 name, query = trigger.source_among(offered), scaled.spec.triggers[trigger.index].metadata.get("query")
                 other, asked = first.setdefault(name, (manifest, query))
                 if asked != query:
@@ -196,15 +201,45 @@ def check_scaled_object_of(manifest: Manifest, spec: SimulationSpec, known: Know
         f"metadata.annotations[{PAUSE_REPLICAS}]": int(scaled.metadata.annotations.get(PAUSE_REPLICAS, 0)),
     }
     _check_replicas(manifest, counts)
+    _check_sources(manifest, check_scaled_object(scaled), spec)
+
+
+def check_scaled_job(manifest: Manifest, spec: SimulationSpec) -> None:
+    """Raises InputError for a ScaledJob that KEDA would refuse, or without the metrics that it asks for."""
+    _check_sources(manifest, scaled_job_of(manifest)[0].triggers(), spec)
+
+
+def _check_sources(manifest: Manifest, triggers: Iterable[Trigger], spec: SimulationSpec) -> None:
     offered = _externals(spec)
-    try:
-        triggers = check_scaled_object(scaled)
-    except FieldError as error:
-        raise InputError.of(manifest.place, manifest.described, error) from None
-    for trigger in triggers:
-        if isinstance(trigger, ExternalTrigger) and trigger.source_among(offered) not in offered:
+    for trigger in _with_sources(triggers):
+        if trigger.source_among(offered) not in offered:
             message = (
                 f"no source of type External called {shown(trigger.name or trigger.metric)} in spec.metrics.sources"
             )
             field = f"spec.triggers[{trigger.index}]"
             raise manifest.error(field, message + near(trigger.name or trigger.metric, offered))
+
+
+def _with_sources(triggers: Iterable[Trigger]) -> list[ExternalTrigger]:
+    return [each for each in triggers if isinstance(each, ExternalTrigger) and each.window is None]
+
+
+def partitions_of(spec: SimulationSpec) -> dict[str, int]:
+    """By entry of spec.demand, the partitions of the topic that its workers consume."""
+    topics = {each.name: each.partitions.count for each in spec.downstreams if each.partitions is not None}
+    workers = ((entry.name, entry.worker.downstreams) for entry in spec.demand if entry.worker is not None)
+    return {name: topics[each] for name, downstreams in workers for each in downstreams if each in topics}
+
+
+def uncapped(spec: SimulationSpec, known: Known) -> Iterator[str]:
+    """KEDA asks the broker for a topic's partitions; here they have to be given."""
+    partitions = partitions_of(spec)
+    sources = {each.name: each for each in spec.metrics.sources if each.type == "External"}
+    for manifest in known.scaled_objects:
+        for trigger in _with_sources(check_scaled_object(scaled_object_of(manifest))):
+            source = sources[trigger.source_among(sources)]
+            if trigger.type in KAFKA and source.value == "QueueLength" and source.demand not in partitions:
+                yield (
+                    f"{manifest.described}: KEDA caps the replicas at the topic's partitions, which are not known: "
+                    f"give the worker of {source.demand} a downstream with partitions"
+                )
