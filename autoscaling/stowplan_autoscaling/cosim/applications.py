@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.spec.demand import RunTime
     from stowplan_autoscaling.spec.settings import StartUp
 
-_TASK_KINDS: Final = ("Job", "CronJob")
+_TASK_KINDS: Final = ("Job", "CronJob", "ScaledJob")
 _TERMINATED: Final = 143
 """Exit code of work that SIGTERM cuts short, 128 + 15. With 0 an evicted pod would complete its Job."""
 
@@ -85,6 +85,11 @@ class Applications:
         """Jobs that are not simulated: their frozen pods keep their room."""
         for manifest in simulation.objects:
             self.learn(f"{manifest.kind} {manifest.key}", manifest.value)
+        for entry in simulation.spec.demand:
+            if entry.worker is not None and entry.target is not None and entry.target.kind == "ScaledJob":
+                # One message. A pod takes work only once the kubelet has seen it run, up to a relist later.
+                waiting = (entry.worker.wait_per_message + simulation.spec.kubelet.pleg_relist) / SECOND
+                self.tasks[str(entry.target)] = Task(run=fixed(entry.worker.cpu_per_message + waiting))
         for each in simulation.spec.workloads.tasks:
             self.tasks[str(each.target)] = Task(
                 run=run_delay(each.run_time), cpu=each.cpu, memory=each.memory, wait=each.wait
@@ -151,7 +156,7 @@ def _pod_spec(manifest: Mapping[str, Any]) -> Mapping[str, Any] | None:
     spec = manifest.get("spec")
     if not isinstance(spec, Mapping):
         return None
-    inner = (spec.get("jobTemplate") or {}).get("spec") or spec
+    inner = (spec.get("jobTemplate") or {}).get("spec") or spec.get("jobTargetRef") or spec
     template = inner.get("template")
     if isinstance(template, Mapping):
         found = template.get("spec")

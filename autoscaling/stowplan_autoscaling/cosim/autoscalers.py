@@ -12,7 +12,7 @@ from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.hpa.batch import asks_only_resources
 from stowplan_autoscaling.hpa.defaults import default_hpa
 from stowplan_autoscaling.hpa.loop import SCALABLE
-from stowplan_autoscaling.hpa.metrics import MetricsError, PodMetric
+from stowplan_autoscaling.hpa.metrics import PodMetric
 from stowplan_autoscaling.hpa.objects import (
     ABLE_TO_SCALE,
     SCALING_ACTIVE,

@@ -36,7 +36,7 @@ _TIMES: Final = ("created", "scheduled", "started", "ready_since")
 
 
 def create_objects(world: World, *, only: Collection[str] = (), without: Collection[str] = ()) -> None:
-    """Create all but ScaledObjects, of some kinds or without some kinds, and the namespaces that they need.
+    """Create all but KEDA's objects, of some kinds or without some kinds, and the namespaces that they need.
 
     What the API server refuses is an event, as it is a message for `kubectl apply`.
     """
@@ -46,7 +46,8 @@ def create_objects(world: World, *, only: Collection[str] = (), without: Collect
     chosen = [
         manifest
         for manifest in sorted(world.simulation.objects, key=_order)
-        if manifest.kind not in {*STORAGE_KINDS, "ScaledObject", *without} and (not only or manifest.kind in only)
+        if manifest.kind not in {*STORAGE_KINDS, "ScaledObject", "ScaledJob", *without}
+        and (not only or manifest.kind in only)
         if not world.simulation.is_machine(manifest)
     ]
     objects = _in_the_past([_object(manifest) for manifest in chosen], world.kernel.now)

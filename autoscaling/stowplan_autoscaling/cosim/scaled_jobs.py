@@ -38,7 +38,9 @@ class ScaledJobLoop:
         self._scaled, job = scaled_job_of(manifest)
         self._triggers = self._scaled.triggers()
         uid = self._scaled.metadata.uid or manifest.described
-        owner = OwnerReference(api_version=manifest.api_version, kind=KIND, name=manifest.name, uid=uid, controller=True)
+        owner = OwnerReference(
+            api_version=manifest.api_version, kind=KIND, name=manifest.name, uid=uid, controller=True
+        )
         meta = replace(job.metadata, name="", generate_name=f"{manifest.name}-", owner_references=(owner,))
         self._job = replace(job, metadata=meta)
         self._running: dict[str, str] = {}

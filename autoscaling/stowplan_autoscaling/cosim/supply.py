@@ -77,6 +77,7 @@ def make_loop(
             world.simulation.pools,
             autoscaling_options(spec.cluster_autoscaler),
             stores,
+            start=world.start,
             has_handler=spec.cluster_autoscaler.termination_handler,
             log=journal,
             rng=world.streams.generator("supply/expander"),

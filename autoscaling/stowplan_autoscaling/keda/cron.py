@@ -31,7 +31,9 @@ class Window:
 
 def label_of(metadata: Mapping[str, str]) -> str:
     """What the scaler calls its metric."""
-    return f"cron-{metadata['timezone']}-{metadata['start'].translate(_IN_NAMES)}-{metadata['end'].translate(_IN_NAMES)}"
+    return (
+        f"cron-{metadata['timezone']}-{metadata['start'].translate(_IN_NAMES)}-{metadata['end'].translate(_IN_NAMES)}"
+    )
 
 
 def window_of(metadata: Mapping[str, str], path: str) -> Window:

@@ -33,6 +33,7 @@ MORE_KINDS: Final[Mapping[str, tuple[str, ...]]] = {
     "ResourceQuota": ("v1",),
     "LimitRange": ("v1",),
     "ScaledObject": ("keda.sh/v1alpha1",),
+    "ScaledJob": ("keda.sh/v1alpha1",),
     ROLLOUT: (ROLLOUT_VERSION,),
 }
 """Kinds of a simulation beside those of a scheduler, with their versions. All have a namespace."""

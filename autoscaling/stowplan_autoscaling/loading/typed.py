@@ -42,8 +42,8 @@ TYPES: Final[Mapping[str, type[Any]]] = {
 }
 """The types of the virtual cluster. Kinds that it does not change have the scheduler's (`inputs.decode.KINDS`)."""
 
-OWN_READERS: Final = ("HorizontalPodAutoscaler", "ScaledObject")
-"""Kinds that `checks.autoscalers.autoscaler_of` and `scaled_object_of` read."""
+OWN_READERS: Final = ("HorizontalPodAutoscaler", "ScaledObject", "ScaledJob")
+"""Kinds that `autoscaler_of`, `scaled_object_of` and `scaled_job_of` read."""
 
 _WITH_STATUS: Final = ("Node", "Pod")
 _REMEMBERED: Final = {"Job": ("succeeded", "failed", "completedIndexes", "failedIndexes"), "CronJob": ("active",)}

@@ -63,8 +63,8 @@ class SimulationSpec(GrownPart):
     )
     settle: Duration = option(
         "0s",
-        "Time before the start in which the workloads come up, without demand, without autoscalers, and without being "
-        "recorded. 0s: the run begins with their creation.",
+        "Time before the start in which the workloads come up, without demand and without being recorded. Pods get "
+        "nodes, but no autoscaler rescales a workload or removes a node. 0s: the run begins with their creation.",
     )
     cluster: ClusterSpec = option({}, "Nodes, and objects that are there. Not needed where all nodes come from pools.")
     instance_types: Annotated[tuple[InstanceType, ...], FromList] = parts(

@@ -5,15 +5,11 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
+from stowplan_autoscaling.inputs.annotations import is_in_snapshots
 from stowplan_autoscaling.loading.autoscaler_flags import autoscaler_arguments, is_autoscaler_image
 
 Object = dict[str, Any]
 
-_KEPT_ANNOTATION: Final = re.compile(
-    r"([a-z0-9-]+\.)*(kubernetes\.io|k8s\.io|x-k8s\.io|karpenter\.sh|karpenter\.k8s\.aws|keda\.sh|stowplan\.io)/.*"
-    r"|rollout\.argoproj\.io/.*|helm\.sh/hook"
-)
-_FREE_TEXT_ANNOTATION: Final = re.compile(r"last-applied|change-cause|description|ingress|load-balancer|snippet")
 _SECRET_KEY: Final = re.compile(r"password|secret|token|credential|key$|connection|header|auth|dsn", re.IGNORECASE)
 _URL: Final = re.compile(r"([a-z][a-z0-9+.-]*://)(?:.*@)?([^?\s]*).*", re.IGNORECASE | re.DOTALL)
 
@@ -63,11 +59,7 @@ def _metadata(value: Object) -> None:
         return
     meta.pop("managedFields", None)
     annotations = meta.pop("annotations", None) or {}
-    kept = {
-        key: text
-        for key, text in annotations.items()
-        if _KEPT_ANNOTATION.fullmatch(key) and not _FREE_TEXT_ANNOTATION.search(key)
-    }
+    kept = {key: text for key, text in annotations.items() if is_in_snapshots(key)}
     if kept:
         meta["annotations"] = kept
 

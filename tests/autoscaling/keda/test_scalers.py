@@ -80,7 +80,11 @@ def test_cron_spans_midnight_in_its_time_zone(time, value):
         ("rabbitmq", {}, ("s0-rabbitmq-q", 20, 0)),
         ("cron", {}, ("s0-cron-Europe-Berlin-022xxx-06xxx", 1, 0)),
         ("azure-servicebus", {}, ("s0-azure-servicebus", 5, 0)),
-        ("aws-cloudwatch", {"targetMetricValue": "2.5", "activationTargetMetricValue": "1"}, ("s0-aws-cloudwatch", 2.5, 1)),
+        (
+            "aws-cloudwatch",
+            {"targetMetricValue": "2.5", "activationTargetMetricValue": "1"},
+            ("s0-aws-cloudwatch", 2.5, 1),
+        ),
     ],
 )
 def test_name_target_and_activation(kind, metadata, read):

@@ -66,8 +66,8 @@ def test_given_values_win() -> None:
         (
             {"triggers": [{"type": "carrier-pigeon"}]},
             (
-                'spec.triggers[0].type: "carrier-pigeon": must be one of '
-                "aws-sqs-queue, kafka, prometheus, rabbitmq, redis, cpu, memory"
+                'spec.triggers[0].type: "carrier-pigeon": must be a scaler of KEDA with its target in the metadata, '
+                "such as targetValue or threshold"
             ),
         ),
         (
@@ -95,8 +95,11 @@ def test_given_values_win() -> None:
             'spec.triggers[0].metadata.listLength: "0": must be greater than 0',
         ),
         (
-            {"triggers": [{"type": "rabbitmq", "metadata": {"queueName": "q", "value": "5", "mode": "MessageRate"}}]},
-            'spec.triggers[0].metadata.mode: "MessageRate": only QueueLength is modelled',
+            {"triggers": [{"type": "rabbitmq", "metadata": {"queueName": "q", "value": "5", "mode": "Rate"}}]},
+            (
+                'spec.triggers[0].metadata.mode: "Rate": must be one of QueueLength, MessageRate, DeliverGetRate, '
+                "PublishedToDeliveredRatio, ExpectedQueueConsumptionTime"
+            ),
         ),
         (
             {"triggers": [{**KAFKA, "name": "a"}, {**KAFKA, "name": "a"}]},

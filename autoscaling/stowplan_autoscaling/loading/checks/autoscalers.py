@@ -22,8 +22,8 @@ from stowplan_autoscaling.keda import (
     decode_scaled_object,
 )
 from stowplan_autoscaling.keda.objects import PAUSE_REPLICAS
-from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.keda.triggers import KAFKA, Trigger
+from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.scaled_jobs import scaled_job_of
 from stowplan_autoscaling.spec.errors import near
 from stowplan_autoscaling.spec.simulation import SimulationSpec

@@ -87,7 +87,7 @@ def pods_of(objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[
             yield manifest.described, pod_of(manifest.value.get("metadata") or {}, manifest.value.get("spec") or {})
         elif manifest.kind != "DaemonSet":
             spec = manifest.value.get("spec") or {}
-            spec = (spec.get("jobTemplate") or {}).get("spec") or spec
+            spec = (spec.get("jobTemplate") or {}).get("spec") or spec.get("jobTargetRef") or spec
             template = spec.get("template") if isinstance(spec, dict) else None
             if isinstance(template, dict) and isinstance(template.get("spec"), dict):
                 yield manifest.described, pod_of(template.get("metadata") or {}, template["spec"])

@@ -20,13 +20,14 @@ from stowplan_autoscaling.spec.values import format_duration
 from stowplan_scheduler.timestamps import format_time, parse_time
 
 from .applications import check_applications
-from .autoscalers import check_autoscaler, check_scaled_object_of, namesakes, rivals
+from .autoscalers import check_autoscaler, check_scaled_job, check_scaled_object_of, namesakes, rivals, uncapped
 from .faults import check_faults
 from .known import SCALABLE, Known, at_least, unique, within
 from .supply import check_supply
 
 _LATEST: Final = parse_time("2261-01-01T00:00:00Z")
 """The end of a run: more than a year before the last moment that 64 bits hold, since controllers look ahead."""
+_BATCH: Final = ("Job", "CronJob", "ScaledJob")
 _MOST_OFTEN: Final = 10_000_000
 
 
@@ -46,7 +47,7 @@ def check(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:
     unique([goal.metric for goal in spec.goals], "spec.goals", "metric")
     yield from check_supply(spec)
     for index, startup in enumerate(spec.kubelet.startups):
-        known.need(startup.target, (*SCALABLE, "DaemonSet", "Job", "CronJob"), f"spec.kubelet.startups[{index}].target")
+        known.need(startup.target, (*SCALABLE, "DaemonSet", *_BATCH), f"spec.kubelet.startups[{index}].target")
     yield from _check_tasks(spec, objects, known)
     if spec.kubelet.sandbox_max < spec.kubelet.sandbox_min:
         raise FieldError("spec.kubelet.sandboxMax", "must be at least sandboxMin")
@@ -55,6 +56,9 @@ def check(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:
     for manifest in known.autoscalers:
         yield from check_autoscaler(manifest, spec, known)
     yield from check_applications(spec, objects)
+    for manifest in (each for each in objects if each.kind == "ScaledJob"):
+        check_scaled_job(manifest, spec)
+    yield from uncapped(spec, known)
     yield from rivals(known)
     yield from namesakes(spec, known)
 
@@ -104,11 +108,12 @@ def _check_often(period: int, spec: SimulationSpec, field: str, what: str) -> No
 
 def _check_tasks(spec: SimulationSpec, objects: Sequence[Manifest], known: Known) -> Iterator[str]:
     for index, task in enumerate(spec.workloads.tasks):
-        known.need(task.target, ("Job", "CronJob"), f"spec.workloads.tasks[{index}].target")
+        known.need(task.target, _BATCH, f"spec.workloads.tasks[{index}].target")
         _check_run_time(task.run_time, f"spec.workloads.tasks[{index}].runTime")
     said = {str(task.target) for task in spec.workloads.tasks}
+    said |= {str(entry.target) for entry in spec.demand if entry.worker is not None}
     # The Jobs of a CronJob go by its name.
-    jobs = [each for each in objects if each.kind in {"Job", "CronJob"} and owner_of(each) not in said]
+    jobs = [each for each in objects if each.kind in _BATCH and owner_of(each) not in said]
     unsaid = [each.described for each in jobs if each.described not in said]
     if unsaid:
         yield f"{some_of(unsaid)}: spec.workloads.tasks does not say how long its pods run: a minute is assumed"
@@ -154,7 +159,7 @@ def _check_target(entry: Demand, known: Known, field: str) -> None:
         return
     if entry.target is None:
         raise FieldError(f"{field}.target", "must be set")
-    known.need(entry.target, (*SCALABLE, "DaemonSet"), f"{field}.target")
+    known.need(entry.target, (*SCALABLE, "DaemonSet", *(("ScaledJob",) if entry.worker else ())), f"{field}.target")
 
 
 # ---- metrics -------------------------------------------------------------------------------------------------------
@@ -233,7 +238,7 @@ def _check_objectives(spec: SimulationSpec, known: Known) -> None:
     for index, objective in enumerate(spec.slo):
         field = f"spec.slo[{index}]"
         if objective.target is not None:
-            known.need(objective.target, (*SCALABLE, "DaemonSet", "Job", "CronJob"), f"{field}.target")
+            known.need(objective.target, (*SCALABLE, "DaemonSet", *_BATCH), f"{field}.target")
         if not objective.demand:
             continue
         entry = demands.get(objective.demand)

@@ -82,6 +82,8 @@ class StaticAutoscaler:
         self.scale_down = ScaleDown(options, self.table, self._config, self.snapshot, observation)
         self.last_scale_up = self._scale_up_before = now - HOUR
         self.last_scale_down_delete = now - HOUR
+        self.scales_down_from = 0
+        """Before this time it only scales up."""
         self._nodes: list[ObservedNode] = []
         self._ready = 0
         """Nodes that are ready and not cordoned."""
@@ -138,7 +140,7 @@ class StaticAutoscaler:
             result.scale_up = self._scale_up(pods, templates, now, result)
             if result.scale_up.result == SUCCESSFUL:
                 result.scale_down.result = DOWN_IN_COOLDOWN
-        if self.options.scale_down_enabled:
+        if self.options.scale_down_enabled and now >= self.scales_down_from:
             waiting = result.scale_up.result == UP_IN_COOLDOWN
             cooldown = waiting or self._in_cooldown(now)
             as_observed = as_observed and not result.scale_up.plan

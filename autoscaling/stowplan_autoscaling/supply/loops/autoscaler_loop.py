@@ -91,6 +91,7 @@ class AutoscalerLoop:
         stores: Stores,
         *,
         has_handler: bool,
+        start: int = 0,
         log: SupplyLog,
         rng: Generator,
         local_volumes: Callable[[ClusterPod], tuple[str, ...]],
@@ -112,6 +113,8 @@ class AutoscalerLoop:
         groups = [node_group_of(pool) for pool in pools]
         context = ExpanderContext(pod_prices=pod_prices_of(pools), priorities=priorities_of(pools), rng=rng)
         self.autoscaler = StaticAutoscaler(options, groups, self._observation, now=kernel.now, expander_context=context)
+        # While the cluster settles, pods get nodes but no node is taken away.
+        self.autoscaler.scales_down_from = start
         self.result: LoopResult | None = None
         self._numbers: dict[str, int] = {}
         self._unschedulable_since: dict[str, int] = {}

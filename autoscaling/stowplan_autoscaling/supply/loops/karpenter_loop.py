@@ -85,6 +85,8 @@ class KarpenterLoop:
         attach_limits: Callable[[str, str], Limits] | None = None,
     ) -> None:
         self._kernel = kernel
+        self._begins = start
+        """Before this the cluster settles: pods get nodes, but no node is taken away."""
         self._server = server
         self._informers = informers
         self._provider = provider
@@ -129,7 +131,7 @@ class KarpenterLoop:
                 remove_taint(self._server, machine.node, DISRUPTED.key)
                 self._claims.mark_drifted(machine.node)
         self._drift.start()
-        self._kernel.at(self._kernel.now, self._disrupt)
+        self._kernel.at(max(self._kernel.now, self._begins), self._disrupt)
 
     # ---- what it sees ------------------------------------------------------------------------
 
@@ -191,7 +193,7 @@ class KarpenterLoop:
         claim = self._claims.make(machine, pool)
         end = expires_at(claim)
         if end is not None:
-            self._kernel.at(end, lambda: self._expire(machine.node, claim.provider_id))
+            self._kernel.at(max(end, self._begins), lambda: self._expire(machine.node, claim.provider_id))
         if machine.registered is None:
             self._kernel.at(self._kernel.now + REGISTRATION_LIMIT, lambda: self._check_registration(machine))
 
