@@ -84,8 +84,9 @@ spec:
                 type: string
                 format: date-time
               settle:
-                description: 'Time before the start in which the workloads come up, without demand, without autoscalers, and
-                  without being recorded. 0s: the run begins with their creation. Default: 0s.'
+                description: 'Time before the start in which the workloads come up, without demand and without being recorded.
+                  Pods get nodes, but no autoscaler rescales a workload or removes a node. 0s: the run begins with their creation.
+                  Default: 0s.'
                 type: string
                 maxLength: 64
                 pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -2569,7 +2570,7 @@ spec:
                           - External
                         name:
                           description: 'Name of the metric, as HPAs give it. For a trigger of KEDA: its name, or that of its
-                            external metric (s0-kafka-orders).'
+                            external metric (s0-kafka-orders; s0-TYPE for scalers that are not modelled one by one).'
                           type: string
                           maxLength: 253
                           minLength: 1

@@ -171,8 +171,12 @@ def test_a_metric_is_as_old_as_its_scrape_whatever_the_api_stamps_on_it(tmp_path
 
 
 def test_a_trigger_without_a_name_says_why_it_has_no_value(tmp_path: Path) -> None:
-    document = quiet(scaled_object())
+    """By default, KEDA takes an empty result as 0."""
+    scaled = scaled_object()
+    document = quiet(scaled)
     document["spec"]["metrics"]["sources"][1]["window"] = "30s"
+    assert not play(tmp_path, document).times("KEDAScalerFailed")
+    scaled["spec"]["triggers"][0]["metadata"]["ignoreNullValues"] = "false"
     first = next(each for each in play(tmp_path, document).sink.events if "ScalerFailed" in each.reason)
     assert "no metrics returned" in first.message
 
