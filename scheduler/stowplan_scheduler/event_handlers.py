@@ -163,7 +163,7 @@ class EventHandlers:
         if gone is not None:
             self._wake(Action.DELETE, gone, None, now)
 
-    def _wake(self, action: Action, old: object, new: object, now: int) -> None:
+    def _wake(self, action: Action, old: Any, new: Any, now: int) -> None:
         kind = kind_of(type(old or new))
         if kind is not None and kind.resource is not None:
             self._queue.move_all_to_active_or_backoff(ClusterEvent(kind.resource, action), old, new, now)

@@ -240,7 +240,7 @@ def generate(mode, seed, number):
     steps = [
         {"at": 0.1 + n * 0.37, "op": "create", "kind": "Pod", "object": made.pod()} for n in range(made.r.randint(1, 4))
     ]
-    steps += [{"at": 3.2 + n * 1.3, **step} for n in range(8) if (step := made.change())]
+    steps += [{"at": 3.25 + n * 1.3, **step} for n in range(8) if (step := made.change())]
     return {**scenario, "config": config, "steps": steps, "until": 18}
 
 

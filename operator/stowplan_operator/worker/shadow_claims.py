@@ -69,8 +69,9 @@ class EarlierClaims:
         try:
             yield
         finally:
-            for item in filter(None, present):
-                stores.put(item)
+            for item in present:
+                if item is not None:
+                    stores.put(item)
 
     def _is_delayed(self, item: PersistentVolume | PersistentVolumeClaim) -> bool:
         found = self._stores.of(StorageClass).get(item.class_name)

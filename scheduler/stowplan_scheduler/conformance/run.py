@@ -137,16 +137,18 @@ class _Run:
         if self.scheduler.has_work():
             half = self.cycle // 2
             coming.append((((self.now - half) // self.cycle + 1) * self.cycle + half, 3, "cycle"))
+        check = self.scheduler.attempts.next_timer()
+        if check is not None:
+            # A pod's claims are checked whole seconds after its cycle, so just when a cycle may start.
+            coming.append((check, 4, "timer"))
         at, _, what = min(coming)
         return at, what
 
     def _next_tick(self) -> int:
-        """The next whole second at which a flush of the queue may move a pod, or the next check of a pod's claims."""
+        """The next whole second at which a flush of the queue may move a pod."""
         following = (self.now // SECOND + 1) * SECOND
         due = self.scheduler.queue.next_timer(self.now)
-        flush = self.until + 1 if due is None else max(following, -(-due // SECOND) * SECOND)
-        check = self.scheduler.attempts.next_timer()
-        return flush if check is None else min(flush, check)
+        return self.until + 1 if due is None else max(following, -(-due // SECOND) * SECOND)
 
     def _fire_timers(self) -> None:
         self._settle(self.scheduler.receive(TimerFired(), self.now))

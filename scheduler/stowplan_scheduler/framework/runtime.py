@@ -179,8 +179,8 @@ class Profile:
                 state.not_asked = _names_after(self.pre_filters, plugin)
                 return PreFilterOutcome(_empty_set(restricting), names, frozenset(restricting))
         for plugin in plan.cluster_pre_filters:
-            if plugin not in self.pre_filters and (result := plugin.pre_filter(pod, cluster)).status.is_success:
-                state.filters[plugin.name] = result.state
+            if plugin not in self.pre_filters and (alone := plugin.pre_filter(pod, cluster)).status.is_success:
+                state.filters[plugin.name] = alone.state
         return PreFilterOutcome(rejected or SUCCESS, names, frozenset(restricting))
 
     def _ask_cluster_rules(self, pod: PodInfo, plan: Plan, state: CycleState, cluster: Cluster) -> bool:

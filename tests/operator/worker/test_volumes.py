@@ -137,7 +137,9 @@ def test_the_wait_ends_after_the_timeout_and_the_next_attempt_keeps_the_selected
     desk.see(node("n2", "b", "8"))
     assert run(desk, 599) == []
     assert failures(run(desk, 1)) == [f"{FAILED}binding volumes: context deadline exceeded"]
-    assert of(PatchStorage, run(desk, 5)) == []
+    again = the(PatchStorage, run(desk, 5))
+    assert again.changed.metadata.annotations == SELECTED
+    desk.answer(again, 200)
     desk.see(typed(volume("pv", "a", of="data")))
     desk.see(typed(claim(volume="pv", annotations=SELECTED)))
     assert the(BindPod, run(desk, 1)).node == "n1"

@@ -91,7 +91,7 @@ class _Offers(Generic[T]):
     def first(self, labels: Mapping[str, str], taken: Container[str] = ()) -> T | None:
         """The best one that a node with these labels can reach."""
         best = len(self._offers)
-        lists = (by_value.get(labels[key], ()) for key, by_value in self._by_label.items() if key in labels)
+        lists: list[list[int]] = [found.get(labels[key], []) for key, found in self._by_label.items() if key in labels]
         for ranks in (self._anywhere, *lists):
             for rank in ranks:
                 item, terms = self._offers[rank]

@@ -39,9 +39,9 @@ class Reservation(Preparation):
         """Each claim with its volume as stored and as it is to be."""
         self._provisioned = {claim.key: (claims[claim.key], _for(claim, node_name)) for claim, _ in choice.provisioned}
         """Claims as stored and as they are to be."""
-        # A pod that shares a claim with one that is being bound writes again: the first write may yet fail.
-        self._volumes = tuple(new for _, stored, new in self._matched if new is not stored)
-        self._claims = tuple(new for stored, new in self._provisioned.values() if new is not stored)
+        # As upstream, what needs no change is written too: that fails if it is no longer as it was seen.
+        self._volumes = tuple(new for _, _, new in self._matched)
+        self._claims = tuple(new for _, new in self._provisioned.values())
         for volume in self._volumes:
             stores.storage.assume(volume)
         for claim in self._claims:
