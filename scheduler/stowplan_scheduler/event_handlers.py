@@ -164,7 +164,8 @@ class EventHandlers:
             self._wake(Action.DELETE, gone, None, now)
 
     def _wake(self, action: Action, old: Any, new: Any, now: int) -> None:
-        kind = kind_of(type(old or new))
+        cls: type = type(old or new)
+        kind = kind_of(cls)
         if kind is not None and kind.resource is not None:
             self._queue.move_all_to_active_or_backoff(ClusterEvent(kind.resource, action), old, new, now)
 
