@@ -45,6 +45,7 @@ from stowplan_scheduler.config import (
 
 from .autoscaler_groups import with_node_groups
 from .checks import references, totals
+from .checks.annotations import ignored_annotations
 from .loads import Clock, Load, job_of
 from .manifests import Files, Manifest, Manifests
 from .node_groups import nodes_of
@@ -287,6 +288,7 @@ def _loaded(
             typed_object(manifests.check(job_of(entry), f"spec.demand[{index}].jobs.template"))
     warnings.extend(supply.warnings)
     warnings.extend(hidden_kills(spec, manifests.objects))
+    warnings.extend(ignored_annotations(spec, manifests.objects))
     warnings.extend(unusable_pools(pools, manifests.objects, spec.demand))
     if spec.supply.cluster_autoscaler is not None:
         warnings.extend(groups_over_zones(pools, manifests.objects, spec.demand))

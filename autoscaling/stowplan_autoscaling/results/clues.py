@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from .records import EventRecord, SupplyRecord
@@ -29,6 +29,8 @@ class Clues:
         """By object ("Pod shop/web-1"): its last Warning event. BackOff is left out: it only follows the real one."""
         self.drained_for: dict[str, str] = {}
         """By node: why it was drained last, as a cause of no-ready-pod."""
+        self.on_oom_kill: Callable[[str], None] = lambda _: None
+        """Told the key of the pod, at the moment of the kill: its status says so only later, or never."""
         self._failures: dict[str, list[tuple[float, float, float]]] = defaultdict(list)
         """By workload: (begin, end, failed requests) of the sampling periods in which any failed."""
 
@@ -36,6 +38,8 @@ class Clues:
         """An event of type Warning."""
         if event.reason != "BackOff":
             self.warnings[event.object] = event
+        if event.reason == "OOMKilling":
+            self.on_oom_kill(event.object.removeprefix("Pod "))
 
     def take_supply(self, row: SupplyRecord) -> None:
         """A decision of the node autoscaler; one to remove a node ends with the node's name."""

@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from stowplan_autoscaling.one_line import one_line
+
 from .application import BadInput, Failure
 from .documents import print_yaml
 from .options import duration as duration_option
@@ -170,7 +172,7 @@ def simulate(
         result = _simulated(data, configurations, options, data.warnings, wanted, third_party, report)
     if not quiet:
         for warning in data.warnings:
-            click.echo(f"stowplan: warning: {warning}", err=True)
+            click.echo(f"stowplan: warning: {one_line(warning)}", err=True)
     _show(result, output, timing=timing)
 
 

@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING, Protocol
 
 import click
 
+from stowplan_autoscaling.one_line import one_line
+
 from .application import BadInput, Failure, reader_may_leave
 from .documents import print_document
 from .options import check_parquet
@@ -73,7 +75,7 @@ def run_simulation(arguments: RunArguments) -> int:
     loaded = _load(arguments)
     if not arguments.quiet:
         for warning in loaded.warnings:
-            click.echo(f"stowplan: warning: {warning}", err=True)
+            click.echo(f"stowplan: warning: {one_line(warning)}", err=True)
     folder = _folder(arguments)
     # From here on objects live as long as the program.
     relax_collector()

@@ -32,6 +32,7 @@ def one_by_one(rows: list[Row]) -> str:
     writer = csv.writer(found, lineterminator="\n")
     for row in rows:
         cells = [part for value in row for part in (value if isinstance(value, Waiting) else (value,))]
+        cells = [f"'{cell}" if isinstance(cell, str) and cell.startswith(("-", "\r")) else cell for cell in cells]
         writer.writerow([shown([cell])[0] if isinstance(cell, float) else cell for cell in cells])
     return found.getvalue()
 
@@ -54,6 +55,15 @@ SYNCS = st.builds(
 def test_numbers_are_shown_to_the_sixth_place_and_whole_ones_without_a_point() -> None:
     cells = [0.1 + 0.2, 2.9999999999, -0.0, 1e16, 1e-6, 1e-9, 1234.5, 7.0]
     assert [str(cell) for cell in shown(cells)] == ["0.3", "3", "0", "10000000000000000", "1e-06", "0", "1234.5", "7"]
+
+
+def test_a_text_is_never_a_formula_and_a_negative_number_stays_a_number():
+    rows = [
+        AutoscalerSample(-1.5, text, 0, 0, 0, "a=b", None, None, None, "") for text in ("=SUM(1)", "+1", "@a", "\tb")
+    ]
+    cells = list(csv.reader(io.StringIO(lines_of(rows).decode())))
+    assert [row[1] for row in cells] == ["'=SUM(1)", "'+1", "'@a", "'\tb"]
+    assert {(row[0], row[5]) for row in cells} == {("-1.5", "a=b")}
 
 
 @given(st.lists(SYNCS, min_size=1, max_size=8))

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any, Final
 
-from stowplan_autoscaling.cosim.pods import DONE, PENDING, READY, SCALED_KINDS, STARTING, PodLife, Workload
+from stowplan_autoscaling.cosim.pods import PENDING, READY, SCALED_KINDS, STARTING, TERMINATING, PodLife, Workload
 from stowplan_autoscaling.results.outages import Outage
 from stowplan_autoscaling.results.supply_findings import STUCK
 from stowplan_scheduler.objects import key_of
@@ -42,6 +42,10 @@ class Availability:
         self._counts: dict[Workload, int] = defaultdict(int)
         self._open: dict[Workload, Outage] = {}
         self._has_started = False
+        self.cold_starts: dict[str, list[Outage]] = defaultdict(list)
+        self.ready_too_early: dict[str, list[tuple[float, float]]] = defaultdict(list)
+        """By workload: the times in which a pod was Ready and did not answer yet, in order and disjoint."""
+        self._clues.on_oom_kill = self._killed
         book.listeners.append(self._pod_changed)
         faults.listen(self._node_heard)
         world.server.observe(self._observe, "Node", *SCALED_KINDS)
@@ -82,15 +86,28 @@ class Availability:
             )
             if answers > self._world.kernel.now:
                 self._world.kernel.later(answers, lambda: self._pod_changed(life))
+                self._note_early(workload, self._world.since_start(answers))
             else:
                 serving[life] = None
                 self._count(workload, life, 1)
 
+    def _note_early(self, workload: Workload, until: float) -> None:
+        times, begin = self.ready_too_early[workload.name], self._world.seconds
+        if times and times[-1][1] >= begin:
+            begin, before = times.pop()
+            until = max(until, before)
+        times.append((begin, until))
+
+    def _killed(self, key: str) -> None:
+        """It serves again when its status shows the restart."""
+        life = self._book.lives.get(key)
+        if life is not None and life.workload is not None and life in self._serving[life.node]:
+            del self._serving[life.node][life]
+            self._count(life.workload, life, -1)
+
     def _node_heard(self, node: str, is_alive: bool) -> None:
-        if is_alive:
-            for life in [each for each in self._book.lives.values() if each.node == node]:
-                self._pod_changed(life)
-        else:
+        """Pods of a node that is back count again when they have restarted."""
+        if not is_alive:
             self._node_lost(node)
 
     def _node_lost(self, node: str) -> None:
@@ -122,6 +139,8 @@ class Availability:
             outage = Outage(begin=seconds, replicas=workload.replicas or 0, is_cold_start=life is None)
             outage.cause, outage.detail = ("not-started", "") if life is None else self._why_lost(life)
             self._open[workload] = outage
+            if life is None:
+                self.cold_starts[workload.name].append(outage)
             self._world.recorder.outage(workload.name, outage)
         elif outage is not None and not is_down:
             del self._open[workload]
@@ -133,18 +152,18 @@ class Availability:
 
     def _why_lost(self, life: PodLife) -> tuple[str, str]:
         """The cause and its detail, at the moment at which the pod stops serving."""
-        provider, node = self._provider, life.node
+        provider, node, is_gone = self._provider, life.node, life.key not in self._book.lives
         if provider is not None and node in provider.left_behind:
             return "spot-interruption", ""
         if not self._faults.is_alive(node) or life.end == "NodeLost":
             return "node-lost", ""
         if life.end == "Preempted":
             return "preemption", ""
-        if life.state == READY or (life.end and (life.was_deleted or life.key not in self._book.lives)):
+        if self._world.server.find("Node", node) is None or (life.end and (life.was_deleted or is_gone)):
             return self._clues.drained_for.get(node, "node-lost"), ""
         if life.end:
             return "node-pressure", ""
-        if life.state != STARTING and (life.state != DONE or life.key not in self._book.lives):
+        if life.state == TERMINATING or is_gone:
             return "rollout", ""
         return self._why_not_ready(life)
 

@@ -55,6 +55,11 @@ class Blocker(NamedTuple):
     is_passing: bool = False
 
 
+WELL_USED: Final = Blocker("", "")
+"""The node is above the utilization threshold, and too full for a higher threshold to be good advice."""
+_WELL_USED: Final = 0.65
+
+
 class Rules(Protocol):
     """The rules of one node autoscaler at one moment."""
 
@@ -178,7 +183,7 @@ class AutoscalerRules:
         )
         threshold = self._config.utilization_threshold(group, gpu=gpu_resource(what_if.nodes[name]) is not None)
         if used is not None and used > threshold:
-            yield Blocker("utilization-threshold", pool, f"{threshold:g}")
+            yield WELL_USED if used > _WELL_USED else Blocker("utilization-threshold", pool, f"{threshold:g}")
         yield from self._timer(name, pool)
 
     def _of_pod(self, pod: PodInfo) -> Iterator[Blocker]:

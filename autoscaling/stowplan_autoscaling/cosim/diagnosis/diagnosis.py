@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.results.findings import finding
-from stowplan_autoscaling.results.report import Finding, FindingCost, RunReport
+from stowplan_autoscaling.results.report import Finding, FindingCost, RunReport, WorkloadReport
 from stowplan_autoscaling.supply.loops.autoscaler_loop import AutoscalerLoop
 from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
 
@@ -110,6 +110,16 @@ class Diagnosis:
                 continue
             rest = failed[name] - sum(each.cost.unserved for each in found if name in each.objects)
             if rest > failed[name] / 2:
-                cause = "throttled" if workload.throttled_core_seconds else "overloaded"
+                cause = self._why_failed(workload, rest, report.reached)
                 share = failed[name] / max(offered[name], failed[name])
                 yield finding("requests-failed", [name], FindingCost(unserved=rest), cause=cause, share=share)
+
+    def _why_failed(self, workload: WorkloadReport, requests: float, until: float) -> str:
+        availability, clues, name = self._assembly.availability, self._world.recorder.clues, workload.workload
+        cold = [(each.begin, each.begin + each.seconds(until)) for each in availability.cold_starts[name]]
+        for cause, times in (("cold-start", cold), ("no-readiness-probe", availability.ready_too_early[name])):
+            if (clues.failed(name, times) or 0.0) > requests / 2:
+                return cause
+        if workload.oom_kills:
+            return "oom"
+        return "throttled" if workload.throttled_core_seconds else "overloaded"

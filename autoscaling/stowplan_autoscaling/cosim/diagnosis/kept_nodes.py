@@ -20,7 +20,7 @@ from stowplan_autoscaling.results.report import Finding, FindingCost
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.supply.pools import node_of
 
-from .blockers import Blocker, Rules
+from .blockers import WELL_USED, Blocker, Rules
 from .soft_rules import hardened
 from .what_if import WhatIf, empty_node, fullness
 
@@ -115,6 +115,7 @@ class _Round:
     def savings(self) -> Iterator[tuple[str, float, list[Blocker]]]:
         """Each node that could go or be cheaper: what that would save per hour, and what prevents it."""
         blocked = {name: self._blockers(machine) for name, machine in self._machines.items()}
+        blocked = {name: found for name, found in blocked.items() if WELL_USED not in found}
         failures: Counter[frozenset[str]] = Counter()
         staying = []
         for name in sorted(blocked, key=lambda name: self._turn(name, blocked[name])):
@@ -147,9 +148,10 @@ class _Round:
         return [each for each in found if each.cause not in _TIMERS] or found
 
     def _turn(self, name: str, blockers: Sequence[Blocker]) -> tuple[object, ...]:
-        causes = {each.cause for each in blockers if not each.is_passing}
+        """Nodes that are leaving, then those that only wait, then the others by how much keeps them."""
+        causes = {each.cause for each in blockers if not each.is_passing} - _TIMERS
         is_staying = not self._machines[name].is_leaving
-        return is_staying, "utilization-threshold" in causes, len(causes), self._fullness[name], name
+        return is_staying, "utilization-threshold" in causes, len(causes), not blockers, self._fullness[name], name
 
     def _may_fit(self, name: str) -> bool:
         """Whether the other nodes together have the CPU and the memory."""

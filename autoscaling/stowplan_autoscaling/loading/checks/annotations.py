@@ -39,7 +39,7 @@ _OF_PODS: Final = (
     "controller.kubernetes.io/pod-deletion-cost",
 )
 _HEEDED: Final = (*_OF_PODS, SCALE_DOWN_DISABLED_KEY)
-_SIMILAR: Final = 0.85
+_SIMILAR: Final = 0.75
 
 
 def ignored_annotations(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:
@@ -69,7 +69,7 @@ def _mistakes(kind: str, value: Mapping[str, Any], spec: SimulationSpec) -> Iter
         for key in (*_part(own, "annotations"), *_part(value, "spec", "jobTemplate", "metadata", "annotations")):
             meant = _RETIRED.get(key) or _meant(key)
             if meant in _OF_PODS and meant not in inner:
-                yield f"annotation {key} has no effect on a {kind}; set {meant} in its pod template's annotations"
+                yield f"annotation {key} has no effect on a {kind}; set {meant} in its pod template"
 
 
 def _of_metadata(metadata: Mapping[str, Any], spec: SimulationSpec, *, is_node: bool) -> Iterator[str]:

@@ -194,6 +194,14 @@ CODES: Final[Mapping[str, Code]] = {
         when="At least 1% of a workload's requests failed, and no other finding accounts for most of them.",
         message="{object} failed {share:percent} of its requests: {cause}",
         causes={
+            "cold-start": Cause(
+                "they arrived before its first pod was serving",
+                "keep one replica running; if this was the start of the run, set spec.settle",
+            ),
+            "no-readiness-probe": Cause(
+                "pods were Ready and got traffic before they could answer", "add a readiness probe"
+            ),
+            "oom": Cause("its containers were OOM-killed", "raise its memory limit and request"),
             "throttled": Cause(
                 "its pods did not get the CPU they needed", "raise its CPU limit or request, or add replicas"
             ),

@@ -1,0 +1,60 @@
+"""Findings in the terminal, and users' text that a terminal would act on."""
+
+from io import StringIO
+
+import msgspec
+import pytest
+import yaml
+from click.testing import CliRunner
+
+from autoscaling.cosim.diagnosis.test_kept_nodes import pdb, web
+from autoscaling.cosim.scenes import deployment, node, play, scene
+from autoscaling.cosim.test_supply import pooled
+from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.report import FindingCost
+from stowplan_operator.cli import cli
+from stowplan_operator.cli.run_tables import print_run
+from support.simulations import write
+
+NASTY = "a\x1b[31mRED\x1b]0;T\x07\x9b"
+
+
+def stowplan(*arguments):
+    return CliRunner().invoke(cli, list(arguments), color=True)
+
+
+def test_findings_are_printed_last_and_the_costliest_first(tmp_path):
+    big = deployment("big", resources={"requests": {"cpu": "99"}})
+    simulation = pooled(web(), pdb(maxUnavailable=0), big, pool={"initial": 3}, duration="3m")
+    text = " ".join(stowplan("simulate", "-f", write(tmp_path, simulation)).stdout.split())
+    places = [text.index(each) for each in ("1. Deployment shop/big had no ready pod", "2. no node pool", "3. 2 nodes")]
+    assert places == sorted(places)
+    assert "costs 292 USD a month [node-kept/pdb] Fix: let the PDB allow one eviction" in text
+
+
+def test_many_findings_of_one_kind_do_not_hide_the_others(tmp_path):
+    kills = [finding("oom-killed", [f"Deployment a/{number}"], kills=1) for number in range(30)]
+    cost = FindingCost(monthly=5, currency="EUR", is_estimate=True)
+    kept = finding("node-kept", ["NodePool a"], cost, cause="when-empty", nodes=1, names="n")
+    report = play(tmp_path, scene(deployment(), duration="1m")).report
+    screen = StringIO()
+    print_run(msgspec.structs.replace(report, findings=("",), finding_details=(kept, *kills)), screen)
+    text = " ".join(screen.getvalue().split())
+    assert "costs 5.00 EUR a month (estimate)" in text
+    assert (text.count("OOM-killed"), text.endswith("28 more; -o json shows them all")) == (2, True)
+
+
+@pytest.mark.parametrize("is_static", [True, False])
+def test_control_characters_in_names_are_shown_and_not_sent(tmp_path, is_static):
+    workload = deployment(resources={"requests": {"cpu": "99"}})
+    workload["metadata"]["name"] = NASTY
+    other = deployment("other")
+    other["spec"]["template"]["spec"]["schedulerName"] = NASTY
+    objects = [node(NASTY), workload, other]
+    if is_static:
+        (tmp_path / "objects.yaml").write_text(yaml.safe_dump_all(objects))
+        result = stowplan("simulate", str(tmp_path / "objects.yaml"))
+    else:
+        result = stowplan("simulate", "-f", write(tmp_path, scene(*objects, duration="1m")))
+    assert "\\x1b[31m" in result.output
+    assert not {"\x1b", "\x07", "\x9b"} & set(result.output)
