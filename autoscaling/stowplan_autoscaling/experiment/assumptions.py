@@ -24,6 +24,11 @@ def assumptions_of(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[s
     spec = plan.first.spec
     if is_estimate:
         yield "Prices are estimates from the built-in catalog; set spec.prices.file to use your own."
+    if frozen := plan.first.frozen:
+        yield (
+            f"{frozen.cpu_share:.1%} of CPU requests and {frozen.memory_share:.1%} of memory requests are frozen: they "
+            "keep their replicas in every run; the warning says why."
+        )
     placeholders = {name for each in plan.loaded.values() for name in placeholders_of(each)}
     if shrunk := _shrunk_without_load(plan, bands, placeholders):
         yield f"No load is modelled for {some_of(shrunk)}, so fewer replicas show no harm; add it to spec.demand."
