@@ -23,6 +23,8 @@ from stowplan_autoscaling.inputs.sources import Format
 from stowplan_autoscaling.loading.load import check_simulation, parse_simulation
 from stowplan_autoscaling.loading.manifests import Files
 from stowplan_autoscaling.loading.pool_loading import pools_of
+from stowplan_autoscaling.loading.pool_types import Catalog, InstanceTypes
+from stowplan_autoscaling.prices import NO_PRICES
 from stowplan_autoscaling.spec.errors import field_error
 from stowplan_operator.resources.node_pool import NodePool, as_simulated
 
@@ -113,8 +115,8 @@ def _check_node_pool(name: str, spec: Mapping[str, Any]) -> None:
         },
     )
     try:
-        # Prices may come with a simulation: any will do.
-        pools_of(parse_simulation(value).spec, {}, lambda *_: 1.0)
+        alone = parse_simulation(value).spec
+        pools_of(alone, InstanceTypes(alone, Catalog(), NO_PRICES, ()))
     except FieldError as error:
         raise FieldError(_of_node_pool(error.field), error.message) from None
 
