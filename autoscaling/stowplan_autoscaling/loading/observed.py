@@ -12,9 +12,11 @@ from stowplan_scheduler.quantity import NANOS, parse_quantity
 from .applying import amounts_of
 from .checks.known import SCALABLE
 from .manifests import Manifest
+from .mutations import Mutation
 from .owners import Owners, at, entries, target_of, template_of
 from .rebuilding import replicas_of
 
+_MOST_CONTAINERS: Final = 33
 _LARGEST: Final = {"cpu": 10**4, "memory": 2**50}
 """Per pod, in cores and bytes. A status that shows more is a fault of the metrics pipeline."""
 
@@ -26,6 +28,23 @@ class Observed:
     target: Manifest
     replicas: int
     per_pod: Mapping[str, float]
+    containers: Sequence[Mapping[str, Any]] = ()
+    """Those that the figures are about."""
+
+    def _usage(self) -> dict[str, Any]:
+        """Containers share the use by their requests: one alone might exceed its limit with that of the whole pod."""
+        memory = self.per_pod.get("memory", 0)
+        cpu, held = (sum(_request(each, name) for each in self.containers) or 1 for name in ("cpu", "memory"))
+        sidecars = [
+            {
+                "name": each["name"],
+                "share": f"{_request(each, 'cpu') * 1000 // cpu}m",
+                "memory": int(memory * _request(each, "memory") / held),
+            }
+            for each in self.containers[1:_MOST_CONTAINERS]
+        ]
+        main = self.containers[0]["name"] if self.containers else ""
+        return {"memory": round(memory), "container": main, "sidecars": sidecars}
 
     def demand(self) -> Demand:
         """The same as constant demand. CPU spreads over however many pods there are; memory stays per pod."""
@@ -35,14 +54,16 @@ class Observed:
                 "name": "observed",
                 "target": {"kind": target.kind, "namespace": target.namespace, "name": target.name},
                 "series": {"constant": {"value": f"{round(self.per_pod.get('cpu', 0) * self.replicas * 10**6)}u"}},
-                "usage": {"memory": round(self.per_pod.get("memory", 0))},
+                "usage": self._usage(),
             }
         )
         kind = "" if target.kind == "Deployment" else f".{target.kind.lower()}"
         return entry.model_copy(update={"name": f"observed.{target.namespace}.{target.name}{kind}"})
 
 
-def observed_loads(objects: Sequence[Manifest], owners: Owners) -> dict[str, Observed]:
+def observed_loads(
+    objects: Sequence[Manifest], owners: Owners, mutations: Mapping[str, Mutation]
+) -> dict[str, Observed]:
     """By workload, for those whose dumped HPA shows CPU or memory in its status."""
     found = {}
     for hpa in (each for each in objects if each.dumped and each.kind == "HorizontalPodAutoscaler"):
@@ -50,13 +71,22 @@ def observed_loads(objects: Sequence[Manifest], owners: Owners) -> dict[str, Obs
         if target is None or target.kind not in SCALABLE:
             continue
         status = at(hpa.value, "status")
+        spec = at(template_of(target), "spec")
+        containers = entries(
+            mutations[target.described].of(spec) if target.described in mutations else spec, "containers"
+        )
+        measured = {at(each, "containerResource").get("container") for each in entries(status, "currentMetrics")}
+        if len(measured) == 1 and None not in measured:
+            containers = [each for each in containers if each.get("name") in measured]
         try:
-            per_pod = dict(_usage(status, entries(at(template_of(target), "spec"), "containers")))
+            per_pod = dict(_usage(status, containers))
             replicas = int(status.get("currentReplicas") or replicas_of(target))
         except (ValueError, TypeError):
             continue
         if per_pod and replicas > 0:
-            found[target.described] = Observed(target, replicas, per_pod)
+            found[target.described] = Observed(
+                target, replicas, per_pod, [each for each in containers if each.get("name")]
+            )
     return found
 
 

@@ -76,7 +76,7 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
     owners = Owners(live)
     mutations = mutations_of(live, owners)
     driven = {str(entry.target) for entry in spec.demand}
-    observed = {name: each for name, each in observed_loads(live, owners).items() if name not in driven}
+    observed = {name: each for name, each in observed_loads(live, owners, mutations).items() if name not in driven}
     if observed:
         spec = spec.model_copy(update={"demand": (*spec.demand, *(each.demand() for each in observed.values()))})
     dumped = {schedulers.scheduler_name(each) for each in map(template_of, filter(_is_dumped, live)) if each}

@@ -11,7 +11,7 @@ from autoscaling.cosim.scenes import hpa, play
 from stowplan_autoscaling.inputs import InputError, load_cluster
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results import PodRecord
-from support.eks_dump import Dump, autoscaler, eks, stored, template, workload
+from support.eks_dump import PROXY, Dump, autoscaler, eks, stored, template, workload
 from support.simulations import write
 
 PODS = {"web": 5, "checkout": 3, "api": 3, "blind": 2, "mailer": 2, "spark": 2, "llm": 1, "db": 2}
@@ -129,6 +129,16 @@ LEAN = [{"target": {"namespace": "shop", "name": "web"}, "cpu": "400m"}]
 def test_a_workload_keeps_its_load_and_a_candidate_reacts_to_it(tmp_path, candidate, replicas):
     """3.06 cores: at 90% of 500m they need 7 pods, and at 70% of 400m 11."""
     assert play(tmp_path, busy(**candidate), "x").report.workloads[0].replicas.final == replicas
+
+
+def test_the_memory_of_a_sidecar_does_not_kill_the_main_container(tmp_path):
+    dump, web, scaler = Dump(1), workload("Deployment", "web", 1), autoscaler("web", 1, "300m")
+    web["spec"]["template"]["spec"]["containers"][0]["resources"]["limits"] = {"memory": "1Gi"}
+    dump.running(web)[0]["spec"]["containers"].append(PROXY)
+    memory = {"type": "Resource", "resource": {"name": "memory", "current": {"averageValue": "1100Mi"}}}
+    dump.add(scaler)["status"]["currentMetrics"].append(memory)
+    report = play(tmp_path, dump.simulation(duration="2m")).report
+    assert (report.contention.oom_kills, report.workloads[0].cpu_used.final) == (0, pytest.approx(0.3))
 
 
 def test_the_status_of_autoscaling_v1_shows_the_load_too(tmp_path):
