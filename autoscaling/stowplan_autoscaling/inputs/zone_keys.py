@@ -59,7 +59,7 @@ class ZoneKeys:
     def _all(self, expressions: Sequence[_Expression]) -> tuple[_Expression, ...]:
         found: list[_Expression] = []
         for each in expressions:
-            is_in = not isinstance(each, NodeSelectorRequirement) or each.operator == "In"
+            is_in = getattr(each, "operator", "In") == "In"
             zones = self._zones_of(each.key) if is_in else None
             # Azure writes an empty zone for a disk that is in none.
             if (is_in and self._is_own_region(each.key, each.values)) or (zones is not None and each.values == ("",)):
