@@ -86,7 +86,6 @@ class Files:
         """The same reader, for files that do not count for the digest."""
         other = copy(self)
         other.digests = []
-        other.pool_objects = PoolObjects()
         return other
 
     def path(self, name: str) -> str:
@@ -151,6 +150,7 @@ class Manifests:
         """One for the objects of a candidate, which may have the names of these. Its warnings are given here."""
         other = copy(self)
         other._checker, other._seen, other.objects = Collector(), {}, []  # noqa: SLF001 - a copy of itself
+        other.pool_objects = PoolObjects()
         return other
 
     def add_inline(self, values: Iterable[dict[str, Any]], field: str) -> None:

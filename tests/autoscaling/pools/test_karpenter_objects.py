@@ -293,3 +293,10 @@ def test_unknown_fields_are_allowed_only_where_the_cluster_has_them(tmp_path):
         load(tmp_path, pool, candidates=candidates, candidate="x")
     with pytest.raises(InputError, match=r"EC2NodeClass default: spec\.kubelet\.maxpods: unknown field; did you mean"):
         load(tmp_path, pool, node_class(kubelet={"maxpods": 9}))
+
+
+def test_a_candidate_replaces_a_pool_that_is_not_from_a_dump(tmp_path):
+    candidates = [{"name": "x", "objects": [node_pool(needs(TYPE, "In", "c5.large"))]}]
+    loaded = load(tmp_path, node_pool(M5), candidates=candidates, candidate="x")
+    assert names(loaded) == ["c5.large"]
+    assert "change nothing" not in said(loaded)
