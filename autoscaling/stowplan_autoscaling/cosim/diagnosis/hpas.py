@@ -150,4 +150,4 @@ class HpaDiagnosis:
             cause = "start-up"
         low, high = int(self._report.desired.minimum), int(self._report.desired.maximum)
         evidence = {"reversals": history.reversals, "low": low, "high": high, "window": window}
-        return finding("hpa-flapping", self._objects, cause=cause, metric=metric, **evidence)
+        return finding("hpa-flapping", self._objects, FindingCost(), cause=cause, metric=metric, **evidence)

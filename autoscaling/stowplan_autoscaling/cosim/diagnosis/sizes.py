@@ -47,6 +47,6 @@ class Sizes:
         return sorted(found, key=lambda each: (each[1].price, each[0].name))
 
 
-def amounts(quantities: Mapping[str, str]) -> tuple[int, int]:
+def amounts(quantities: Mapping[str, str | int | float]) -> tuple[int, int]:
     """Milli cores and bytes; 0 for what is not given."""
     return milli_value(parse_quantity(quantities.get("cpu", 0))), value(parse_quantity(quantities.get("memory", 0)))

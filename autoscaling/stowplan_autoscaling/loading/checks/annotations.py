@@ -10,7 +10,8 @@ from difflib import get_close_matches
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
-from stowplan_autoscaling.spec.errors import shown, some_of
+from stowplan_autoscaling.inputs.errors import shown
+from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.supply.cluster_autoscaler import pods as autoscaler
 from stowplan_autoscaling.supply.cluster_autoscaler.scale_down.eligibility import SCALE_DOWN_DISABLED_KEY
 from stowplan_autoscaling.supply.karpenter.labels import DO_NOT_DISRUPT
