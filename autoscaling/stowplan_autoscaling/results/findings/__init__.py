@@ -33,7 +33,9 @@ def finding(
         waiting_seconds=rounded(cost.waiting_seconds),
         monthly=round(cost.monthly, 2),
     )
-    return merged([Finding(code=code, cause=cause, objects=tuple(objects), evidence=evidence | numbers, cost=cost)])
+    return merged(
+        [Finding(code=code, cause=cause, objects=tuple(objects), evidence={**evidence, **numbers}, cost=cost)]
+    )
 
 
 def merged(same: Sequence[Finding]) -> Finding:
