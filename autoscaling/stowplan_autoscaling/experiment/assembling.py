@@ -130,7 +130,7 @@ def _aligned(plan: Plan, found: Found) -> Found:
     A workload's share of a mechanism, and a wait for capacity of less than a second, are kept only for a goal.
     """
     kept = {goal.metric for goal in plan.goals if split_metric(goal.metric)[1]}
-    dropped = set()
+    dropped: set[str] = set()
     for measures in found.values():
         for name, value in measures.values.items():
             family, member = split_metric(name)
