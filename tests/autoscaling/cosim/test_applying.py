@@ -181,3 +181,15 @@ def test_pods_that_no_profile_takes_are_never_a_saving(tmp_path):
     ):
         with pytest.raises(InputError, match=message):
             plan_of(write(tmp_path, packed(**candidate)))
+
+
+def test_an_applied_node_pool_replaces_the_one_of_its_name(tmp_path):
+    def pool(cores):
+        template = {"spec": {"requirements": [], "nodeClassRef": {"group": "a.b", "kind": "XNodeClass", "name": "x"}}}
+        spec = {"template": template, "limits": {"cpu": cores}}
+        return {"apiVersion": "karpenter.sh/v1", "kind": "NodePool", "metadata": {"name": "main"}, "spec": spec}
+
+    document = scene(deployment(), pool("8"), candidates=[{"name": "x", "objects": [pool("16")]}])
+    loaded = load_simulation(write(tmp_path, document), candidate="x")
+    assert [str(each.spec.limits["cpu"]) for each in loaded.pools] == ["16"]
+    assert not any("change nothing" in each for each in loaded.warnings)
