@@ -1,17 +1,101 @@
-"""Which workloads of a snapshot are autoscaled, and the recorded custom and external metrics that drive them."""
+"""Which workloads of a snapshot are autoscaled, and the recorded custom and external metrics that drive them.
+
+Only metrics with an AverageValue target are replayed. They are totals that pods share, such as requests or messages. A
+Value target is for something that more pods bring down, such as latency: replayed, it would scale without end.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from typing import Any
 
-from .snapshot import Key, Object, dig, key_of
+from stowplan_autoscaling.inputs.errors import FieldError
+from stowplan_autoscaling.keda import ExternalTrigger, check_scaled_object, decode_scaled_object
+
+from .history import History, Series, Signal, bridged, on_grid
+from .output import Output
+from .snapshot import Key, Object, controller_key, dig, key_of
+
+Recorded = Mapping[tuple[str, str], Mapping[str, Series]]
+"""Series by namespace and autoscaler, and by metric."""
 
 
-def scaled_workloads(objects: Sequence[Object]) -> set[Key]:
-    """The targets of HPAs and ScaledObjects."""
-    return {_target(each) for each in objects if each["kind"] in {"HorizontalPodAutoscaler", "ScaledObject"}}
+def add_metrics(
+    objects: Sequence[Object], entries: Mapping[Key, dict[str, Any]], history: History, out: Output
+) -> set[Key]:
+    """Adds `usage.metrics` to the demand entries. Returns the workloads whose autoscaler has all that it needs."""
+    of_hpas = _by_scaler(history.of(Signal.HPA_METRICS), "horizontalpodautoscaler", "metric_name")
+    of_keda = _by_scaler(history.of(Signal.KEDA_METRICS), "scaledObject", "metric")
+    scaled = set()
+    for scaler in objects:
+        if scaler["kind"] == "ScaledObject":
+            found = _trigger_metrics(scaler, of_keda, of_hpas)
+        elif (
+            scaler["kind"] == "HorizontalPodAutoscaler"
+            and getattr(controller_key(scaler), "kind", "") != "ScaledObject"
+        ):
+            found = _hpa_metrics(scaler, of_hpas)
+        else:
+            continue
+        reference = dig(scaler, "spec", "scaleTargetRef")
+        target = Key.of(dig(reference, "kind") or "Deployment", key_of(scaler).namespace, dig(reference, "name") or "")
+        if found is None or target not in entries:
+            continue
+        scaled.add(target)
+        if found:
+            entry, times, at = entries[target], history.times, history.run_times
+            entry["usage"]["metrics"] = [
+                {
+                    "name": name,
+                    "series": out.series(
+                        f"metrics/{out.name(entry['name'], name)}", at, bridged(on_grid([series], times), times, at)
+                    ),
+                }
+                for name, series in found.items()
+            ]
+            out.warn(
+                "history: custom and external metrics of {} are replayed as recorded: a queue does not get shorter "
+                "with more replicas, or longer with fewer",
+                target,
+            )
+    return scaled
 
 
-def _target(scaler: Object) -> Key:
-    reference = dig(scaler, "spec", "scaleTargetRef")
-    return Key.of(dig(reference, "kind") or "Deployment", key_of(scaler).namespace, dig(reference, "name") or "")
+def _by_scaler(found: Sequence[Series], scaler: str, metric: str) -> Recorded:
+    groups: dict[tuple[str, str], dict[str, Series]] = defaultdict(dict)
+    for series in found:
+        groups[series.label("namespace"), series.label(scaler)][series.label(metric)] = series
+    return dict(groups)
+
+
+def _hpa_metrics(hpa: Object, of_hpas: Recorded) -> dict[str, Series] | None:
+    """None if one of them cannot be replayed."""
+    recorded, found = of_hpas.get(key_of(hpa)[1:], {}), {}
+    for metric in dig(hpa, "spec", "metrics") or ():
+        source = dig(metric, "pods") or dig(metric, "object") or dig(metric, "external")
+        if source:
+            name = dig(source, "metric", "name")
+            # Two of one name differ by their selectors, which are not recorded.
+            if name in found or name not in recorded or dig(source, "target", "type") != "AverageValue":
+                return None
+            found[name] = recorded[name]
+    return found
+
+
+def _trigger_metrics(value: Object, of_keda: Recorded, of_hpas: Recorded) -> dict[str, Series] | None:
+    """KEDA's own series come first: its HPA measures nothing while the workload is at zero."""
+    try:
+        scaled = decode_scaled_object(value)
+        triggers = [each for each in check_scaled_object(scaled) if isinstance(each, ExternalTrigger)]
+    except FieldError:
+        return None
+    _, namespace, name = key_of(value)
+    recorded = [*of_keda.get((namespace, name), {}).items(), *of_hpas.get((namespace, scaled.hpa_name), {}).items()]
+    found = {}
+    for trigger in triggers:
+        series = next((each for metric, each in recorded if metric.startswith(f"s{trigger.index}-")), None)
+        if series is None or trigger.metric_type != "AverageValue":
+            return None
+        found[trigger.metric] = series
+    return found

@@ -19,12 +19,12 @@ from stowplan_autoscaling.spec.simulation import API_VERSION, KIND
 from stowplan_autoscaling.spec.values import parse_duration
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
 
-from .autoscalers import scaled_workloads
+from .autoscalers import add_metrics
 from .directory import HEADER, SIMULATION_FILE, write_files
 from .history import Floats, History, Signal, held, on_grid
 from .jobs import Jobs
 from .nodes import RecordedNode, nodes_at_start, recorded_nodes
-from .output import Output, duration, quantity, timestamp
+from .output import DATA, Output, duration, quantity, timestamp
 from .prices import price_specs
 from .rewind import pinned_nodes, rewound
 from .snapshot import Key, Object, Owners, dig, key_of
@@ -58,6 +58,16 @@ class Change:
     scheduler: Object | None = None
     scheduler_name: str = ""
     scheduler_for: Sequence[str] = ()
+
+    @property
+    def paths(self) -> dict[str, str]:
+        """Where the objects of each file are stored in the directory."""
+        names = Output()
+        return {
+            source: f"{DATA}/proposed/{names.name(Path(source).stem)}.json"
+            for source, each in self.files.items()
+            if each
+        }
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -146,7 +156,7 @@ def _of_history(objects: Sequence[Object], history: History, loaded: LoadedSimul
     if not entries:
         message = "none of the snapshot's workloads has recorded CPU usage: is this the same cluster's Prometheus?"
         raise InputError("history", "", "", message)
-    scaled = scaled_workloads(objects)
+    scaled = add_metrics(objects, entries, history, out)
     check_history(workloads, scaled, history, owners, out)
     kubelet = kubelet_spec(workloads, history, owners)
     delay = parse_duration(kubelet.get("containerStart", "0s")) / 1e9
@@ -209,11 +219,8 @@ def _recording(workloads: Sequence[Workload], nodes: Sequence[RecordedNode], his
 
 def _proposed(change: Change, out: Output) -> dict[str, Any]:
     candidate: dict[str, Any] = {"name": PROPOSED, "description": "with the change applied"}
-    files = [
-        out.add(f"proposed/{out.name(Path(source).stem)}.json", _list(objects))
-        for source, objects in change.files.items()
-        if objects
-    ]
+    out.files |= {path: _list(change.files[source]) for source, path in change.paths.items()}
+    files = list(change.paths.values())
     scheduler = {"schedulerProfiles": {"configuration": change.scheduler}} if change.scheduler else {}
     parts = {
         "files": files,

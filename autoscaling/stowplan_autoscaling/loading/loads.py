@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from dataclasses import field as dataclass_field
 from typing import Any
 
 import numpy as np
@@ -25,7 +26,7 @@ from stowplan_autoscaling.demand.series import (
 from stowplan_autoscaling.demand.series import Series as Curve
 from stowplan_autoscaling.demand.simkube import Trace, object_key, read_trace
 from stowplan_autoscaling.inputs.amounts import DECIMAL_MARKS
-from stowplan_autoscaling.inputs.errors import FieldError, InputError
+from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.spec.demand import CsvSeries, Demand, Diurnal, Ramp, Series, Steps
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.streams import Streams
@@ -43,7 +44,8 @@ class Load:
     """What one entry of spec.demand brings.
 
     `curve`: units per second over the seconds since the start; None for a trace. `arrivals`: the single moments, where
-    there are any (Jobs). `trace`: what is replayed. `memory`: bytes of one pod, where they were recorded.
+    there are any (Jobs). `trace`: what is replayed. `memory`: bytes of one pod, and `metrics`: by name, where
+    they were recorded.
     `notes`: what the reader should be told about the file.
     """
 
@@ -51,6 +53,7 @@ class Load:
     arrivals: Arrivals | None = None
     trace: Trace | None = None
     memory: Curve | None = None
+    metrics: Mapping[str, Curve] = dataclass_field(default_factory=dict)
     notes: tuple[str, ...] = ()
 
 
@@ -89,7 +92,14 @@ def load_of(demand: Demand, clock: Clock, field: str) -> Load:
     if demand.usage is not None and demand.usage.memory_series is not None:
         memory, more = _curve(demand.usage.memory_series, clock, f"{demand.name}/memory", f"{field}.usage.memorySeries")
         notes += more
-    return Load(curve=curve, arrivals=arrivals, memory=memory, notes=notes)
+    metrics = {}
+    for index, each in enumerate(demand.usage.metrics if demand.usage else ()):
+        path = f"{field}.usage.metrics[{index}]"
+        if each.name in metrics:
+            raise FieldError(f"{path}.name", f"{shown(each.name)}: occurs twice")
+        metrics[each.name], more = _curve(each.series, clock, f"{demand.name}/{each.name}", f"{path}.series")
+        notes += more
+    return Load(curve=curve, arrivals=arrivals, memory=memory, metrics=metrics, notes=notes)
 
 
 def job_of(demand: Demand, number: int = 1) -> dict[str, Any]:

@@ -184,11 +184,26 @@ class WorkerService(PodCosts):
     initial_backlog: int = option(0, "Messages that wait at the start.", ge=0)
 
 
+class RecordedMetric(Part):
+    """A custom or external metric as it was recorded. It does not react to the replicas."""
+
+    name: str = needed(
+        "Name of the metric as the target's HPA gives it; for a trigger of KEDA, as in s0-kafka-orders.",
+        min_length=1,
+        max_length=253,
+    )
+    series: Series = needed("Its total for the workload; a Pods metric is divided among the ready pods.")
+
+
 class Usage(PodCosts):
     """Recorded usage, without per-request figures. The series is the CPU load in cores, spread over the ready pods."""
 
     memory_series: Series | None = option(
         None, "Working set of one pod over time, in bytes, in the place of `memory`. Sidecars keep theirs."
+    )
+
+    metrics: Annotated[tuple[RecordedMetric, ...], FromList] = parts(
+        "What the target's autoscaler reads, in the place of spec.metrics.sources.", max_length=32
     )
 
     def as_service(self) -> WebService:

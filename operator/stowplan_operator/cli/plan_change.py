@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
 from stowplan_autoscaling.fitting import Change, read_objects
@@ -18,6 +19,7 @@ from stowplan_operator.resources.documents import configuration_of
 from stowplan_operator.resources.problems import ProfileError
 from stowplan_operator.resources.reading import read_profile
 from stowplan_operator.resources.scheduler_profile import KIND as PROFILE_KIND
+from stowplan_operator.snapshot.redaction import redact
 from stowplan_scheduler.config import ConfigurationError, load_configuration
 from stowplan_scheduler.config.schema import CONFIGURATION_KIND
 from stowplan_scheduler.framework.handle import PluginFactory
@@ -26,9 +28,18 @@ from stowplan_scheduler.profiles import plugin_traits
 _DEFAULT: Final = "default-scheduler"
 
 
-def may_be_stored(value: Object) -> bool:
-    """Secrets and applications' ConfigMaps change no simulation, and must not be copied into the results."""
-    return value["kind"] != "Secret" and (value["kind"] != "ConfigMap" or dig(value, "metadata", "name") in NAMES)
+def storable(objects: Sequence[Object]) -> list[Object]:
+    """Without what `stowplan snapshot` leaves out: it may be secret, changes no simulation, and would be copied."""
+    kept = [each for each in objects if each["kind"] not in {"Secret", "ConfigMap"} or _is_read(each)]
+    for each in kept:
+        # Loading the object says what is wrong with it.
+        with suppress(AttributeError, KeyError, TypeError):
+            redact(each)
+    return kept
+
+
+def _is_read(value: Object) -> bool:
+    return value["kind"] == "ConfigMap" and dig(value, "metadata", "name") in NAMES
 
 
 def read_change_files(paths: Sequence[str], warnings: list[str]) -> dict[str, list[Object]]:
@@ -38,7 +49,7 @@ def read_change_files(paths: Sequence[str], warnings: list[str]) -> dict[str, li
     for path in dict.fromkeys(find_files(paths)):
         name = "stdin" if path == STDIN else path
         objects = read_objects(path, stdin, None if path in paths else warnings.append)
-        files[name] = [each for each in objects if may_be_stored(each) and each["kind"] != CONFIGURATION_KIND]
+        files[name] = [each for each in storable(objects) if each["kind"] != CONFIGURATION_KIND]
         for _, found in find_configurations({"items": objects}, name):
             configuration, notes = upgraded(found)
             files[name].append(configuration)

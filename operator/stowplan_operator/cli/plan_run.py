@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -12,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from stowplan_autoscaling.fitting import History, Settings, claim_directory, fit, read_objects, write_directory
+from stowplan_autoscaling.fitting import Change, History, Settings, claim_directory, fit, read_objects, write_directory
 from stowplan_autoscaling.fitting.snapshot import Object
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.manifests import Files
@@ -33,7 +34,7 @@ from .application import BadInput, Failure
 from .comparison_run import CompareArguments, run_comparison
 from .configurations import third_party_plugins
 from .live_options import connection_of
-from .plan_change import change_of, may_be_stored, read_change_files
+from .plan_change import change_of, read_change_files, storable
 from .progress import Report, progress
 
 if TYPE_CHECKING:
@@ -80,27 +81,39 @@ class PlanArguments:
 
 def run_plan(arguments: PlanArguments) -> int:
     """All of it. Returns the exit code."""
-    source = write_plan(arguments)
+    source, change = write_plan(arguments)
     if not arguments.quiet:
         click.echo(f"stowplan: wrote {source}; `stowplan compare -f` runs it again offline", err=True)
-    return run_comparison(
-        CompareArguments(
-            file=source,
-            results=arguments.results,
-            jobs=arguments.jobs,
-            output=arguments.output,
-            details=arguments.details,
-            with_report=not arguments.no_report,
-            quiet=arguments.quiet,
-        )
+    comparison = CompareArguments(
+        file=source,
+        results=arguments.results,
+        jobs=arguments.jobs,
+        output=arguments.output,
+        details=arguments.details,
+        with_report=not arguments.no_report,
+        quiet=arguments.quiet,
     )
 
+    try:
+        return run_comparison(comparison)
+    except BadInput as error:
+        # The user edits the original, not our copy of it.
+        text = error.message
+        for original, copy in change.paths.items() if change else ():
+            text = re.sub(
+                re.escape(str(Path(arguments.results, copy))) + r"([:,] item \d+)?",
+                original.replace("\\", "\\\\"),
+                text,
+            )
+        raise BadInput(*text.splitlines()) from None
 
-def write_plan(arguments: PlanArguments) -> str:
-    """Writes the Simulation with its data and returns its path. Raises BadInput, Failure."""
+
+def write_plan(arguments: PlanArguments) -> tuple[str, Change | None]:
+    """Writes the Simulation with its data. Returns its path, and what -f changes. Raises BadInput, Failure."""
     try:
         with progress(quiet=arguments.quiet) as report:
-            return write_directory(arguments.results, _fitted(arguments, report or (lambda *_: None)))
+            files, change = _fitted(arguments, report or (lambda *_: None))
+            return write_directory(arguments.results, files), change
     except (InputError, SettingsError) as error:
         raise BadInput(str(error)) from None
     except (PrometheusError, SnapshotError) as error:
@@ -109,7 +122,7 @@ def write_plan(arguments: PlanArguments) -> str:
         raise Failure(f"{error.filename or arguments.results}: cannot be written: {error.strerror}") from None
 
 
-def _fitted(arguments: PlanArguments, report: Report) -> dict[str, bytes]:
+def _fitted(arguments: PlanArguments, report: Report) -> tuple[dict[str, bytes], Change | None]:
     """What is local and quick to check comes before the cluster and Prometheus are asked."""
     third_party = third_party_plugins()
     notes: list[str] = []
@@ -143,14 +156,14 @@ def _fitted(arguments: PlanArguments, report: Report) -> dict[str, bytes]:
         third_party=third_party,
     )
     change = change_of(files, objects, arguments.scheduler_for, third_party) if files else None
-    return fit(objects, history, change, settings, report)
+    return fit(objects, history, change, settings, report), change
 
 
 def _cluster(snapshot: str | None, connection: Connection | None, report: Report) -> tuple[list[Object], list[str]]:
     """The cluster's objects, and warnings about them."""
     if snapshot is not None or connection is None:
         report("reading the snapshot", 0, 0)
-        return [each for each in read_objects(snapshot or "") if may_be_stored(each)], []
+        return storable(read_objects(snapshot or "")), []
     with TemporaryDirectory(prefix="stowplan-") as folder:
         path = Path(folder, "cluster.json")
         warnings = write_snapshot(connection, path, report=report).warnings

@@ -66,10 +66,7 @@ class Queries:
         def replicas(label: str, name: str) -> str:
             return f"max by (namespace, {label}) ({self.series(name)})"
 
-        def metric(kind: str) -> str:
-            matchers = f'metric_target_type="{kind}"', 'metric_name!~"cpu|memory"'
-            return f"max by ({_HPA}, metric_name) ({self.series(f'{hpa}_target_metric', *matchers)})"
-
+        averages = self.series(f"{hpa}_target_metric", 'metric_target_type="average"', 'metric_name!~"cpu|memory"')
         return {
             Signal.CPU: f"sum by ({_OWNER}, container) ({cpu})",
             Signal.DEPLOYMENT_REPLICAS: replicas("deployment", "kube_deployment_spec_replicas"),
@@ -81,8 +78,8 @@ class Queries:
             ),
             Signal.NODES: f"max by (node, cluster) ({self._current('kube_node_info', window)})",
             Signal.HPA_METRICS: (
-                f"{metric('average')} * on ({_HPA}) group_left () "
-                f"max by ({_HPA}) ({self.series(f'{hpa}_current_replicas')}) or {metric('value')}"
+                f"max by ({_HPA}, metric_name) ({averages}) * on ({_HPA}) group_left () "
+                f"{replicas('horizontalpodautoscaler', f'{hpa}_current_replicas')}"
             ),
             # Where the scrape config sets `namespace` to KEDA's own, the ScaledObject's is `exported_namespace`.
             Signal.KEDA_METRICS: (

@@ -1,0 +1,139 @@
+"""`stowplan plan` from the arguments to the output, with a snapshot file and a real Prometheus."""
+
+import gzip
+import json
+
+import pytest
+import yaml
+from click.testing import CliRunner
+
+from benchmarks.plan_accuracy import errors
+from conformance.differential import program_path
+from stowplan_operator.cli import cli
+from support.prometheus import serving
+from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, hpa
+
+SECRET = "s3cr3t-value"
+QUICK = ("--seeds", "1", "--jobs", "1", "--no-report")
+PACKING = {
+    "apiVersion": "stowplan.io/v1alpha1",
+    "kind": "SchedulerProfile",
+    "metadata": {"name": "packer"},
+    "spec": {"schedulerName": "packer", "scoringStrategy": {"type": "MostAllocated"}},
+}
+
+
+@pytest.fixture(autouse=True)
+def no_cluster(monkeypatch, tmp_path):
+    monkeypatch.setenv("KUBECONFIG", str(tmp_path / "no-kubeconfig"))
+    monkeypatch.delenv("STOWPLAN_PROMETHEUS_URL", raising=False)
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture(scope="module")
+def recorded(tmp_path_factory):
+    """The arguments that name a quarter of an hour of four pods at 65 % of their requests."""
+    cluster, folder = RecordedCluster(900), tmp_path_factory.mktemp("recorded")
+    cluster.node("node-0")
+    cluster.workload("web", [Life()] * 4, 1.3)
+    cluster.add(hpa("web"))
+    cluster.add({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "db"}, "stringData": {"password": SECRET}})
+    cluster.objects[1]["spec"]["template"]["spec"]["containers"][0]["env"] = [{"name": "KEY", "value": SECRET}]
+    snapshot, history = cluster.write(folder)
+    with serving(history, folder) as url:
+        yield ["--snapshot", str(snapshot), "--prometheus-url", url, *cluster.window, *QUICK]
+
+
+def invoke(*arguments, code=0, **more):
+    result = CliRunner().invoke(cli, list(map(str, arguments)), prog_name="stowplan", catch_exceptions=False, **more)
+    assert result.exit_code == code, result.output
+    return result
+
+
+def replica_hours(comparison):
+    return {each["name"]: each["metrics"]["replicaHours"]["median"] for each in comparison["candidates"]}
+
+
+def test_a_change_from_standard_input_is_compared_and_compare_repeats_it_offline(recorded, tmp_path):
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "new"}, "stringData": {"key": SECRET}}
+    change = yaml.safe_dump_all([hpa("web", minReplicas=8), secret])
+    environment = {"STOWPLAN_PROMETHEUS_TOKEN": SECRET}
+    done = invoke("plan", *recorded, "-f", "-", "--results", "out", "-o", "json", input=change, env=environment)
+    comparison = json.loads(done.stdout)
+    assert replica_hours(comparison) == {"current": 1, "proposed": pytest.approx(2, rel=0.02)}
+    assert comparison["backtest"]["totals"][0]["error"] == 0
+    offline = invoke("compare", "-f", "out/simulation.yaml", "--results", "again", "--no-report", "-o", "json")
+    assert offline.stdout == done.stdout
+    assert SECRET not in done.output
+    assert [path for path in tmp_path.rglob("*.*") if SECRET.encode() in path.read_bytes()] == []
+
+
+def test_the_answer_begins_with_the_backtest_and_an_edited_simulation_is_kept(recorded, tmp_path):
+    assert invoke("plan", *recorded).stdout.startswith("Backtest")
+    assert "Backtest" in invoke("plan", *recorded, "-o", "markdown").stdout
+    simulation = tmp_path / "stowplan-plan" / "simulation.yaml"
+    simulation.write_text(edited := simulation.read_text().partition("\n")[2])
+    assert "may not replace" in invoke("plan", *recorded, code=2).stderr
+    assert simulation.read_text() == edited
+
+
+def test_a_new_scheduler_profile_takes_the_workloads(recorded, tmp_path):
+    (tmp_path / "change").mkdir()
+    (tmp_path / "change" / "profile.yaml").write_text(yaml.safe_dump(PACKING))
+    invoke("plan", *recorded, "-f", "change", "--scheduler-for", NAMESPACE, "--results", "out")
+    proposed = yaml.safe_load((tmp_path / "out" / "simulation.yaml").read_text())["spec"]["candidates"][1]
+    assert (proposed["schedulerName"], proposed["schedulerFor"]) == ("packer", [NAMESPACE])
+    assert ",packer,Scheduled," in (tmp_path / "out" / "runs" / "proposed" / "seed-0" / "attempts.csv").read_text()
+
+
+def test_without_prometheus_it_runs_on_the_present_load_and_says_so(recorded):
+    done = invoke("plan", *recorded[:2], *QUICK)
+    assert "no history (--snapshot without --prometheus-url)" in " ".join(done.stdout.split())
+
+
+@pytest.mark.parametrize(
+    ("arguments", "text", "said"),
+    [
+        (["--history", "1m"], "", "between 5m and 31d"),
+        (["--end", "yesterday"], "", "is not a time such as"),
+        (["--cluster-label", "a-b=c"], "", "is not LABEL=VALUE"),
+        (["--prometheus-header", SECRET], "", "must look like"),
+        (["--prometheus-token-file", SECRET], "", "cannot be read"),
+        (["--snapshot", "missing.json"], "", "missing.json: no such file"),
+        (["--snapshot", "file.yaml"], "kind: Node\napiVersion: v1\nmetadata: 7", "file.yaml"),
+        (["--snapshot", "file.yaml"], "- 1", "file.yaml: must hold Kubernetes objects"),
+        (["-f", "file.yaml"], "", "file.yaml"),
+        (["-f", "file.yaml"], "replicas: 3", "file.yaml: kind: must be set"),
+        (["-f", "file.yaml"], json.dumps(hpa("web", maxReplicas=1)), "file.yaml: HorizontalPodAutoscaler shop/web"),
+        (["-f", "file.yaml"], json.dumps({**PACKING, "spec": {"schedulerName": "a", "plugin": 1}}), "spec.plugin"),
+        (["-f", "file.yaml", "--scheduler-for", "shop"], json.dumps(hpa("web")), "needs a scheduler profile"),
+    ],
+)
+def test_bad_input_is_one_line(recorded, tmp_path, arguments, text, said):
+    (tmp_path / "file.yaml").write_text(text)
+    error = invoke("plan", *recorded, *arguments, "-q", code=2).stderr
+    assert said in error
+    assert SECRET not in error
+
+
+@pytest.mark.shared
+@pytest.mark.slow
+def test_the_shared_history_is_predicted_within_two_percent(shared_data, tmp_path):
+    (tmp_path / "history.om").write_bytes(gzip.decompress(shared_data("history/history.om.gz").read_bytes()))
+    truth = json.loads(shared_data("history/truth.json").read_text())
+    with serving(tmp_path / "history.om", tmp_path / "prometheus") as url:
+        arguments = ["--snapshot", shared_data("history/cluster.json.gz"), "-f", shared_data("history/change.yaml")]
+        arguments += ["--prometheus-url", url, "--history", truth["history"], "--end", truth["end"]]
+        comparison = json.loads(invoke("plan", *arguments, *QUICK, "-o", "json").stdout)
+    expected = {name: sum(hours.values()) for name, hours in truth["replicaHours"].items()}
+    assert replica_hours(comparison) == pytest.approx(expected, rel=0.02)
+
+
+@pytest.mark.oracle
+@pytest.mark.slow
+@pytest.mark.usefixtures("oracle")
+def test_another_recording_of_the_real_controllers_is_predicted(tmp_path):
+    assert program_path("cluster").exists()
+    found = errors(11, 2, tmp_path)
+    assert abs(found["current"]) < 0.02
+    assert abs(found["proposed"]) < 0.05
