@@ -175,6 +175,12 @@ live-check: venv ## predict, then observe a real HPA, scheduler and Karpenter: d
 	@tests/live/build.sh --missing >/dev/null
 	@$(BIN)/python tests/live/run.py $(ARGS)
 
+.PHONY: live-plan
+live-plan: venv ## backtest of stowplan plan on a real HPA, Karpenter, kube-state-metrics and Prometheus (needs Go, openssl, prometheus; an hour)
+	@tests/conformance/build.sh rig >/dev/null
+	@tests/live/build.sh --missing kwok metrics-server karpenter kube-state-metrics >/dev/null
+	@PYTHONPATH=tests $(BIN)/python tests/live/plan_backtest.py $(ARGS)
+
 # Another base than the one that is made of Debian's packages: make image-check BASE=python:3.13-slim.
 BASE ?=
 

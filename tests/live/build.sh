@@ -2,7 +2,7 @@
 # Builds the node-side peers of the live check from the Go module proxy: metrics-server, and Karpenter with its kwok
 # provider; kwok itself is left to ../conformance/build.sh, as is the control plane that they live beside (rig).
 #
-#   tests/live/build.sh [--missing] [kwok|metrics-server|karpenter]...        (default: all)
+#   tests/live/build.sh [--missing] [kwok|metrics-server|karpenter|kube-state-metrics]...   (default: the first three)
 #
 # Each is a module of its own with versions of its own, so that each is installed alone. Programs go to
 # $STOWPLAN_BUILD/bin, by default to the user's cache folder; --missing leaves out those that are there. The paths are
@@ -23,7 +23,8 @@ target_of() {
         kwok) ;;
         metrics-server) echo "sigs.k8s.io/metrics-server/cmd/metrics-server v0.9.0" ;;
         karpenter) echo "sigs.k8s.io/karpenter/kwok v1.15.0" ;;
-        *) echo "build.sh: unknown program '$1': one of kwok, metrics-server, karpenter" >&2; return 2 ;;
+        kube-state-metrics) echo "k8s.io/kube-state-metrics/v2 v2.20.0" ;;
+        *) echo "build.sh: unknown program '$1': one of kwok, metrics-server, karpenter, kube-state-metrics" >&2; return 2 ;;
     esac
 }
 
@@ -59,8 +60,8 @@ for name in "$@"; do
         [ "$name" != karpenter ] || copy_definitions "$version"
         echo "build.sh: building $name $version (minutes the first time)" >&2
         GOBIN=$scratch/bin go install -trimpath -ldflags "-s -w" "$package@$version" || exit 1
-        # The last part of the package's path is what Go calls the program. A rename keeps one that runs right now whole.
-        cp "$scratch/bin/${package##*/}" "$file.new.$$"
+        # It is the only program there. A rename keeps one that runs right now whole.
+        cp "$scratch"/bin/* "$file.new.$$"
         mv -f "$file.new.$$" "$file"
         rm -rf "$scratch/bin"
     fi

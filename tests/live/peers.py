@@ -35,6 +35,7 @@ HERE: Final = Path(__file__).resolve().parent
 KWOK: Final = "kwok-v0.8.0"
 METRICS_SERVER: Final = "metrics-server-v0.9.0"
 KARPENTER: Final = "karpenter-v1.15.0"
+KUBE_STATE_METRICS: Final = "kube-state-metrics-v2.20.0"
 
 METRICS_SERVICE: Final = "metrics-server.kube-system.svc"
 """The name that the aggregation layer expects in the certificate of metrics-server."""
@@ -205,6 +206,16 @@ class Peers:
         )
         # Karpenter's probe speaks plain HTTP.
         self._wait(KARPENTER, lambda: _is_well(health, "/readyz"))
+
+    def start_kube_state_metrics(self, port: int) -> None:
+        """It serves plain HTTP on this port."""
+        self._run(
+            KUBE_STATE_METRICS,
+            *("--kubeconfig", self._kubeconfig, "--host", HOST, "--port", str(port)),
+            *("--telemetry-host", HOST, "--telemetry-port", str(free_ports(1)[0])),
+            *("--resources", "deployments,horizontalpodautoscalers,nodes,pods,replicasets"),
+        )
+        self._wait(KUBE_STATE_METRICS, lambda: _is_well(port, "/healthz"))
 
     # ---- inside ------------------------------------------------------------------------------
 

@@ -38,6 +38,7 @@ from stowplan_scheduler.objects import key_of
 from stowplan_scheduler.quantity import parse_quantity
 
 from .pressure import CpuPressures, Pressure, pressure_of
+from .recorded_metrics import RecordedMetrics
 from .scaled_jobs import ScaledJobLoop
 from .trigger_sources import TriggerSources
 from .waiting import Change
@@ -69,7 +70,8 @@ def stored_hpa(hpa: ControllerHPA) -> HorizontalPodAutoscaler:
 class Asked:
     """The metrics APIs, with a note of the oldest sample of each answer, and KEDA's answers for its own HPAs."""
 
-    def __init__(self, metrics: MetricsEngine, keda: Keda | None) -> None:
+    def __init__(self, metrics: MetricsEngine, keda: Keda | None, recorded: RecordedMetrics) -> None:
+        self._recorded = recorded
         self._apis = metrics.apis
         self._adapter = metrics.adapter
         self._keda = keda
@@ -88,6 +90,9 @@ class Asked:
         self, metric: str, namespace: str, selector: LabelQuery, metric_selector: LabelSelector | None, now: int
     ) -> tuple[Mapping[str, PodMetric], int]:
         """See MetricsClient.pods."""
+        if (recorded := self._recorded.pods(metric, namespace, selector, now)) is not None:
+            self.oldest[namespace, selector, metric] = now
+            return recorded, now
         answer = self._apis.pods(metric, namespace, selector, metric_selector, now)
         self.oldest[namespace, selector, metric] = self._adapter.sampled
         return answer
@@ -101,6 +106,8 @@ class Asked:
         now: int,
     ) -> tuple[int, int]:
         """See MetricsClient.object."""
+        if (recorded := self._recorded.total(metric, namespace, metric_selector, object_ref, now)) is not None:
+            return recorded, now
         return self._apis.object(metric, namespace, object_ref, metric_selector, now)
 
     def external(
@@ -109,6 +116,8 @@ class Asked:
         """See MetricsClient.external; KEDA's HPAs ask with a label of its own."""
         if self._keda is not None and selector is not None and NAME_LABEL in selector.match_labels:
             return self._keda.external(metric, namespace, selector, now)
+        if (recorded := self._recorded.total(metric, namespace, selector, None, now)) is not None:
+            return [recorded], now
         return self._apis.external(metric, namespace, selector, now)
 
 
@@ -185,7 +194,8 @@ class Autoscalers:
             ScaledJobLoop(world, each, self._trigger_sources) for each in world.simulation.of("ScaledJob")
         ]
         self.keda = Keda(self, self._source, record=self._keda_event)
-        self.asked = Asked(metrics, self.keda)
+        self._recorded = RecordedMetrics(world, book, metrics.index)
+        self.asked = Asked(metrics, self.keda, self._recorded)
         book.cause = self._cause
         world.server.observe(self._observe, KIND)
         loads.after_look.append(self._look)
@@ -275,6 +285,11 @@ class Autoscalers:
     # ---- KEDA --------------------------------------------------------------------------------
 
     def _source(self, scaled_object: ScaledObject, trigger: ExternalTrigger, now: int) -> TriggerReading:
+        reference = scaled_object.spec.scale_target_ref
+        target = f"{reference.kind} {scaled_object.metadata.namespace}/{reference.name}"
+        if (recorded := self._recorded.value(target, trigger.metric, now)) is not None:
+            self._read[scaled_object.key, trigger.metric] = now
+            return TriggerReading(recorded)
         reading, self._read[scaled_object.key, trigger.metric] = self._trigger_sources.read(trigger, now)
         return reading
 

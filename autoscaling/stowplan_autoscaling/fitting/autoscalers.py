@@ -93,7 +93,8 @@ def _trigger_metrics(value: Object, of_keda: Recorded, of_hpas: Recorded) -> dic
     _, namespace, name = key_of(value)
     recorded = [*of_keda.get((namespace, name), {}).items(), *of_hpas.get((namespace, scaled.hpa_name), {}).items()]
     found = {}
-    for trigger in triggers:
+    # A cron trigger reads the clock.
+    for trigger in (each for each in triggers if each.window is None):
         series = next((each for metric, each in recorded if metric.startswith(f"s{trigger.index}-")), None)
         if series is None or trigger.metric_type != "AverageValue":
             return None

@@ -69,6 +69,10 @@ def check_autoscaler(manifest: Manifest, spec: SimulationSpec, known: Known) -> 
     target = hpa.spec.scale_target_ref
     key = _need_scaled(target.kind, target.name, manifest, known)
     for index, metric in enumerate(hpa.spec.metrics):
+        source = metric.pods or metric.object or metric.external
+        if source is not None and (f"{target.kind} {key}", source.metric.name) in known.recorded:
+            _check_target(metric, manifest, f"spec.metrics[{index}]")
+            continue
         _check_metric(metric, manifest, spec, f"spec.metrics[{index}]")
         if metric.pods is not None and f"{target.kind} {key}" not in _measured(metric.pods.metric.name, spec):
             message = f"{shown(metric.pods.metric.name)}: no source of that name measures {target.kind} {key}"
@@ -127,15 +131,21 @@ def namesakes(spec: SimulationSpec, known: Known) -> Iterator[str]:
     offered = _externals(spec)
     for manifest in known.scaled_objects:
         scaled = scaled_object_of(manifest)
-        for trigger in check_scaled_object(scaled):
-            if isinstance(trigger, ExternalTrigger) and trigger.window is None:
-                name, query = trigger.source_among(offered), scaled.spec.triggers[trigger.index].metadata.get("query")
-                other, asked = first.setdefault(name, (manifest, query))
-                if asked != query:
-                    yield (
-                        f"{manifest.described} and {other.described} have different queries, but both read the source "
-                        f"{name}: give their triggers names of their own, and each a source of its name"
-                    )
+        for trigger in _unrecorded(scaled, known):
+            name, query = trigger.source_among(offered), scaled.spec.triggers[trigger.index].metadata.get("query")
+            other, asked = first.setdefault(name, (manifest, query))
+            if asked != query:
+                yield (
+                    f"{manifest.described} and {other.described} have different queries, but both read the source "
+                    f"{name}: give their triggers names of their own, and each a source of its name"
+                )
+
+
+def _unrecorded(scaled: ScaledObject, known: Known) -> list[ExternalTrigger]:
+    """The triggers that need a source in spec.metrics.sources."""
+    reference = scaled.spec.scale_target_ref
+    target = f"{reference.kind} {scaled.metadata.namespace}/{reference.name}"
+    return [each for each in _with_sources(check_scaled_object(scaled)) if (target, each.metric) not in known.recorded]
 
 
 def _externals(spec: SimulationSpec) -> list[str]:
@@ -201,7 +211,7 @@ def check_scaled_object_of(manifest: Manifest, spec: SimulationSpec, known: Know
         f"metadata.annotations[{PAUSE_REPLICAS}]": int(scaled.metadata.annotations.get(PAUSE_REPLICAS, 0)),
     }
     _check_replicas(manifest, counts)
-    _check_sources(manifest, check_scaled_object(scaled), spec)
+    _check_sources(manifest, _unrecorded(scaled, known), spec)
 
 
 def check_scaled_job(manifest: Manifest, spec: SimulationSpec) -> None:

@@ -27,6 +27,10 @@ class Known:
         self.zones = sorted(zones | {zone for pool in spec.node_pools for zone in zones_of(pool)})
         self.driven = {str(entry.target) for entry in spec.demand if entry.target is not None}
         """The workloads that spec.demand is about."""
+        self.recorded = {
+            (str(entry.target), each.name) for entry in spec.demand if entry.usage for each in entry.usage.metrics
+        }
+        """The workload and the name of each recorded metric."""
         self.scaled_objects = [manifest for manifest in objects if manifest.kind == "ScaledObject"]
         self.autoscalers = [manifest for manifest in objects if manifest.kind == "HorizontalPodAutoscaler"]
 
