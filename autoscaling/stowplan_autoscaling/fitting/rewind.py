@@ -53,7 +53,8 @@ def rewound(
         if (
             each["kind"] == "ReplicaSet"
             and dig(each, "spec", "replicas")
-            and (owner := controller_key(each)) in replicas
+            and (owner := controller_key(each))
+            and owner in replicas
         ):
             sets[owner].append(key_of(each))
     # In the middle of a rollout the Deployment's controller divides the replicas itself.
@@ -73,7 +74,7 @@ def _surplus(objects: Sequence[Object], counts: Mapping[Key, int]) -> set[Key]:
     """The pods beyond the replicas: the newest of a ReplicaSet, the highest ordinals of a StatefulSet."""
     pods: dict[Key, list[Object]] = defaultdict(list)
     for each in objects:
-        if each["kind"] == "Pod" and (owner := controller_key(each)) in counts:
+        if each["kind"] == "Pod" and (owner := controller_key(each)) and owner in counts:
             pods[owner].append(each)
 
     def order(owner: Key, pod: Object) -> tuple[Any, ...]:

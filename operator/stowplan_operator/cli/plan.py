@@ -107,7 +107,7 @@ def _labels(ctx: click.Context, param: click.Parameter, values: tuple[str, ...])
 @click.option("--no-report", is_flag=True, help="No HTML report.")
 @click.option("-q", "--quiet", is_flag=True, help="No progress and no warnings.")
 @click.pass_context
-def plan(ctx: click.Context, **options: Any) -> None:
+def plan(ctx: click.Context, /, **options: Any) -> None:
     """Replay your cluster's recorded load, as it is and with the objects of -f applied.
 
     It takes a snapshot of the current kubeconfig context and reads its history from Prometheus. The answer begins with

@@ -57,11 +57,11 @@ class _Adapter(HTTPAdapter):
     """Without retries of its own, and with the kubeconfig's tls-server-name."""
 
     def __init__(self, server_name: str | None) -> None:
-        self._names = {"server_hostname": server_name} if server_name else {}
+        self._names: dict[str, Any] = {"server_hostname": server_name} if server_name else {}
         super().__init__(max_retries=0)
 
     def init_poolmanager(self, *args: Any, **kwargs: Any) -> None:
-        super().init_poolmanager(*args, **kwargs, **self._names)
+        super().init_poolmanager(*args, **(kwargs | self._names))
 
 
 class Client:

@@ -43,7 +43,7 @@ def candidates_of(services: Iterable[Mapping[str, Any]]) -> list[str]:
     """The Services that look like a query API, as NAMESPACE/NAME:PORT[/PATH], the most likely first."""
     found = []
     for service in services:
-        meta, ports = service["metadata"], (service.get("spec") or {}).get("ports") or ()
+        meta, ports = service["metadata"], (service.get("spec") or {}).get("ports") or []
         labels = meta.get("labels") or {}
         for rank, (wanted, path) in enumerate(_FLAVOURS if ports else ()):
             if all(re.fullmatch(pattern, labels.get(name, "")) for name, pattern in wanted.items()):

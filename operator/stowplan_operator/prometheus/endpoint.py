@@ -66,7 +66,7 @@ def direct_endpoint(url: str, credentials: Credentials) -> Endpoint:
         parts = urlsplit(url.strip())
         is_usable = parts.scheme in {"http", "https"} and bool(parts.hostname) and parts.port != 0
     except ValueError:
-        is_usable = False
+        parts, is_usable = urlsplit(""), False
     if not is_usable:
         # It is not shown: it may hold a password.
         raise SettingsError("the Prometheus URL must look like http://HOST:9090 or https://HOST/PATH")

@@ -246,7 +246,7 @@ def uncapped(spec: SimulationSpec, known: Known) -> Iterator[str]:
     partitions = partitions_of(spec)
     sources = {each.name: each for each in spec.metrics.sources if each.type == "External"}
     for manifest in known.scaled_objects:
-        for trigger in _with_sources(check_scaled_object(scaled_object_of(manifest))):
+        for trigger in _unrecorded(scaled_object_of(manifest), known):
             source = sources[trigger.source_among(sources)]
             if trigger.type in KAFKA and source.value == "QueueLength" and source.demand not in partitions:
                 yield (
