@@ -2333,6 +2333,316 @@ spec:
                                     maxLength: 64
                               maxItems: 256
                               x-kubernetes-list-type: atomic
+                        metrics:
+                          description: What the target's autoscaler reads, in the place of spec.metrics.sources.
+                          type: array
+                          items:
+                            description: A custom or external metric as it was recorded. It does not react to the replicas.
+                            type: object
+                            required:
+                            - name
+                            - series
+                            properties:
+                              name:
+                                description: Name of the metric as the target's HPA gives it; for a trigger of KEDA, as in
+                                  s0-kafka-orders.
+                                type: string
+                                maxLength: 253
+                                minLength: 1
+                              series:
+                                description: Its total for the workload; a Pods metric is divided among the ready pods.
+                                type: object
+                                oneOf:
+                                - required:
+                                  - constant
+                                - required:
+                                  - steps
+                                - required:
+                                  - ramp
+                                - required:
+                                  - diurnal
+                                - required:
+                                  - csv
+                                properties:
+                                  constant:
+                                    description: The same all the time.
+                                    type: object
+                                    required:
+                                    - value
+                                    properties:
+                                      value:
+                                        description: The rate.
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        x-kubernetes-int-or-string: true
+                                        maxLength: 64
+                                  steps:
+                                    description: A value from each moment on.
+                                    type: object
+                                    required:
+                                    - points
+                                    properties:
+                                      points:
+                                        description: Ascending in time.
+                                        type: array
+                                        items:
+                                          description: A value from a moment on.
+                                          type: object
+                                          required:
+                                          - at
+                                          - value
+                                          properties:
+                                            at:
+                                              description: When. Times count from the start of the run.
+                                              type: string
+                                              maxLength: 64
+                                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                            value:
+                                              description: The rate from then on.
+                                              anyOf:
+                                              - type: integer
+                                              - type: string
+                                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                              x-kubernetes-int-or-string: true
+                                              maxLength: 64
+                                        maxItems: 100000
+                                        minItems: 1
+                                        x-kubernetes-list-type: atomic
+                                      interpolate:
+                                        description: 'Go from one value to the next in a straight line instead of at once.
+                                          Default: false.'
+                                        type: boolean
+                                  ramp:
+                                    description: From one value to another.
+                                    type: object
+                                    required:
+                                    - start
+                                    - end
+                                    - over
+                                    properties:
+                                      start:
+                                        description: The rate before.
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        x-kubernetes-int-or-string: true
+                                        maxLength: 64
+                                      end:
+                                        description: The rate after.
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        x-kubernetes-int-or-string: true
+                                        maxLength: 64
+                                      at:
+                                        description: 'When it begins to change. Times count from the start of the run. Default:
+                                          0s.'
+                                        type: string
+                                        maxLength: 64
+                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                      over:
+                                        description: How long it takes.
+                                        type: string
+                                        maxLength: 64
+                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                  diurnal:
+                                    description: A day that repeats.
+                                    type: object
+                                    required:
+                                    - low
+                                    - high
+                                    properties:
+                                      low:
+                                        description: The lowest rate of the day, without noise.
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        x-kubernetes-int-or-string: true
+                                        maxLength: 64
+                                      high:
+                                        description: The highest rate of the day, without noise.
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        x-kubernetes-int-or-string: true
+                                        maxLength: 64
+                                      peak:
+                                        description: 'Time of day of the highest rate, by the virtual clock in UTC. Default:
+                                          14h.'
+                                        type: string
+                                        maxLength: 64
+                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                      period:
+                                        description: 'How long a day is. Default: 24h.'
+                                        type: string
+                                        maxLength: 64
+                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                      noise:
+                                        description: 'Standard deviation of the noise as a share of the value: each noiseStep
+                                          has its own factor, never below 0. Default: 0.'
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        x-kubernetes-int-or-string: true
+                                        maxLength: 64
+                                      noiseStep:
+                                        description: 'How long a factor of the noise holds. Default: 1m.'
+                                        type: string
+                                        maxLength: 64
+                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                  csv:
+                                    description: A recorded series from a file.
+                                    type: object
+                                    required:
+                                    - file
+                                    properties:
+                                      file:
+                                        description: The file, relative to this file; plain or gzip.
+                                        type: string
+                                        maxLength: 4096
+                                        minLength: 1
+                                      valueColumn:
+                                        description: 'The column of the value; in Prometheus JSON, a label of the series.
+                                          Empty: value, or the only numeric one.'
+                                        type: string
+                                        maxLength: 253
+                                      decimalMark:
+                                        description: 'The decimal mark in the file. Needed only if no number shows it, as
+                                          with 1,234. Default: Auto.'
+                                        type: string
+                                        enum:
+                                        - Auto
+                                        - Point
+                                        - Comma
+                                      percentOf:
+                                        description: 'Values are percent of this. Absent: they are the rate.'
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        x-kubernetes-int-or-string: true
+                                        maxLength: 64
+                                      interpolate:
+                                        description: 'Go from one value to the next in a straight line instead of holding
+                                          it. Default: false.'
+                                        type: boolean
+                                      begin:
+                                        description: 'Leave out so much of the beginning. Default: 0s.'
+                                        type: string
+                                        maxLength: 64
+                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                      length:
+                                        description: 'Use so much of it. Absent: all.'
+                                        type: string
+                                        maxLength: 64
+                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                      stretch:
+                                        description: 'Play it so many times as slowly. Default: 1.'
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        x-kubernetes-int-or-string: true
+                                        maxLength: 64
+                                      repeat:
+                                        description: 'Start over at the end. Otherwise the last value holds. Default: false.'
+                                        type: boolean
+                                      equal:
+                                        description: 'Of values with the same time the last counts, or their sum. Add also
+                                          sums series, such as one per pod. Default: Last.'
+                                        type: string
+                                        enum:
+                                        - Last
+                                        - Add
+                                      gaps:
+                                        description: 'What becomes of a hole of more than three usual steps: an error, or
+                                          the value before it. Default: Refuse.'
+                                        type: string
+                                        enum:
+                                        - Refuse
+                                        - Hold
+                                      bin:
+                                        description: 'Rows that are requests are counted in bins of this length. Default:
+                                          1s.'
+                                        type: string
+                                        maxLength: 64
+                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                      contextCost:
+                                        description: 'What a context token counts for; with both costs 0, requests are counted.
+                                          Default: 0.'
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        x-kubernetes-int-or-string: true
+                                        maxLength: 64
+                                      generatedCost:
+                                        description: 'What a generated token counts for. Default: 0.'
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        x-kubernetes-int-or-string: true
+                                        maxLength: 64
+                                  per:
+                                    description: 'Time that the values are counts of: 1s for requests per second. Default:
+                                      1s.'
+                                    type: string
+                                    maxLength: 64
+                                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                  scale:
+                                    description: 'Multiplies all values. Default: 1.'
+                                    anyOf:
+                                    - type: integer
+                                    - type: string
+                                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                    x-kubernetes-int-or-string: true
+                                    maxLength: 64
+                                  spikes:
+                                    description: Times with more than that.
+                                    type: array
+                                    items:
+                                      description: For a while, more than the series says.
+                                      type: object
+                                      required:
+                                      - at
+                                      - duration
+                                      - height
+                                      properties:
+                                        at:
+                                          description: When it begins. Times count from the start of the run.
+                                          type: string
+                                          maxLength: 64
+                                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                        duration:
+                                          description: How long it lasts, rise and fall included.
+                                          type: string
+                                          maxLength: 64
+                                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                        rise:
+                                          description: 'How long it takes to rise, and to fall again. Default: 0s.'
+                                          type: string
+                                          maxLength: 64
+                                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                        height:
+                                          description: How much it adds, in the unit of the series.
+                                          anyOf:
+                                          - type: integer
+                                          - type: string
+                                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                          x-kubernetes-int-or-string: true
+                                          maxLength: 64
+                                    maxItems: 256
+                                    x-kubernetes-list-type: atomic
+                          maxItems: 32
+                          x-kubernetes-list-type: atomic
                   x-kubernetes-validations:
                   - rule: '!has(self.trace)'
                     message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'

@@ -60,9 +60,7 @@ def measure(url, folder, hours):
     loaded = load_simulation(source, duration=round(hours * 3600) * 10**9)
     ready = time.process_time()
     assert run_cell(loaded, str(folder / "run")).state == "complete"
-    print(
-        f"loading: {ready - fitted:.1f} CPU s; simulating {hours:g} h: {time.process_time() - ready:.1f} CPU s"
-    )
+    print(f"loading: {ready - fitted:.1f} CPU s; simulating {hours:g} h: {time.process_time() - ready:.1f} CPU s")
 
 
 if __name__ == "__main__":

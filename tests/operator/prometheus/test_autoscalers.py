@@ -83,6 +83,7 @@ def test_the_run_begins_with_the_nodes_of_the_start_and_reproduces_their_hours(t
     cluster.workload("web", lives, load, containers=[container(cpu="1500m")])
     cluster.add(hpa("web"))
     requirements = [{"key": "node.kubernetes.io/instance-type", "operator": "In", "values": ["size-4"]}]
+    requirements.append({"key": "karpenter.sh/capacity-type", "operator": "In", "values": ["on-demand"]})
     reference = {"group": "karpenter.k8s.aws", "kind": "EC2NodeClass", "name": "default"}
     spec = {"template": {"spec": {"requirements": requirements, "nodeClassRef": reference}}}
     cluster.add({"apiVersion": "karpenter.sh/v1", "kind": "NodePool", "metadata": {"name": "main"}, "spec": spec})
