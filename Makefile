@@ -113,6 +113,10 @@ soak: venv ## the fault simulation of workers (SEEDS=1000, crash points, pairs o
 	@PYTHONPATH=tests $(BIN)/python -m worker_simulation.crash_points
 	@STOWPLAN_FAULT_SEEDS=10 $(BIN)/python -m pytest -q --no-cov tests/integration/test_worker_faults.py tests/integration/test_operator_faults.py
 
+.PHONY: fuzz
+fuzz: venv ## damaged input for every reader and parser (EXAMPLES=2000 each): about a minute
+	@$(BIN)/python -m pytest -q --no-cov tests/fuzz/fuzz_readers.py $(ARGS)
+
 .PHONY: lint
 lint: venv ## ruff, mypy and the layer contracts
 	$(BIN)/ruff check .

@@ -117,7 +117,7 @@ def read_recording(source: str, options: ReadOptions | None = None, *, stdin: Bi
     options = options or ReadOptions()
     with open_source(source, max_bytes=MAX_CSV_BYTES, stdin=stdin, progress=Progress(None, 0)) as opened:
         data, name = opened.stream.read(), opened.name
-    if is_json := bool(_JSON.match(data)):
+    if is_json := bool(_JSON.match(data)) or name.lower().removesuffix(".gz").endswith(".json"):
         table = read_matrix(data, name, options.value)
     else:
         known = (*KNOWN_COLUMNS, options.value) if options.value else KNOWN_COLUMNS
@@ -186,6 +186,11 @@ class _Reader:
         _check_span(series[0][0], max((each[-1] for each in series), key=_time), self)
         overlap = next((later for earlier, later in pairwise(series) if later[0].time <= earlier[-1].time), None)
         if overlap is not None and options.equal == "add":
+            if missing := [row for row in rows if math.isnan(row.values[0])]:
+                self.notes.append(
+                    f"{self.name}: {len(missing)} values are empty or NaN and count as 0 beside those of other series, "
+                    f"the first in {self.place(missing[0])}"
+                )
             summed, self.period = _summed([self._distinct(each, add=True) for each in series])
             return summed
         if overlap is not None and not options.last_of_any:

@@ -17,7 +17,7 @@ import msgspec
 import numpy as np
 
 from .errors import InputError
-from .yaml_reader import check_utf8, read_yaml
+from .yaml_reader import check_utf8, read_yaml, syntax_hint
 
 WHOLE_BYTES: Final = 128 * 1024 * 1024
 """Files up to this size are decoded at once: ten times as fast, and the memory is bounded."""
@@ -150,7 +150,8 @@ def malformed(error: Exception, data: bytes, source: str, start: int = 0) -> Inp
     position = start + int(found[1])
     line = data.count(b"\n", 0, position) + 1
     column = position - data.rfind(b"\n", 0, position)
-    return InputError(source, "", "", f"not valid JSON (line {line}, column {column}): {text[: found.start()]}")
+    problem = text[: found.start()] + syntax_hint(data, line)
+    return InputError(source, "", "", f"not valid JSON (line {line}, column {column}): {problem}")
 
 
 def _read_stream(head: bytes, rest: BinaryIO, source: str) -> Iterator[Item]:

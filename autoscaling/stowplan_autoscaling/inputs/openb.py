@@ -54,6 +54,7 @@ _MOST: Final = 10**12
 """Beyond any machine, and within the scheduler's integers."""
 _WHOLE: Final = re.compile(r"(?:[0-9]+|[1-9][0-9]{0,2}(?:[,.'\s][0-9]{3})+)(?:[.,]0{1,2})?")
 """A whole number as a spreadsheet or pandas may write it: 64,000 or 2.0."""
+_SCIENTIFIC: Final = re.compile(r"[0-9](?:\.[0-9]+)?[eE]\+[0-9]{2}")
 
 Row = Mapping[str, str]
 Warn = Callable[[str], None]
@@ -108,7 +109,9 @@ class _CellError(ValueError):
 
 def _integer(row: Row, column: str, *, default: int | None = None, most: int = _MOST) -> int:
     text = row.get(column, "")
-    if not text.isdigit() and _WHOLE.fullmatch(text):
+    if _SCIENTIFIC.fullmatch(text) and float(text).is_integer():
+        text = str(int(float(text)))
+    elif not text.isdigit() and _WHOLE.fullmatch(text):
         text = re.sub(r"[.,]0{1,2}$|\D", "", text)
     if not text and default is not None:
         return default

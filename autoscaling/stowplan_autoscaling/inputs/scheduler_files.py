@@ -28,7 +28,9 @@ def configuration_text(text: str, source: str) -> tuple[str, list[str]]:
     """
     try:
         documents = plain_documents(text.encode(), source)
-    except InputError:
+    except InputError as error:
+        if "; " in error.message:  # it names a likely cause, which kube-scheduler's error would not
+            raise
         return text, []
     if documents and _is_configuration(documents[0][1]) and documents[0][1].get("apiVersion") not in _BETAS:
         return text, []

@@ -31,10 +31,11 @@ _PARSER: Final = getattr(yaml, "CSafeLoader", yaml.SafeLoader)  # the slow one w
 _TAG: Final = "tag:yaml.org,2002:"
 _TEMPLATE: Final = "this looks like a template: render it first, as with helm template"
 _HINTS: Final = (
-    (r"\{\{", _TEMPLATE),
+    (r"\{\{[- .]", _TEMPLATE),
+    (r"^\s*/[/*]", "remove the comment"),
     (r"^```", "remove the Markdown code fence"),
-    (r"^ *\t", "indent with spaces, not tabs"),
-    ("\N{NO-BREAK SPACE}", "the line has a no-break space: replace it with a plain one"),
+    (r"^ *\t+[^\t\"{}\[\]]", "indent with spaces, not tabs"),
+    ("\N{NO-BREAK SPACE}", "replace the no-break space with a plain one"),
 )
 
 
@@ -79,7 +80,8 @@ def read_yaml(data: bytes, source: str) -> Iterator[YamlDocument]:
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark or error.context_mark
         where = f" (line {mark.line + 1}, column {mark.column + 1})" if mark else ""
-        raise InputError(source, "", "", f"not valid YAML{where}: {_problem(error)}{_hint(data, mark)}") from None
+        hint = syntax_hint(data, mark.line + 1) if mark else ""
+        raise InputError(source, "", "", f"not valid YAML{where}: {_problem(error)}{hint}") from None
     except yaml.YAMLError as error:  # a character that YAML does not allow: libyaml gives its position only
         raise InputError(source, "", "", f"not valid YAML: {str(error).splitlines()[0]}") from None
     finally:
@@ -100,11 +102,13 @@ def _problem(error: yaml.MarkedYAMLError) -> str:
     return " ".join(part.replace("\n", " ") for part in (error.context, error.problem) if part)
 
 
-def _hint(data: bytes, mark: Any) -> str:
-    """The likely cause of an error, from the text of its line."""
-    lines = data.splitlines()
-    line = lines[mark.line].decode() if mark is not None and mark.line < len(lines) else ""
-    return next((f"; {hint}" for pattern, hint in _HINTS if re.search(pattern, line)), "")
+def syntax_hint(data: bytes, line: int) -> str:
+    """The likely cause of a syntax error in a line (from 1) of YAML or JSON, to end a message with; or nothing."""
+    for text in reversed(data.split(b"\n", line)[max(line - 3, 0) : line]):
+        for pattern, hint in _HINTS:
+            if re.search(pattern, text.decode(errors="replace")):
+                return f"; {hint}"
+    return ""
 
 
 class _Composer:

@@ -159,7 +159,7 @@ def _duration_part(whole: str, fraction: str, unit: str, text: str) -> int:
     if unit not in _UNITS:
         raise ValueError(f"time: unknown unit {quote(unit)} in duration {quote(text)}")
     size = _UNITS[unit]
-    value = int(whole or "0") * size
+    value = int(whole.lstrip("0")[:20] or "0") * size  # 20 digits overflow already
     if fraction:
         # The same float64 operations as upstream, so that the last nanosecond agrees.
         digits = fraction[:18]

@@ -90,6 +90,12 @@ def test_pods_that_are_scraped_at_different_moments_are_summed(tmp_path):
     assert read(tmp_path, text, equal="add").series.integral(2, 242) == 30 * 240
 
 
+def test_a_missing_value_in_a_sum_gets_a_note(tmp_path):
+    assert (
+        "4 values are empty or NaN and count as 0" in read(tmp_path, SEVERAL["a column per pod"], equal="add").notes[0]
+    )
+
+
 def test_one_of_several_series_can_be_chosen(tmp_path):
     with pytest.raises(InputError, match=r"3 columns hold values \(a, b, c\): choose one with `valueColumn`"):
         read(tmp_path, SEVERAL["a column per pod"])

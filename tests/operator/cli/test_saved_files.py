@@ -118,6 +118,8 @@ def test_a_stray_file_is_skipped_in_a_directory_and_refused_by_name(name, conten
     ("content", "message"),
     [
         ("kind: Pod\nmetadata:\n  name: {{ .Values.name }}\n", "render it first, as with helm template"),
+        ("kind:\xa0Pod\nmetadata: {}\n", "replace the no-break space"),
+        ('// a node\n{\n"kind": "Node"}', "remove the comment"),
         ("kind: Pod\nmetadata:\n\tname: a\n", "indent with spaces, not tabs"),
         ("apiVersion: v1\nkind: Pod\napiVersion: v1\n", "is --- missing between two objects?"),
         ("metadata: {name: a}\n---\nkind: Namespace\nmetadata: {name: b}\n", "document 1: object a: kind: must be set"),
@@ -132,7 +134,7 @@ def test_a_broken_manifest_in_a_directory_is_not_skipped(content, message):
 
 
 def test_an_openb_list_from_a_spreadsheet():
-    text = "Nodes\nSN;CPU_milli;memory_mib;gpu;model;\nn1;64.000;1024;2,0;T4;\n"
+    text = "Nodes\nSN;CPU_milli;memory_mib;gpu;model;\nn1;64.000;1.024E+03;2,0;T4;\n"
     (found,) = load_cluster([save("nodes.csv", text.encode("utf-16"))]).nodes
     assert (found.status.allocatable["cpu"], found.status.allocatable["stowplan.io/gpu-milli"]) == ("64000m", "2000")
 

@@ -94,4 +94,6 @@ def _number(text: str) -> int:
         raise ScheduleError(f'failed to parse int from {text}: strconv.Atoi: parsing "{text}": invalid syntax')
     if text.startswith("-") and int(digits):
         raise ScheduleError(f"negative number ({int(text)}) not allowed: {text}")
+    if len(digits) > 100:
+        raise ScheduleError(f"failed to parse int from {digits[:20]}...: value out of range")
     return int(digits)
