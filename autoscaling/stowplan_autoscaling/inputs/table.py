@@ -117,7 +117,8 @@ class Table:
         cells = [row.cells[column] for row in self.rows]
         if own := next(filter(None, map(decimal_mark_of, cells)), None):
             return own
-        others = {decimal_mark_of(cell) for row in self.rows[:_TOP_ROWS] for cell in row.cells} - {""}
+        others: set[DecimalMark] = {decimal_mark_of(cell) for row in self.rows[:_TOP_ROWS] for cell in row.cells}
+        others.discard("")
         if len(others) == 1:
             return others.pop()
         # Semicolons are the separator of locales that write 1.234 for 1234.
