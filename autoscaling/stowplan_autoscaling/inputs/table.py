@@ -115,8 +115,9 @@ class Table:
 
     def _proven_mark(self, column: int) -> DecimalMark:
         cells = [row.cells[column] for row in self.rows]
-        if own := next(filter(None, map(decimal_mark_of, cells)), None):
-            return own
+        for cell in cells:
+            if own := decimal_mark_of(cell):
+                return own
         others: set[DecimalMark] = {decimal_mark_of(cell) for row in self.rows[:_TOP_ROWS] for cell in row.cells}
         others.discard("")
         if len(others) == 1:
