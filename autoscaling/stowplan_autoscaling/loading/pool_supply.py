@@ -49,7 +49,7 @@ class _OwnPool(NodePool):
 
     instance_types: tuple[str, ...] = ()
     machines: Annotated[tuple[InstanceType, ...], FromList] = Field(min_length=1, max_length=256)
-    provider: ProviderSpec = Field(default={})
+    provider: ProviderSpec = Field(default_factory=ProviderSpec)
 
 
 def node_supply(

@@ -342,7 +342,7 @@ def _reserved_resources(reserved: Reservations) -> set[str]:
     return found | {name for signal, name in SIGNALS.items() if reserved.eviction_hard.get(signal) != usual[signal]}
 
 
-def _nanos(amounts: Mapping[str, str]) -> dict[str, int]:
+def _nanos(amounts: Mapping[str, str | None]) -> dict[str, int]:
     return {name: parse_quantity(amount) for name, amount in amounts.items() if amount is not None}
 
 

@@ -130,7 +130,7 @@ def unscheduled(config: KubeSchedulerConfiguration, users: Mapping[str, str]) ->
 
 def pending_warnings(config: KubeSchedulerConfiguration, left: Mapping[str, str]) -> Iterator[str]:
     """One for each scheduler name of `unscheduled`."""
-    first = {name: workload for workload, name in reversed(left.items())}
+    first = {name: workload for workload, name in reversed([*left.items()])}
     for name, workload in sorted(first.items()):
         hint = near(name, sorted(profile_names(config)))
         yield f"{workload}: schedulerName {shown(name)} is no profile here, its pods stay pending{hint}"

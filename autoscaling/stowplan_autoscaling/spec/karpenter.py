@@ -69,12 +69,12 @@ class ClaimSpec(Part):
     """The spec of a NodeClaim, and of a NodePool's template. `kubelet` is here in v1beta1 only."""
 
     requirements: Annotated[tuple[Expression, ...], FromList] = Field(default=(), max_length=200)
-    node_class_ref: ClassRef = Field(default={})
+    node_class_ref: ClassRef = Field(default_factory=ClassRef)
     taints: Annotated[tuple[TimedTaint, ...], FromList] = ()
     startup_taints: Annotated[tuple[TimedTaint, ...], FromList] = ()
     expire_after: DurationOrNever = "720h"
     termination_grace_period: Duration | None = None
-    resources: ClaimResources = Field(default={})
+    resources: ClaimResources = Field(default_factory=ClaimResources)
     kubelet: dict[str, Any] | None = None
 
 
@@ -88,7 +88,7 @@ class TemplateMeta(Part):
 class Template(Part):
     """What a NodePool makes its NodeClaims from."""
 
-    metadata: TemplateMeta = Field(default={})
+    metadata: TemplateMeta = Field(default_factory=TemplateMeta)
     spec: ClaimSpec
 
 
@@ -103,7 +103,7 @@ class PoolSpec(Part):
     """The spec of a NodePool. With `replicas` it is a static pool."""
 
     template: Template
-    disruption: PoolDisruption = Field(default={})
+    disruption: PoolDisruption = Field(default_factory=PoolDisruption)
     limits: Amounts = Field(default={})
     weight: int = Field(default=0, ge=0, le=100)
     replicas: int | None = Field(default=None, ge=0, le=100_000)
@@ -136,7 +136,7 @@ class BlockDevice(_Excerpt):
 
     device_name: str = ""
     root_volume: bool = False
-    ebs: Ebs = Field(default={})
+    ebs: Ebs = Field(default_factory=Ebs)
 
 
 class ImageTerm(_Excerpt):
@@ -158,10 +158,10 @@ class ClassSpec(_Excerpt):
 
     ami_family: str = ""
     ami_selector_terms: Annotated[tuple[ImageTerm, ...], FromList] = ()
-    kubelet: Kubelet = Field(default={})
+    kubelet: Kubelet = Field(default_factory=Kubelet)
     block_device_mappings: Annotated[tuple[BlockDevice, ...], FromList] = ()
     instance_store_policy: Literal["", "RAID0"] = ""
     kubelet_configuration: Kubelet | None = None
     max_pods: int | None = Field(default=None, ge=0, le=10**6)
     os_disk_size_gb: int | None = Field(default=None, ge=1, le=10**6, alias="osDiskSizeGB")
-    ephemeral_storage: EphemeralStorage = Field(default={})
+    ephemeral_storage: EphemeralStorage = Field(default_factory=EphemeralStorage)

@@ -11,6 +11,7 @@ from .compare import OUTPUTS
 from .live_options import cluster_options
 from .options import duration as duration_option
 from .options import folder as folder_option
+from .options import max_input_option
 
 _SHORTEST = 300
 _LONGEST = 31 * 86_400
@@ -105,6 +106,7 @@ def _labels(ctx: click.Context, param: click.Parameter, values: tuple[str, ...])
 @click.option("-o", "--output", type=click.Choice(OUTPUTS), default="table", show_default=True)
 @click.option("--details", is_flag=True, help="Print all metrics and findings, not only the one-screen answer.")
 @click.option("--no-report", is_flag=True, help="No HTML report.")
+@max_input_option
 @click.option("-q", "--quiet", is_flag=True, help="No progress and no warnings.")
 @click.pass_context
 def plan(ctx: click.Context, /, **options: Any) -> None:
