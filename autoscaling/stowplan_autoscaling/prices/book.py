@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -64,6 +64,10 @@ class PriceBook:
     rows: Mapping[Offering, PriceRow]
     commitments: tuple[Commitment, ...] = ()
     unused_columns: tuple[str, ...] = ()
+    notes: tuple[str, ...] = field(default=(), compare=False)
+    """Warnings about lines of the file that were skipped."""
+    unpriced: tuple[str, ...] = field(default=(), compare=False)
+    """The instance types of rows that were skipped because they have no price."""
 
     def price(self, instance_type: str, zone: str, capacity_type: str) -> float | None:
         """Per hour after the discount, without commitments; None if the book has no row for it."""

@@ -56,8 +56,11 @@ def read_price_book(stream: BinaryIO, source: str, currency: str = "", *, decima
         raise InputError(source, "", "", "there are no rows after the header")
     rows: dict[Offering, PriceRow] = {}
     commitments: list[Commitment] = []
+    unpriced: dict[str, None] = {}
     for row in table.rows:
         prices = list(reader.prices(row))
+        if not prices:
+            unpriced[table.text(row, reader.columns["type"])] = None
         for price in prices:
             if price.offering in rows:
                 raise reader.error(row, "type", f"{_described(price.offering)} occurs twice")
@@ -71,6 +74,8 @@ def read_price_book(stream: BinaryIO, source: str, currency: str = "", *, decima
         rows=rows,
         commitments=tuple(commitments),
         unused_columns=table.unused(reader.columns.values()),
+        notes=tuple(table.notes),
+        unpriced=tuple(unpriced),
     )
 
 

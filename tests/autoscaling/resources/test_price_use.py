@@ -82,3 +82,18 @@ def test_a_type_that_has_prices_for_other_zones_only_is_named(tmp_path: Path) ->
     ]
     assert warnings(tmp_path, f"{book}p,1,zone-a\n", **fields) == []
     assert warnings(tmp_path, f"{book}p,1,\n", **fields) == []
+
+
+def test_skipped_rows_are_named(tmp_path: Path) -> None:
+    """Rows above the header and a totals row."""
+    above, total = warnings(tmp_path, "old,2\ntype,price\nm,1\nTotal,1\n")
+    assert above.endswith("the header is in line 2; 1 rows above it were skipped")
+    assert total.endswith("line 4 is a totals row and was skipped")
+
+
+def test_a_row_without_a_price_is_named_if_the_simulation_has_its_type(tmp_path: Path) -> None:
+    """A provider's list has many such rows for types that nobody uses."""
+    types = [{"name": "p", "capacity": {"cpu": "4", "memory": "8Gi"}}]
+    assert warnings(tmp_path, "API Name,On Demand\np,1\nm,n/a\nx,n/a\n", instanceTypes=types) == [
+        'spec.prices.file: rows without a price are skipped: "m"'
+    ]

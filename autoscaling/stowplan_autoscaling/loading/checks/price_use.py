@@ -18,13 +18,14 @@ _MOST_NAMES: Final = 5
 def unused_prices(
     book: PriceBook, specs: Iterable[SimulationSpec], catalog: Iterable[str], objects: Sequence[Manifest]
 ) -> Iterator[str]:
-    """Warnings: columns that mean nothing, and instance types that occur nowhere.
+    """Warnings: skipped rows, columns that mean nothing, and instance types that occur nowhere.
 
     specs: where types may stand, that of the simulation and that with a candidate's changes. catalog: names of its
     types.
     """
     if not book.rows:
         return
+    yield from (f"spec.prices.file: {note}" for note in book.notes)
     if book.unused_columns:
         yield f"spec.prices.file: columns that mean nothing here: {_listed(book.unused_columns)}"
     known = {*catalog, *(_label(manifest) for manifest in objects if manifest.kind == "Node")}
@@ -33,6 +34,8 @@ def unused_prices(
         known |= {group.instance_type for group in spec.cluster.node_groups}
         # What other candidates have is known, too: one book serves all of them.
         known |= set(_texts([candidate.spec for candidate in spec.candidates]))
+    if unpriced := [name for name in book.unpriced if name in known]:
+        yield f"spec.prices.file: rows without a price are skipped: {_listed(unpriced)}"
     unknown = list(dict.fromkeys(each.instance_type for each in book.rows if each.instance_type not in known))
     if unknown:
         paid = {each.offering.instance_type for each in book.commitments} & set(unknown)
