@@ -120,6 +120,23 @@ def with_node_groups(
     return spec.model_copy(update=update), [_in_pool(each, members) for each in objects], warnings
 
 
+def not_simulated(spec: SimulationSpec, objects: Sequence[Manifest], settings: ClusterSettings) -> Iterator[str]:
+    """A warning where the dump shows a node autoscaler and neither the file nor an object has selected one."""
+    if "supply" in spec.model_fields_set:
+        return
+    nodes = (each for each in objects if each.kind == "Node" and each.dumped)
+    if spec.node_pools and (running_flags(objects) is not None or _limits({}, settings)):
+        yield (
+            "the cluster runs the Cluster Autoscaler, but with spec.nodePools and without spec.supply no node "
+            "autoscaler is simulated: set spec.supply.clusterAutoscaler, or spec.supply.none"
+        )
+    elif not spec.node_pools and any(KARPENTER_POOL_LABEL in labels_of_node(each) for each in nodes):
+        yield (
+            "the dump has Karpenter's nodes but no NodePool, so no node autoscaler is simulated: add the NodePools "
+            "(`stowplan snapshot` reads them), or set spec.supply.none"
+        )
+
+
 def _in_pool(node: Manifest, members: Mapping[str, str]) -> Manifest:
     if node.kind != "Node" or node.name not in members:
         return node

@@ -43,7 +43,7 @@ from stowplan_scheduler.config import (
     load_configuration_text,
 )
 
-from .autoscaler_groups import with_node_groups
+from .autoscaler_groups import not_simulated, with_node_groups
 from .checks import references, totals
 from .checks.annotations import ignored_annotations
 from .loads import Clock, Load, job_of
@@ -287,6 +287,8 @@ def _loaded(
         if entry.jobs is not None:
             typed_object(manifests.check(job_of(entry), f"spec.demand[{index}].jobs.template"))
     warnings.extend(supply.warnings)
+    if not manifests.pool_objects.has_karpenter:
+        warnings.extend(not_simulated(spec, manifests.objects, manifests.settings))
     warnings.extend(hidden_kills(spec, manifests.objects))
     warnings.extend(ignored_annotations(spec, manifests.objects))
     warnings.extend(unusable_pools(pools, manifests.objects, spec.demand))

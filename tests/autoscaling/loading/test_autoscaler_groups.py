@@ -194,3 +194,16 @@ def test_the_file_overrides_flags_and_limits_field_by_field(tmp_path):
 def test_a_wrong_flag_in_the_file_is_refused(tmp_path, flags, message):
     with pytest.raises(InputError, match=message):
         load(tmp_path, [node("n1", {EKS: "web"})], supply={"clusterAutoscaler": {"flags": flags}})
+
+
+def test_pools_in_the_file_do_not_switch_the_autoscaler_off_silently(tmp_path):
+    items = [node("n1", {EKS: "web"}), status({f"eks-web-{UUID}": (1, 4)})]
+    pools = [{"name": "web", "instanceTypes": ["m5.xlarge"], "max": 8}]
+    assert any("no node autoscaler is simulated" in each for each in load(tmp_path, items, nodePools=pools).warnings)
+    assert not any("no node autoscaler" in each for each in load(tmp_path, items, supply={"none": {}}).warnings)
+
+
+def test_karpenter_s_nodes_without_their_pool_are_a_warning(tmp_path):
+    items = [node("n1", {"karpenter.sh/nodepool": "default"})]
+    assert any("no node autoscaler is simulated" in each for each in load(tmp_path, items).warnings)
+    assert not any("no node autoscaler" in each for each in load(tmp_path, items, supply={"none": {}}).warnings)
