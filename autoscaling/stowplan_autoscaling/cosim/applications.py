@@ -82,7 +82,8 @@ class Applications:
         """Names of the volumes that are on the node's disk, of workloads that have or had any."""
         self.tasks: dict[str, Task] = {}
         self._endless = {owner_of(each) for each in simulation.of("Pod") if is_kept(each)}
-        """Jobs that are not simulated: their frozen pods keep their room."""
+        """Jobs that are frozen or not simulated: their pods keep their room."""
+        self._endless |= {each.described for each in simulation.of("Job") if is_kept(each)}
         for manifest in simulation.objects:
             self.learn(f"{manifest.kind} {manifest.key}", manifest.value)
         for entry in simulation.spec.demand:

@@ -30,6 +30,8 @@ from stowplan_scheduler.objects import (
     Namespace,
     Node,
     ObjectMeta,
+    PersistentVolume,
+    PersistentVolumeClaim,
     Pod,
     PodDisruptionBudget,
     PodTemplateSpec,
@@ -529,6 +531,12 @@ def _why_unusable(obj: ClusterObject) -> str:
             checks.check_selector("spec.selector", obj.spec.selector)
         except FieldError:
             return "a selector that does not parse protects no pod"
+    if isinstance(obj, PersistentVolume | PersistentVolumeClaim | StatefulSet):
+        # API servers keep selectors that older versions accepted, and those versions did not check claim templates.
+        try:
+            check_storage(obj)
+        except FieldError as error:
+            return f"{error.field} is not valid"
     return ""
 
 

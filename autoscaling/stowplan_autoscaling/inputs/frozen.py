@@ -11,6 +11,7 @@ AUTOSCALER: Final = "autoscaler"
 OTHER_SCHEDULER: Final = "other-scheduler"
 RESOURCE_CLAIMS: Final = "resource-claims"
 SCHEDULE: Final = "schedule"
+RUN_TIME: Final = "run-time"
 
 _HEADINGS: Final = {
     AUTOSCALER: "autoscalers that cannot be modelled are left out",
@@ -18,6 +19,7 @@ _HEADINGS: Final = {
     OTHER_SCHEDULER: "pods of another scheduler",
     RESOURCE_CLAIMS: "pods with resource claims",
     SCHEDULE: "CronJobs whose schedule cannot be read",
+    RUN_TIME: "running Jobs without a run time in spec.workloads.tasks",
 }
 _NAMED: Final = 3
 

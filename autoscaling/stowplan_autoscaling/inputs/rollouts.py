@@ -6,6 +6,7 @@ of Argo Rollouts.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -20,6 +21,7 @@ ROLLOUT_VERSION: Final = "argoproj.io/v1alpha1"
 TWIN_SUFFIX: Final = "-deployment"
 """For a Deployment that has the name of a Rollout, as the target of a workloadRef often does."""
 
+_PERCENT: Final = re.compile(r"[0-9]{1,9}%")
 _SHARED: Final = (
     "replicas",
     "selector",
@@ -92,6 +94,10 @@ def deployment_of(rollout: Mapping[str, Any], referenced: Mapping[str, Any] | No
         spec |= {"template": theirs.get("template"), "selector": spec.get("selector") or theirs.get("selector")}
     canary = own.strategy.canary
     rolling = {name: canary[name] for name in ("maxSurge", "maxUnavailable") if name in canary}
+    for name, amount in rolling.items():
+        if isinstance(amount, str) and not _PERCENT.fullmatch(amount):
+            message = f"{shown(amount)}: must be an integer or a percentage such as 25%"
+            raise FieldError(f"spec.strategy.canary.{name}", message)
     if own.strategy.blue_green is not None:
         rolling = {"maxSurge": "100%", "maxUnavailable": 0}
     spec["strategy"] = {"type": "RollingUpdate", "rollingUpdate": rolling}

@@ -5,6 +5,7 @@
 | an autoscaler without its target, its metric or a known load | left out |
 | a CronJob whose schedule cannot be read | left out |
 | pods whose controller is not simulated | marked `KEPT`: `cosim.kept_pods` replaces one that is evicted |
+| a running Job without an owner or a run time | marked `KEPT`: its pods never finish |
 | pods of another scheduler | the default profile places their replacements |
 | pods with resource claims | they keep their node, or at least its instance type |
 """
@@ -39,7 +40,7 @@ from .schedulers import scheduler_name
 from .typed import OWN_READERS
 
 KEPT: Final = "stowplan.io/frozen"
-"""Annotation of a pod that is created again when it is evicted."""
+"""Annotation of a pod that is created again when it is evicted, and of a Job whose pods never finish."""
 
 _STAYS: Final = {"karpenter.sh/do-not-disrupt": "true", "cluster-autoscaler.kubernetes.io/safe-to-evict": "false"}
 _INSTANCE_TYPE: Final = "node.kubernetes.io/instance-type"
@@ -74,6 +75,8 @@ class Freezer:
         for each in objects:
             if each.dumped and (template := template_of(each)) and not _is_revision(each):
                 self._check_pods(each, template, other_schedulers)
+            if each.kind == "Pod" and _is_of_replication_controller(each):
+                self._note(owner_of(each), reasons.NO_CONTROLLER, "ReplicationControllers are not simulated")
         for each in objects:
             if each.kind in OWN_READERS:
                 self._check_autoscaler(each)
@@ -159,6 +162,7 @@ class Freezer:
     def _check_controllers(self) -> None:
         objects = self._owners.objects
         timed = {str(task.target) for task in self._spec.workloads.tasks}
+        running = {owner_of(each) for each in self.objects if each.kind == "Pod"} - self._known.driven
         for each in self.objects:
             owner = owner_of(each)
             if each.kind == "ReplicaSet" and owner and owner not in objects and replicas_of(each):
@@ -167,6 +171,10 @@ class Freezer:
                 # Nothing would start the next Job, so the pods of this one stand for all of them.
                 del objects[each.described]
                 self._note(owner, reasons.NO_CONTROLLER, "")
+            elif each.kind == "Job" and not owner and each.described in running and each.described not in timed:
+                # An assumed end would free its nodes, which looks like a saving.
+                objects[each.described] = changed(each, ("metadata", "annotations", KEPT), "true")
+                self._note(each.described, reasons.RUN_TIME, "")
         for each in self.objects:
             if self._is_orphan(each):
                 chain = self._live.chain(each)
@@ -176,7 +184,7 @@ class Freezer:
     def _is_orphan(self, manifest: Manifest) -> bool:
         if manifest.kind != "Pod" or not manifest.dumped or controller_ref(manifest).get("kind") == "Node":
             return False
-        return owner_of(manifest) not in self._owners.objects
+        return owner_of(manifest) not in self._owners.objects or _is_of_replication_controller(manifest)
 
     # ---- what it does to objects
 
@@ -237,8 +245,12 @@ class Freezer:
 
 
 def is_kept(pod: Manifest) -> bool:
-    """Whether it is a frozen pod that no controller of the run would replace."""
+    """Whether it is a frozen pod that no controller of the run would replace, or a frozen Job."""
     return KEPT in at(pod.value, "metadata", "annotations")
+
+
+def _is_of_replication_controller(pod: Manifest) -> bool:
+    return controller_ref(pod).get("kind") == "ReplicationController"
 
 
 def _is_revision(manifest: Manifest) -> bool:

@@ -163,3 +163,78 @@ def test_an_autoscaler_on_a_dumped_workload_of_unknown_load_only_raises_it_to_it
     played = play(tmp_path, dump.simulation(duration="7m", candidates=[{"name": "x", "objects": [scaler]}]), "x")
     assert [row.end for row in played.rows(PodRecord)] == ["Running"] * 3
     assert any("only its minimum counts" in each for each in played.report.warnings)
+
+
+def running_job():
+    dump = Dump(1)
+    once = template("etl", restartPolicy="Never")
+    pod = dump.pod("etl-a", once, dump.add(stored("Job", "etl", {"template": once})))
+    pod["metadata"]["finalizers"] = ["batch.kubernetes.io/job-tracking"]
+    return dump
+
+
+def test_a_running_job_keeps_its_room(tmp_path):
+    played = play(tmp_path, running_job().simulation(duration="5m"))
+    assert (ready_pods(played), played.report.cluster.nodes.final) == ({"etl": 1}, 1)
+    assert [(each.workload, each.reason) for each in played.report.frozen.workloads] == [("Job shop/etl", "run-time")]
+
+
+def test_a_running_job_ends_after_the_run_time_that_is_given(tmp_path):
+    task = {"target": {"kind": "Job", "namespace": "shop", "name": "etl"}, "runTime": {"median": "1m"}}
+    played = play(tmp_path, running_job().simulation(duration="5m", workloads={"tasks": [task]}))
+    assert (ready_pods(played), played.report.frozen) == ({}, None)
+
+
+def test_pods_of_a_replication_controller_come_back(tmp_path):
+    dump = Dump(2)
+    spec = {"replicas": 2, "selector": {"app": "old"}, "template": template("old")}
+    owner = dump.add({**stored("ReplicationController", "old", spec), "apiVersion": "v1"})
+    for number in range(2):
+        dump.pod(f"old-{number}", spec["template"], owner)
+    dump.add(autoscaler("old", 2, "100m", "ReplicationController"))["spec"]["scaleTargetRef"]["apiVersion"] = "v1"
+    played = play(tmp_path, dump.simulation(duration="5m"))
+    assert (ready_pods(played), played.report.contention.evictions) == ({"old": 2}, 1)
+    assert played.report.frozen.cpu_share == 1
+
+
+@pytest.mark.parametrize("surge", ["1", "many"])
+def test_a_rollout_whose_surge_cannot_be_read_is_frozen(tmp_path, surge):
+    dump = Dump(1)
+    rollout = workload("Rollout", "web", 2)
+    rollout["spec"]["strategy"] = {"canary": {"maxSurge": surge}}
+    dump.running(rollout)
+    played = play(tmp_path, dump.simulation(duration="1m"))
+    assert (ready_pods(played), played.report.frozen.cpu_share) == ({"web": 2}, 1)
+
+
+def test_a_volume_with_an_unreadable_affinity_is_left_out(tmp_path):
+    dump = Dump(1)
+    dump.running(workload("Deployment", "web", 1, volumes=[{"name": "a", "persistentVolumeClaim": {"claimName": "a"}}]))
+    term = {"matchExpressions": [{"key": "rack", "operator": "NotIn", "values": ["row 1"]}]}
+    volume = stored("PersistentVolume", "pv", {"nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}, None, "")
+    dump.add({**volume, "apiVersion": "v1"})
+    dump.add({**stored("PersistentVolumeClaim", "a", {"volumeName": "pv"}), "apiVersion": "v1"})
+    played = play(tmp_path, dump.simulation(duration="1m"))
+    assert ready_pods(played) == {"web": 1}
+    assert any("PersistentVolume pv left out: spec.nodeAffinity" in each for each in played.report.warnings)
+    assert any("pinned to the zone" in each for each in played.report.warnings)
+
+
+def test_claim_templates_that_an_api_server_has_stored_are_not_refused(tmp_path):
+    dump = Dump(1)
+    db = dump.add(workload("StatefulSet", "db", 2))
+    spec = {"accessModes": ["ReadWriteOne"], "selector": {"matchLabels": {"a": "b c"}}}
+    db["spec"]["volumeClaimTemplates"] = [{"metadata": {"name": "data"}, "spec": spec}]
+    dump.pod("db-0", db["spec"]["template"], db)
+    played = play(tmp_path, dump.simulation(duration="1m"))
+    assert ready_pods(played) == {"db": 1}
+    assert any("StatefulSet shop/db left out: spec.volumeClaimTemplates" in each for each in played.report.warnings)
+    assert played.report.frozen.cpu_share == 1
+
+
+def test_a_replication_controller_in_a_manifest_is_a_warning(tmp_path):
+    spec = {"replicas": 2, "selector": {"app": "old"}, "template": template("old")}
+    manifest = {"apiVersion": "v1", "kind": "ReplicationController", "metadata": {"name": "old"}, "spec": spec}
+    played = play(tmp_path, Dump(1).simulation(duration="1m", workloads={"objects": [manifest]}))
+    assert ready_pods(played) == {}
+    assert any("creates no pods in a Simulation" in each for each in played.report.warnings)

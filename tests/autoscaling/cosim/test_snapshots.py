@@ -176,7 +176,7 @@ def test_what_a_run_cannot_carry_on_is_a_warning(tmp_path: Path) -> None:
     broken = node("broken")
     broken["metadata"]["uid"], broken["status"]["conditions"][0]["status"] = "broken", "False"
     assert "not ready stay so, Node broken" in warnings_of(tmp_path, broken)
-    assert "Job shop/job: spec.workloads.tasks does not say" in warnings_of(tmp_path, *dumped(job("1")))
+    assert "without a run time in spec.workloads.tasks, Job shop/job" in warnings_of(tmp_path, *dumped(job("1")))
 
 
 def test_dumped_autoscalers_are_read_unless_they_are_kedas_or_scale_what_is_not_simulated(tmp_path: Path) -> None:

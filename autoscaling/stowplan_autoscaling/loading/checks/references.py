@@ -10,6 +10,7 @@ from typing import Final
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
+from stowplan_autoscaling.loading.freezing import is_kept
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import owner_of
 from stowplan_autoscaling.spec.demand import Demand, RunTime
@@ -49,6 +50,8 @@ def check(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:
     for index, startup in enumerate(spec.kubelet.startups):
         known.need(startup.target, (*SCALABLE, "DaemonSet", *_BATCH), f"spec.kubelet.startups[{index}].target")
     yield from _check_tasks(spec, objects, known)
+    if idle := [each.described for each in objects if each.kind == "ReplicationController" and not each.dumped]:
+        yield f"{some_of(idle)}: a ReplicationController creates no pods in a Simulation; use a Deployment"
     if spec.kubelet.sandbox_max < spec.kubelet.sandbox_min:
         raise FieldError("spec.kubelet.sandboxMax", "must be at least sandboxMin")
     for manifest in known.scaled_objects:
@@ -114,7 +117,7 @@ def _check_tasks(spec: SimulationSpec, objects: Sequence[Manifest], known: Known
     said |= {str(entry.target) for entry in spec.demand if entry.worker is not None}
     # The Jobs of a CronJob go by its name.
     jobs = [each for each in objects if each.kind in _BATCH and owner_of(each) not in said]
-    unsaid = [each.described for each in jobs if each.described not in said]
+    unsaid = [each.described for each in jobs if each.described not in said and not is_kept(each)]
     if unsaid:
         yield f"{some_of(unsaid)}: spec.workloads.tasks does not say how long its pods run: a minute is assumed"
 
