@@ -34,6 +34,11 @@ _LARGEST: Final = 1e15
 
 _PREFIXES: Final = {"k": 1e3, "K": 1e3, "M": 1e6, "Mil": 1e6, "G": 1e9, "Bil": 1e9, "m": 1e-3}
 _PREFIXED: Final = re.compile(r"(Mil|Bil|[kKMGm])(?: +|$|(?=req|ops|rps|cores?|CPU|/))(.*)")
+_SMALL_CORES: Final = {
+    **dict.fromkeys(("millicore", "millicores", "millicpu", "millicpus"), 1e-3),
+    **dict.fromkeys(("microcore", "microcores"), 1e-6),
+    **dict.fromkeys(("nanocore", "nanocores"), 1e-9),
+}
 _RATE: Final = re.compile(r"(.*?) ?(?:/|\bper )\s*(\w+)")
 _RATE_NAMES: Final = {"rps": 1.0, "qps": 1.0, "rpm": 60.0, "qpm": 60.0}
 
@@ -208,6 +213,8 @@ def _unit_of(unit: str) -> tuple[float, str, float | None]:
         unit, per = rate[1], float(round(hours * 3600))
     if size := size_factor(unit):
         return float(size), "bytes", per
+    if cores := _SMALL_CORES.get("nanocores" if unit == "n" else unit.lower()):  # the metrics API writes 250000n
+        return cores, "cores", per
     prefixed = _PREFIXED.fullmatch(unit)
     factor, name = (_PREFIXES[prefixed[1]], prefixed[2].lower()) if prefixed else (1.0, unit.lower())
     return factor, name, per or _RATE_NAMES.get(name)

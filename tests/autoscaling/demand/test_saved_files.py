@@ -43,6 +43,8 @@ SAME = {
     "grafana formatted": table("Time,web", 0, 60, 120, values=("10 req/s", "20.0 req/s", "1.50K req/s")),
     "per minute": table("Time,web", 0, 60, 120, values=("600 req/min", "1.2K req/min", "90K req/min")),
     "millicores": table("Time,cpu", 0, 60, 120, values=("10000m", "20", "1500")),
+    "millicores in the header": table("Time,cpu (millicores)", 0, 60, 120, values=("10000", "20000", "1500000")),
+    "nanocores": table("Time,cpu", 0, 60, 120, values=("1e10n", "2e10 nanocores", "1500 cores")),
     "any names": table("Report,\n\nZeit,Anfragen", "02.03.2026 10:00", "02.03.2026 10:01", "02.03.2026 10:02"),
     "us dates": table("when,n", "3/2/2026 11:59 AM", "3/2/2026 12:00 PM", "3/2/2026 12:01 PM"),
     "day first": table("when,n", "02/03/2026 23:59", "03/03/2026 00:00", "03/03/2026 00:01"),
