@@ -20,6 +20,9 @@ if TYPE_CHECKING:
 
 REPOSITORY = Path(__file__).resolve().parent.parent
 
+# Tables take their width from it, and readline exports it to the processes that run tests in parallel.
+os.environ.pop("COLUMNS", None)
+
 # Deadlines are off everywhere: a slow machine is no counter-example.
 settings.register_profile("ci", derandomize=True, deadline=None, print_blob=True, database=None)
 settings.register_profile("dev", deadline=None, print_blob=True)

@@ -73,7 +73,7 @@ class DaskExecutor:
         try:
             distributed = import_module("distributed")
         except ImportError:
-            raise ExecutorError("needs Dask, which is not installed: pip install 'stowplan[dask]'") from None
+            raise ExecutorError("needs Dask, which is not installed: pip install distributed") from None
         try:
             return distributed.Client(self._target, timeout=_CONNECT, set_as_default=False)
         except (OSError, ValueError, TypeError) as error:

@@ -83,11 +83,11 @@ def test_replicas_that_are_down_for_a_time_and_back_at_the_end(tmp_path: Path) -
 
 
 def test_kills_that_cost_few_requests(tmp_path: Path) -> None:
-    """Three pods leak, and reach their limit once."""
+    """Three pods leak, and reach their limit once, at the same moment."""
     leak = visits(steps(("0s", 1)), memoryGrowthPerHour="8Gi")
     limited = container(resources={"limits": {"memory": "1Gi"}})
     report = cheaper(tmp_path, scene(deployment(replicas=3), demand=[leak]), limited)
-    assert harm(report) == ["oomKills"]
+    assert harm(report) == ["downtime", "oomKills"]
     assert any("shop/web were OOM-killed 3 times" in each.text for each in report.candidates[1].findings)
 
 

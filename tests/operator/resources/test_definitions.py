@@ -123,6 +123,7 @@ def test_only_args_manifests_and_patches_are_free_form(kind: CustomKind) -> None
                 "spec.demand[].jobs.template",
                 "spec.schedulerProfiles.configuration",
                 "spec.candidates[].spec",
+                "spec.candidates[].objects[]",
                 "spec.candidates[].patches[].patch",
             },
         }[kind.kind]
