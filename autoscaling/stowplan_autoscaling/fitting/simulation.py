@@ -44,6 +44,8 @@ PRESENT_LOAD_SECONDS: Final = 3600
 
 _SETTLE: Final = 300
 _CLUSTER: Final = "cluster.json"
+_PRICES: Final = "prices.csv"
+_CATALOG: Final = "catalog"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,13 +74,18 @@ class Change:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Settings:
-    """source: what errors call the snapshot. prices, catalog: the contents of the user's own files."""
+    """source: what errors call the snapshot. prices, catalog: the contents of the user's own files.
+
+    prices_source, catalog_source: what errors call these.
+    """
 
     name: str = "plan"
     source: str = "the snapshot"
     seeds: int = 3
     prices: bytes | None = None
     catalog: bytes | None = None
+    prices_source: str | None = None
+    catalog_source: str | None = None
     warnings: Sequence[str] = ()
     third_party: Mapping[str, PluginFactory] = field(default_factory=dict)
 
@@ -102,9 +109,9 @@ def fit(
         **(price_specs(history, running, out) if history and settings.prices is None else {}),
     }
     if settings.prices is not None:
-        spec["prices"] = {"file": out.add("prices.csv", settings.prices)}
+        spec["prices"] = {"file": out.add(_PRICES, settings.prices)}
     if settings.catalog is not None:
-        spec["instanceTypesFile"] = out.add("catalog", settings.catalog)
+        spec["instanceTypesFile"] = out.add(_CATALOG, settings.catalog)
     report("reading the snapshot", 0, 2)
     loaded = _loaded(spec, out, settings)
     report("fitting the history", 1, 2)
@@ -145,6 +152,11 @@ def _loaded(spec: Mapping[str, Any], out: Output, settings: Settings) -> LoadedS
             return load_simulation(source, third_party=settings.third_party)
         except InputError as error:
             text = str(error).replace(str(Path(folder, spec["cluster"]["snapshot"])), settings.source)
+            for copy, original in (
+                (f"spec.prices.file: {folder}/{DATA}/{_PRICES}", settings.prices_source),
+                (f"spec.instanceTypesFile: {folder}/{DATA}/{_CATALOG}", settings.catalog_source),
+            ):
+                text = text.replace(f"{source}: {copy}", original) if original else text
             raise InputError("", "", "", text.replace(source, settings.source).replace(f"{folder}/", "")) from None
 
 

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import json
 import sys
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
 from stowplan_autoscaling.fitting import Change, read_objects
-from stowplan_autoscaling.fitting.snapshot import Object, dig
+from stowplan_autoscaling.fitting.snapshot import Object, dig, key_of
 from stowplan_autoscaling.inputs.config_maps import NAMES, SCHEDULER_CONFIGURATION, SNAPSHOT
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.scheduler_files import find_configurations, upgraded
 from stowplan_autoscaling.inputs.sources import STDIN, find_files
+from stowplan_autoscaling.spec.errors import some_of
 from stowplan_operator.resources.compile import compile_profile
 from stowplan_operator.resources.documents import configuration_of
 from stowplan_operator.resources.problems import ProfileError
@@ -68,6 +70,7 @@ def change_of(
     third_party: Mapping[str, PluginFactory],
 ) -> Change:
     """The scheduler's documents become one configuration, on top of the cluster's own profiles. Raises InputError."""
+    _check_namespaces(files, cluster)
     configuration: Object | None = None
     profiles: dict[str, Object] = {}
     for source, objects in files.items():
@@ -97,6 +100,20 @@ def change_of(
         scheduler_name=named[0] if len(named) == 1 else "",
         scheduler_for=scheduler_for,
     )
+
+
+def _check_namespaces(files: Mapping[str, Sequence[Object]], cluster: Sequence[Object]) -> None:
+    """An object written for `kubectl apply -n` would run in `default`, beside the one that it is meant to replace."""
+    namespaces: dict[tuple[str, str], set[str]] = defaultdict(set)
+    for key in map(key_of, cluster):
+        namespaces[key.kind, key.name].add(key.namespace)
+    for source, objects in files.items():
+        for each in objects:
+            key = key_of(each)
+            found = namespaces.get((key.kind, key.name))
+            if found and key.namespace not in found and not dig(each, "metadata", "namespace"):
+                message = f"must be set: the cluster has it in {some_of(sorted(found))}, and not in default"
+                raise InputError(source, f"{each['kind']} {key.name}", "metadata.namespace", message)
 
 
 def _profiles(value: Object, source: str, third_party: Mapping[str, PluginFactory]) -> list[Object]:

@@ -152,6 +152,8 @@ def _fitted(arguments: PlanArguments, report: Report) -> tuple[dict[str, bytes],
         seeds=arguments.seeds,
         prices=prices,
         catalog=catalog,
+        prices_source=arguments.prices,
+        catalog_source=arguments.catalog,
         warnings=warnings,
         third_party=third_party,
     )
