@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.loading.freezing import ONLY_MINIMUM
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import split_metric
 
+from .outcomes import FOOTPRINT
 from .placeholders import placeholders_of
-from .wording import seconds
+from .wording import seconds, share_of
 
 if TYPE_CHECKING:
     from .goals import Bands
@@ -17,13 +19,17 @@ if TYPE_CHECKING:
 
 _DAY: Final = 24 * 3600
 _FEWER: Final = 0.99
+_MORE: Final = 1.01
 
 
 def assumptions_of(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[str]:
     """The most consequential first. `is_estimate`: whether a run paid for a node at an estimated price."""
     spec = plan.first.spec
+    if ignored := _frozen_changes(plan):
+        yield f"The change to {some_of(ignored, 1)} is not simulated, except the minimum; the warning says why."
+    yield from _unpaid_savings(plan, bands)
     if is_estimate:
-        yield "Prices are estimates from the built-in catalog; set spec.prices.file to use your own."
+        yield "Prices are estimates; use your own with plan --prices or spec.prices.file."
     if frozen := plan.first.frozen:
         yield (
             f"{frozen.cpu_share:.1%} of CPU requests and {frozen.memory_share:.1%} of memory requests are frozen: they "
@@ -38,6 +44,32 @@ def assumptions_of(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[s
         yield f"Monthly costs are extrapolated from {seconds(spec.duration / 1e9)}; simulate a whole day to check them."
     if placeholders:
         yield f"Placeholder pods count neither as waiting nor as down: {some_of(sorted(placeholders))}."
+
+
+def _frozen_changes(plan: Plan) -> list[str]:
+    """Autoscalers that a candidate changes and that are frozen."""
+    texts = (text for each in plan.loaded.values() for text in each.warnings if text not in plan.first.warnings)
+    return list(dict.fromkeys(text.partition(ONLY_MINIMUM)[0] for text in texts if ONLY_MINIMUM in text))
+
+
+def _unpaid_savings(plan: Plan, bands: Bands) -> Iterator[str]:
+    """Where fewer replicas run on the same nodes: whether they free any room, and why the cost stays."""
+
+    def ratio(name: str, metric: str) -> float:
+        before, after = bands[plan.baseline].get(metric), bands[name].get(metric)
+        return after.median / before.median if before and after and before.median else 1.0
+
+    fewer = [name for name in bands if ratio(name, FOOTPRINT) < _FEWER <= ratio(name, "nodeHours") <= _MORE]
+    for name in fewer:
+        more = [
+            f"{share_of(ratio(name, metric) - 1)} more {resource}"
+            for resource, metric in (("CPU", "requested.cpu"), ("memory", "requested.memory"))
+            if ratio(name, metric) > _MORE
+        ]
+        if more:
+            yield f"{name} has fewer replicas but requests {' and '.join(more)} in total."
+    if plan.first.has_prices and any(not plan.loaded[name].pools for name in fewer):
+        yield "No node autoscaler is simulated, so fewer replicas do not lower the cost."
 
 
 def _shrunk_without_load(plan: Plan, bands: Bands, placeholders: set[str]) -> list[str]:

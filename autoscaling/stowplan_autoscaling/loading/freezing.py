@@ -39,6 +39,9 @@ from .rebuilding import replicas_of
 from .schedulers import scheduler_name
 from .typed import OWN_READERS
 
+ONLY_MINIMUM: Final = ": only its minimum counts, since it is frozen: "
+"""In the warning about a changed autoscaler, after its name."""
+
 KEPT: Final = "stowplan.io/frozen"
 """Annotation of a pod that is created again when it is evicted, and of a Job whose pods never finish."""
 
@@ -127,7 +130,7 @@ class Freezer:
             return
         self._leave_out(scaler, name, reasons.AUTOSCALER, problem)
         if is_changed:
-            self.warnings.append(f"{scaler.described}: only its minimum counts, since it is frozen: {problem}")
+            self.warnings.append(f"{scaler.described}{ONLY_MINIMUM}{problem}")
         spec = at(scaler.value, "spec")
         least = spec.get("minReplicas") or spec.get("minReplicaCount")
         can_grow = target is not None and target.kind in SCALABLE and isinstance(least, int)

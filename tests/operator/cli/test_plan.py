@@ -9,6 +9,7 @@ from click.testing import CliRunner
 
 from benchmarks.plan_accuracy import errors
 from conformance.differential import program_path
+from stowplan_autoscaling.fitting import read_objects
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_operator.cli import cli
 from support.prometheus import serving
@@ -93,6 +94,46 @@ def test_without_prometheus_it_runs_on_the_present_load_and_says_so(recorded):
     assert "history (--snapshot without --prometheus-url)" in " ".join(done.stdout.split())
 
 
+def web(recorded, **resources):
+    """The Deployment of the snapshot, with other resources."""
+    (found,) = (each for each in read_objects(recorded[1]) if each["kind"] == "Deployment")
+    found["metadata"] = {"name": "web", "namespace": NAMESPACE}
+    found["spec"]["template"]["spec"]["containers"][0]["resources"] = resources
+    return found
+
+
+def planned(arguments, change):
+    return json.loads(invoke("plan", *arguments, "-f", "-", "-o", "json", input=json.dumps(change)).stdout)
+
+
+def test_an_object_without_a_namespace_is_not_added_beside_the_one_it_means(recorded):
+    change = web(recorded)
+    del change["metadata"]["namespace"]
+    error = invoke("plan", *recorded, "-f", "-", input=json.dumps(change), code=2).stderr
+    assert f"stdin: Deployment web: metadata.namespace: must be set: the cluster has it in {NAMESPACE}" in error
+    change["metadata"]["namespace"] = "default"
+    assert replica_hours(planned(recorded, change)) == {"current": 1, "proposed": 2}
+
+
+def test_fewer_but_larger_replicas_on_fixed_nodes_are_said_to_save_nothing(recorded):
+    assumptions = planned(recorded, web(recorded, requests={"cpu": "1500m"}))["assumptions"]
+    assert assumptions[0].startswith("proposed has fewer replicas but requests")
+    assert "No node autoscaler is simulated, so fewer replicas do not lower the cost." in assumptions
+
+
+def test_the_answer_says_that_a_change_to_a_frozen_autoscaler_is_not_simulated(recorded):
+    assumptions = planned([*recorded[:2], *QUICK], hpa("web", target=90))["assumptions"]
+    assert assumptions[0].startswith(f"The change to HorizontalPodAutoscaler {NAMESPACE}/web is not simulated")
+
+
+def test_findings_count_no_requests_in_recorded_usage(recorded):
+    change = web(recorded, requests={"cpu": "100m"}, limits={"cpu": "100m"})
+    change = {"apiVersion": "v1", "kind": "List", "items": [change, hpa("web", maxReplicas=2)]}
+    texts = [each["text"] for each in planned(recorded, change)["candidates"][1]["findings"]]
+    assert any("core-seconds of CPU not served" in text for text in texts)
+    assert not any("requests failed" in text or "of its requests" in text for text in texts)
+
+
 @pytest.mark.parametrize(
     ("arguments", "text", "said"),
     [
@@ -104,6 +145,8 @@ def test_without_prometheus_it_runs_on_the_present_load_and_says_so(recorded):
         (["--snapshot", "missing.json"], "", "missing.json: no such file"),
         (["--snapshot", "file.yaml"], "kind: Node\napiVersion: v1\nmetadata: 7", "file.yaml"),
         (["--snapshot", "file.yaml"], "- 1", "file.yaml: must hold Kubernetes objects"),
+        (["--prices", "file.yaml"], "type,price\nm5.large,abc", "error: file.yaml: line 2: price"),
+        (["--catalog", "file.yaml"], "type,price\nm5.large,1", "error: file.yaml: line 1: no column vcpus"),
         (["-f", "file.yaml"], "", "file.yaml"),
         (["-f", "file.yaml"], "replicas: 3", "file.yaml: kind: must be set"),
         (["-f", "file.yaml"], json.dumps(hpa("web", maxReplicas=1)), "error: file.yaml: candidate proposed, Hor"),

@@ -6,8 +6,11 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import replace
+
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.findings import finding, merged
+from stowplan_autoscaling.results.findings.wording import USAGE_UNIT
 from stowplan_autoscaling.results.report import Finding, FindingCost, RunReport, WorkloadReport
 from stowplan_autoscaling.supply.loops.autoscaler_loop import AutoscalerLoop
 from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
@@ -65,7 +68,13 @@ class Diagnosis:
         cost = report.cost
         prices = FindingCost() if cost is None else FindingCost(currency=cost.currency, is_estimate=cost.estimated)
         found += [*self._kept.findings(prices), *self._losses, *self._of_hpas(report)]
-        return [*found, *self._other_failures(report, found)]
+        recorded = {str(entry.target) for entry in self._world.spec.demand if entry.usage is not None}
+        return [
+            merged([replace(each, evidence={**each.evidence, "unit": USAGE_UNIT})])
+            if each.cost.unserved and recorded.intersection(each.objects)
+            else each
+            for each in (*found, *self._other_failures(report, found))
+        ]
 
     def _check(self) -> WhatIf:
         assembly, world = self._assembly, self._world

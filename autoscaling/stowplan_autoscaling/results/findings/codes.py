@@ -22,6 +22,7 @@ class Code:
     """One kind of finding. `when`: for the reference page. It has either `causes` or one `fix`.
 
     `is_collective`: a run has it once per cause, for all objects together, so seeds merge whatever their objects are.
+    `usage_message`: replaces `message` for recorded usage, which has no requests.
     """
 
     when: str
@@ -29,6 +30,7 @@ class Code:
     fix: str = ""
     causes: Mapping[str, Cause] = field(default_factory=dict)
     is_collective: bool = False
+    usage_message: str = ""
 
 
 _PROTECT: Final = "run at least 2 replicas and add a PodDisruptionBudget that keeps one available"
@@ -193,6 +195,7 @@ CODES: Final[Mapping[str, Code]] = {
     "requests-failed": Code(
         when="At least 1% of a workload's requests failed, and no other finding accounts for most of them.",
         message="{object} failed {share:percent} of its requests: {cause}",
+        usage_message="{object} did not serve {share:percent} of its load: {cause}",
         causes={
             "cold-start": Cause(
                 "they arrived before its first pod was serving",

@@ -18,7 +18,7 @@ and the change that would address it. With `-o json`, a run has them as data in 
 | `code`, `cause` | Stable identifiers, listed below. `cause` is empty for a code without causes. |
 | `objects` | The objects concerned, such as `Deployment shop/web`. |
 | `evidence` | The numbers and texts in the message. Times are seconds, shares run from 0 to 1. |
-| `cost.unserved` | Requests that failed meanwhile. |
+| `cost.unserved` | Requests that failed meanwhile; CPU time if `evidence.unit` is `core-second`. |
 | `cost.outageSeconds` | Time without a ready replica. |
 | `cost.waitingSeconds` | Replicas that were wanted and not ready, multiplied by the time. |
 | `cost.monthly`, `cost.currency` | Money per 730 hours. `cost.isEstimate` is true if prices were estimated. |

@@ -9,12 +9,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from string import Formatter
-from typing import Any
+from typing import Any, Final
 
 from stowplan_autoscaling.results.report import Finding
 from stowplan_autoscaling.spec.errors import some_of
 
 from .codes import CODES
+
+USAGE_UNIT: Final = "core-second"
+"""The evidence `unit` of a finding about recorded usage: its `cost.unserved` is CPU time, not requests."""
 
 
 def render(found: Finding, seeds: Sequence[Finding]) -> tuple[str, str]:
@@ -27,9 +30,11 @@ def render(found: Finding, seeds: Sequence[Finding]) -> tuple[str, str]:
     if found.cause:
         cause = code.causes[found.cause]
         fields["cause"], fix = _FORMATTER.vformat(cause.clause, (), fields), cause.fix
-    message = _FORMATTER.vformat(code.message, (), fields)
+    is_usage = found.evidence.get("unit") == USAGE_UNIT
+    message = _FORMATTER.vformat((is_usage and code.usage_message) or code.message, (), fields)
     if found.cost.unserved:
-        message += f"; {_range([each.cost.unserved for each in seeds], 'request')} failed"
+        unit, fate = (USAGE_UNIT, "of CPU not served") if is_usage else ("request", "failed")
+        message += f"; {_range([each.cost.unserved for each in seeds], unit)} {fate}"
     if found.cost.monthly:
         amount = _range([each.cost.monthly for each in seeds], "money")
         message += f"; costs {amount} {found.cost.currency} a month" + " (estimate)" * found.cost.is_estimate
