@@ -21,7 +21,7 @@ export CGO_ENABLED=0
 target_of() {
     case $1 in
         kwok) ;;
-        metrics-server) echo "sigs.k8s.io/metrics-server/cmd/metrics-server v0.9.0" ;;
+        metrics-server) echo "sigs.k8s.io/metrics-server/cmd/metrics-server v0.8.1" ;;
         karpenter) echo "sigs.k8s.io/karpenter/kwok v1.15.0" ;;
         kube-state-metrics) echo "k8s.io/kube-state-metrics/v2 v2.20.0" ;;
         *) echo "build.sh: unknown program '$1': one of kwok, metrics-server, karpenter, kube-state-metrics" >&2; return 2 ;;

@@ -33,7 +33,7 @@ from integration.kube_api import KubeApi, sure
 HERE: Final = Path(__file__).resolve().parent
 
 KWOK: Final = "kwok-v0.8.0"
-METRICS_SERVER: Final = "metrics-server-v0.9.0"
+METRICS_SERVER: Final = "metrics-server-v0.8.1"
 KARPENTER: Final = "karpenter-v1.15.0"
 KUBE_STATE_METRICS: Final = "kube-state-metrics-v2.20.0"
 
