@@ -24,6 +24,7 @@ CONCLUSIVE_SEEDS: Final = 6
 _USUAL: Final = ("downtime", "unserved", "slo", "latency", "capacityWait", "replicaHours")
 """Columns that are shown, as far as there is room, even if all candidates are equal in them."""
 _HEADINGS: Final = {"unserved": "not served", "slo": "SLO", "latency": "latency"}
+_POOR_BACKTEST: Final = 0.1
 _WORST: Final = 2
 
 
@@ -74,7 +75,9 @@ def backtest_sentence(backtest: Backtest) -> str:
     worst = [each for each in backtest.workloads[:_WORST] if each.predicted != each.recorded]
     names = ", ".join(f"{each.name.partition(' ')[2]} {error(each.error)}" for each in worst)
     text = f"Backtest over {seconds(backtest.duration)}, predicted against recorded: {totals or 'nothing recorded'}"
-    return text + f"; furthest off: {names}" * bool(worst) + "."
+    text += f"; furthest off: {names}" * bool(worst) + "."
+    is_poor = any(abs(each.error or 0.0) > _POOR_BACKTEST for each in backtest.totals)
+    return text + " This is a poor match: do not rely on the figures below." * is_poor
 
 
 def columns(report: ComparisonReport) -> list[Column]:

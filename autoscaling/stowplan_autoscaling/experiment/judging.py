@@ -14,6 +14,7 @@ from .goals import Differences, beats, outcome_of
 from .outcomes import COSTS, FOOTPRINT, NOT_RUNNING, is_repair
 
 _ORDER: Final[tuple[Status, ...]] = get_args(Status)
+_MORE_REQUESTS: Final = 0.01
 _OWN_GUARDS: Final = frozenset({NOT_RUNNING, "stuck", "unavailable", "neverScheduled"})
 """With a goal on one of these, the user has said how many pods may be missing."""
 
@@ -142,13 +143,19 @@ def _on_own_goals(name: str, evidence: Evidence) -> Judgement:
 def _on_outcomes(name: str, evidence: Evidence) -> Judgement:
     gains, losses = (_where(name, evidence.goals, against) for against in ("better", "worse"))
     may_cost_more = any(each.metric in COSTS and each.median > 0 for each in inconclusive(name, evidence))
-    if may_cost_more or any(goal.metric in COSTS for goal in losses):
+    if may_cost_more or _requests_more(name, evidence) or any(goal.metric in COSTS for goal in losses):
         gains = [goal for goal in gains if goal.metric != FOOTPRINT]
     repairs = [goal for goal in gains if _is_repair(goal, name, evidence)]
     # Requests that used to be dropped take time to answer.
     accepted = {goal.metric.replace("unserved.", "latency.", 1) for goal in repairs} | set(COSTS if repairs else ())
     price = [goal for goal in losses if goal.metric in accepted or (gains and goal.metric == FOOTPRINT)]
     return Judgement(name, "unknown", gains, [goal for goal in losses if goal not in price], price, repairs)
+
+
+def _requests_more(name: str, evidence: Evidence) -> bool:
+    """Fewer replicas that together request more of the nodes free nothing."""
+    found = (evidence.against_baseline(name, metric) for metric in ("requested.cpu", "requested.memory"))
+    return any(each is not None and (each.share or 0.0) > _MORE_REQUESTS for each in found)
 
 
 def _is_repair(goal: GoalReport, name: str, evidence: Evidence) -> bool:

@@ -108,3 +108,11 @@ def test_a_comment_starts_with_the_backtest_and_stays_below_githubs_limit():
     assert text.split("\n\n")[1].startswith("Backtest over 30.0 min")
     assert "| and 174 more |" in text
     assert len(text) < 65_536
+
+
+@pytest.mark.parametrize(("error", "is_poor"), [(0.09, False), (-0.29, True)])
+def test_a_poor_backtest_is_called_poor(error, is_poor):
+    backtest = replace(BACKTEST, totals=(replace(BACKTEST.totals[0], error=error),))
+    text = shown(replace(crowd(), backtest=backtest))
+    assert ("do not rely on the figures" in " ".join(text.split())) == is_poor
+    assert len(text.splitlines()) <= 30

@@ -116,7 +116,9 @@ def test_an_object_without_a_namespace_is_not_added_beside_the_one_it_means(reco
 
 
 def test_fewer_but_larger_replicas_on_fixed_nodes_are_said_to_save_nothing(recorded):
-    assumptions = planned(recorded, web(recorded, requests={"cpu": "1500m"}))["assumptions"]
+    answer = planned(recorded, web(recorded, requests={"cpu": "1500m"}))
+    assert answer["verdict"]["recommended"] == "current"
+    assumptions = answer["assumptions"]
     assert assumptions[0].startswith("proposed has fewer replicas but requests")
     assert "No node autoscaler is simulated, so fewer replicas do not lower the cost." in assumptions
 
