@@ -123,7 +123,8 @@ def test_pods_that_end_leave(control_plane: ControlPlane) -> None:
 def test_a_scheduler_can_watch_all_that_it_has_to(control_plane: ControlPlane, tmp_path: Path) -> None:
     """Every kind, as an account that may only read."""
     namespace = new_namespace(control_plane)
-    rules = [{"apiGroups": ["", "apps", "policy", "resource.k8s.io"], "resources": ["*"], "verbs": ["list", "watch"]}]
+    groups = ["", "apps", "policy", "resource.k8s.io", "storage.k8s.io"]
+    rules = [{"apiGroups": groups, "resources": ["*"], "verbs": ["list", "watch"]}]
     token = account(control_plane, namespace, "watcher", rules)
     path = kubeconfig(control_plane, tmp_path / "config", {"token": token})
 
