@@ -27,6 +27,7 @@ def test_the_large_cluster_has_as_many_pods_as_it_says() -> None:
     assert sum(app["spec"]["replicas"] for app in made["objects"]["deployments"]) == 30_000
 
 
+@pytest.mark.slow
 def test_the_smallest_size_runs_without_the_real_controllers(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

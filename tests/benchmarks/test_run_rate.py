@@ -37,6 +37,7 @@ def test_the_target_shrinks_with_the_hours_and_memory_counts_too() -> None:
     assert line(20.0, 2001).endswith("(target 20 s and 2000 MB missed)")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("without", ["cluster-autoscaler", "spread"])
 def test_a_small_cluster_runs_with_all_features_and_has_no_target_then(tmp_path: Path, without: str) -> None:
     """Nothing of what they add is refused or passed over with a warning; but these two do not go together."""

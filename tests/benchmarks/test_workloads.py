@@ -109,6 +109,7 @@ def test_preferred_pods_like_the_zone_of_their_group() -> None:
 # ---- decisions and output --------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("percent", [0, 100])
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_a_fast_decision_is_the_scalar_reference_s(workload: str, percent: int) -> None:

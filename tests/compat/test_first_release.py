@@ -140,6 +140,7 @@ def test_a_stored_profile_is_valid(stored):
     assert "error" not in stowplan("profile", "lint", stored / "objects/schedulerprofile.yaml")
 
 
+@pytest.mark.slow
 def test_a_stored_comparison_opens_whole_and_is_continued(stored):
     folder = stored / "compare"
     report = read_comparison((folder / "comparison.json").read_bytes())

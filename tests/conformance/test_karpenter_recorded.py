@@ -62,6 +62,7 @@ def judge(shared_dir: Path) -> ModuleType:
     return module
 
 
+@pytest.mark.slow
 @pytest.mark.shared
 @pytest.mark.parametrize("name", COUNTS)
 def test_our_decisions_are_the_recorded_ones(shared_dir: Path, judge: ModuleType, name: str) -> None:
@@ -74,6 +75,7 @@ def test_our_decisions_are_the_recorded_ones(shared_dir: Path, judge: ModuleType
     assert (len(verdicts["identical"]), len(verdicts["allowed"])) == COUNTS[name]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CARRIED)
 def test_our_decisions_in_crowded_scenarios_are_the_recorded_ones(repository: Path, name: str) -> None:
     """Many rules at once, in which the real program gave one answer in all runs: also where it is peculiar."""

@@ -28,6 +28,7 @@ def recorded(shared_dir: Path) -> list[tuple[dict[str, Any], dict[str, Any]]]:
     return [(record["scenario"], record["expected"]) for record in records]
 
 
+@pytest.mark.slow
 @pytest.mark.shared
 def test_the_reference_decides_like_the_real_scheduler(recorded: list[tuple[dict[str, Any], dict[str, Any]]]) -> None:
     """Every status, score, message and victim; only scenarios about volumes and devices may be left out."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass
 
+import pytest
 from hypothesis import HealthCheck, Phase, given, settings
 
 from reference.cluster import PlacedPod, ReferenceCluster
@@ -33,6 +34,7 @@ SLOW = (HealthCheck.too_slow, HealthCheck.data_too_large)
 # ---- one pod ------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @given(scenarios())
 @settings(max_examples=80, phases=PHASES, suppress_health_check=SLOW)
 def test_one_pod_is_judged_like_the_reference_judges_it(scenario: Scenario) -> None:
@@ -151,6 +153,7 @@ def _first_deleted(victims: list[Pod]) -> tuple[str, ...]:
     return tuple(sorted(victim.key for victim in first))
 
 
+@pytest.mark.slow
 @given(histories(steps=60))
 @settings(max_examples=60, phases=PHASES, suppress_health_check=SLOW)
 def test_a_history_is_decided_like_the_reference_decides_it(history: History) -> None:
@@ -163,6 +166,7 @@ def test_a_history_is_decided_like_the_reference_decides_it(history: History) ->
     Compared(history).run()
 
 
+@pytest.mark.slow
 @given(
     histories(sizes=(101, 120), percentages=(0, 1, 85), steps=36, kinds=(*COMMON, *COMMON, "change node", "remove pod"))
 )

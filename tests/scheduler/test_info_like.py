@@ -53,6 +53,7 @@ def two_pods(draw: st.DrawFn) -> tuple[Pod, Pod]:
     return found[0], found[1]
 
 
+@pytest.mark.slow
 @given(two_pods(), st.lists(st.sampled_from(FIELDS), max_size=4), st.booleans())
 @settings(max_examples=150, suppress_health_check=(HealthCheck.too_slow, HealthCheck.data_too_large))
 def test_a_newer_pod_has_the_shape_that_a_look_inside_gives(
@@ -158,6 +159,7 @@ def test_what_happens_to_every_pod_needs_no_look_inside(monkeypatch: pytest.Monk
     assert interner.info_like(change(old), known).shape is known.shape
 
 
+@pytest.mark.slow
 @given(two_pods(), st.booleans())
 @settings(max_examples=150, suppress_health_check=(HealthCheck.too_slow, HealthCheck.data_too_large))
 def test_pods_have_one_shape_just_if_no_rule_can_tell_them_apart(both: tuple[Pod, Pod], shares: bool) -> None:

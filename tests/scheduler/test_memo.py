@@ -14,6 +14,7 @@ import sys
 from pathlib import Path
 
 import msgspec
+import pytest
 from hypothesis import HealthCheck, Phase, given, settings
 
 from stowplan_scheduler.effects import Effect
@@ -33,6 +34,7 @@ def bytes_of(effects: list[Effect]) -> list[bytes]:
     return [repr(effect).encode() for effect in effects]
 
 
+@pytest.mark.slow
 @given(histories(kinds=ALL_KINDS, steps=60))
 @SETTINGS
 def test_the_memo_changes_no_effect(history: History) -> None:

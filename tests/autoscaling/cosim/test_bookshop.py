@@ -22,6 +22,7 @@ def report() -> RunReport:
     return run(load_simulation(str(FILE), duration=2 * HOUR), sink=MemorySink())
 
 
+@pytest.mark.slow
 def test_the_storefront_serves_the_night_with_its_least_pods(report: RunReport) -> None:
     """60 to 90 requests a second of 12 ms are a core; 4 pods are meant for 1.2."""
     (storefront,) = [each for each in report.workloads if each.workload == "Deployment bookshop/storefront"]
@@ -33,6 +34,7 @@ def test_the_storefront_serves_the_night_with_its_least_pods(report: RunReport) 
     assert 0.03 < visits.latency < 0.1
 
 
+@pytest.mark.slow
 def test_packed_image_jobs_need_fewer_machines(report: RunReport) -> None:
     """The candidate that spreads them keeps more of the batch pool busy, and pays for it."""
     spread = run(load_simulation(str(FILE), duration=2 * HOUR, candidate="default"), sink=MemorySink())
@@ -41,6 +43,7 @@ def test_packed_image_jobs_need_fewer_machines(report: RunReport) -> None:
     assert packed.cpu_requested.mean > other.cpu_requested.mean
 
 
+@pytest.mark.slow
 def test_the_command_runs_it(tmp_path: Path) -> None:
     """With a results folder and tables that name what matters."""
     arguments = ["simulate", "-f", str(FILE), "--duration", "30m", "--results", str(tmp_path / "out")]

@@ -32,6 +32,7 @@ def loop(played: Played, name: str) -> LoopReport:
     return next(each for each in played.report.loops if each.loop == name)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [

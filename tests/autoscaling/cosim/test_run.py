@@ -73,6 +73,7 @@ def lively() -> dict[str, Any]:
     )
 
 
+@pytest.mark.slow
 def test_the_same_seed_gives_the_same_bytes_in_every_process(tmp_path: Path) -> None:
     """Whatever the order of Python's sets is in it."""
     path = write(tmp_path, lively())

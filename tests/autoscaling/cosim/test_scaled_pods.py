@@ -22,6 +22,7 @@ RATE = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("resources", "requests"),
     [

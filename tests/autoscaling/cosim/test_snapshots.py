@@ -122,6 +122,7 @@ def test_nodes_of_a_type_that_nobody_knows_stay_with_a_warning(tmp_path: Path) -
     assert report.cluster.nodes.final == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("engine", "pool", "left"),
     [

@@ -64,6 +64,7 @@ def test_karpenter_learns_what_a_daemon_really_requests_from_its_pod(tmp_path: P
     assert len(played.rows(NodeRecord)) <= 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("at", [15, 120], ids=["while a machine boots there", "later"])
 def test_no_node_comes_up_in_a_zone_that_is_lost(tmp_path: Path, engine: str, at: int) -> None:
@@ -109,6 +110,7 @@ IN_B = {"nodeSelectorTerms": [{"matchExpressions": [{"key": ZONE, "operator": "I
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(
     ("rule", "minds"),

@@ -83,6 +83,7 @@ def seen(told: Told, number: int) -> list[object]:
     ]
 
 
+@pytest.mark.slow
 @settings(max_examples=80, deadline=None)
 @given(st.integers(0, 2**32))
 def test_pods_taken_together_do_what_each_does_by_itself(seed: int) -> None:

@@ -50,6 +50,7 @@ class Killer(Heard):
             self._doomed.pop().send_signal(signal.SIGKILL)
 
 
+@pytest.mark.slow
 def test_a_cluster_gives_the_same_bytes_as_this_machine(cluster: DaskCluster, tmp_path: Path) -> None:
     """Results come back as files; the workers need no folder of ours."""
     plan = plan_of(written(tmp_path, seeds=1))
@@ -58,6 +59,7 @@ def test_a_cluster_gives_the_same_bytes_as_this_machine(cluster: DaskCluster, tm
     assert contents(tmp_path / "dask") == contents(tmp_path / "here")
 
 
+@pytest.mark.slow
 def test_runs_of_a_worker_that_dies_begin_again_on_another(cluster: DaskCluster, tmp_path: Path) -> None:
     """It is said once, and the comparison is complete."""
     heard = Killer(cluster, 1)
@@ -69,6 +71,7 @@ def test_runs_of_a_worker_that_dies_begin_again_on_another(cluster: DaskCluster,
     assert " is gone" in note
 
 
+@pytest.mark.slow
 def test_without_any_worker_left_the_comparison_ends_with_what_there_is(
     cluster: DaskCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -83,6 +86,7 @@ def test_without_any_worker_left_the_comparison_ends_with_what_there_is(
     assert 1 <= there < 4
 
 
+@pytest.mark.slow
 def test_a_result_that_dies_with_its_worker_is_not_waited_for(
     cluster: DaskCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -102,6 +106,7 @@ def test_a_result_that_dies_with_its_worker_is_not_waited_for(
         compare(plan_of(written(tmp_path, seeds=1)), str(tmp_path / "out"), DaskExecutor(cluster.address))
 
 
+@pytest.mark.slow
 def test_runs_end_soon_when_they_are_no_longer_wanted(cluster: DaskCluster, tmp_path: Path) -> None:
     """A second comparison finds the workers free, although the first one's runs would have taken for ever."""
     endless = plan_of(write(tmp_path, _long(duration="4000h"), "endless.yaml"))

@@ -134,6 +134,7 @@ def test_without_goals_it_is_about_outcomes(tmp_path: Path) -> None:
     assert [goal.metric for goal in plan.goals] == ["cost", *always, "latency.visits", "capacityWait", "replicaHours"]
 
 
+@pytest.mark.slow
 def test_a_comparison_has_bands_differences_and_a_verdict(finished: tuple[Plan, Path]) -> None:
     """Three nodes have half as many node-hours more than two: 2 nodes x 10 min are a third of an hour."""
     _, folder = finished
@@ -160,6 +161,7 @@ def test_candidates_meet_the_same_luck(finished: tuple[Plan, Path]) -> None:
     assert other.services[0].offered != runs["today"].services[0].offered
 
 
+@pytest.mark.slow
 def test_the_bytes_are_the_same_with_any_number_of_processes(finished: tuple[Plan, Path], tmp_path: Path) -> None:
     """With two, with three, and without any; to the last file."""
     plan, folder = finished
@@ -315,6 +317,7 @@ class KillAtFirstProgress(Heard):
             os.kill(child.pid or 0, signal.SIGKILL)
 
 
+@pytest.mark.slow
 def test_a_process_that_dies_is_named_and_what_is_finished_is_kept(tmp_path: Path) -> None:
     """With the signal, and what was running."""
     candidates = [{"name": "short", "spec": {}}]
@@ -328,6 +331,7 @@ def test_a_process_that_dies_is_named_and_what_is_finished_is_kept(tmp_path: Pat
     assert report.candidates[0].runs[0].stopped == "has not run"
 
 
+@pytest.mark.slow
 def test_processes_stop_soon_when_they_are_asked(tmp_path: Path) -> None:
     """The run that is under way leaves what it has, and says that it is not complete."""
     heard = Heard()

@@ -31,6 +31,7 @@ def differences(expected: Any, got: Any, path: str = "") -> list[str]:
     return [] if expected == got or (empty(expected) and empty(got)) else [f"{path}: {expected!r} != {got!r}"]
 
 
+@pytest.mark.slow
 @pytest.mark.shared
 @pytest.mark.parametrize(("name", "count"), [("vectors", 70), ("hpa", 90)])
 def test_our_timelines_are_those_of_the_real_controller(shared_dir: Path, name: str, count: int) -> None:
@@ -46,6 +47,7 @@ def test_our_timelines_are_those_of_the_real_controller(shared_dir: Path, name: 
     assert wrong == {}
 
 
+@pytest.mark.slow
 def test_the_command_line_answers_line_by_line() -> None:
     """An autoscaler that the API server refuses is an answer, too."""
     scenario = {

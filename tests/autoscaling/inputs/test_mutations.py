@@ -143,6 +143,7 @@ def test_the_manifests_are_good_before_they_are_mutated() -> None:
     assert outcome(MANIFESTS.encode()) == "6"
 
 
+@pytest.mark.slow
 @given(st.sampled_from(PLACES), VALUES)
 def test_a_wrong_value_anywhere_is_an_error_of_one_line(place: Path, value: Any) -> None:
     """Replaces one value of one manifest, and reads the result as YAML and in both ways as JSON."""

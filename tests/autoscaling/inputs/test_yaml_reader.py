@@ -130,6 +130,7 @@ PLAIN = st.recursive(
 )
 
 
+@pytest.mark.slow
 @given(PLAIN)
 def test_what_pyyaml_writes_comes_back(value: Any) -> None:
     """An independent writer and our reader agree on every JSON value. PyYAML quotes what YAML 1.1 would misread."""

@@ -79,6 +79,7 @@ def opened(
     context.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scheme", ["light", "dark"])
 @pytest.mark.parametrize("width", [WIDE, NARROW])
 def test_everything_is_drawn_and_fits(browser: Browser, shop: Written, width: int, scheme: str) -> None:
@@ -98,6 +99,7 @@ def test_everything_is_drawn_and_fits(browser: Browser, shop: Written, width: in
         assert page.evaluate("window.hit") is None
 
 
+@pytest.mark.slow
 def test_no_name_of_others_is_run(browser: Browser, shop: Written) -> None:
     """Not in tabs, tables, labels of figures, or what the pointer shows."""
     with opened(browser, shop) as watched:
@@ -116,6 +118,7 @@ def test_no_name_of_others_is_run(browser: Browser, shop: Written) -> None:
         assert page.locator("img").count() == 0
 
 
+@pytest.mark.slow
 def test_the_pointer_shows_the_moment_in_words(browser: Browser, shop: Written) -> None:
     """Time, and each candidate with its name."""
     with opened(browser, shop) as watched:
@@ -132,6 +135,7 @@ def test_the_pointer_shows_the_moment_in_words(browser: Browser, shop: Written) 
         assert "</script>" in words
 
 
+@pytest.mark.slow
 def test_tabs_follow_each_other_by_mouse_and_by_keyboard(browser: Browser, shop: Written) -> None:
     """A candidate that is opened in one section is opened in all."""
 
@@ -155,6 +159,7 @@ def test_tabs_follow_each_other_by_mouse_and_by_keyboard(browser: Browser, shop:
         watched.read()
 
 
+@pytest.mark.slow
 def test_zoom_moves_all_figures_over_time(browser: Browser, shop: Written) -> None:
     """By buttons and by dragging; those that are drawn later, too."""
     day = 86_400_000
@@ -190,6 +195,7 @@ def test_zoom_moves_all_figures_over_time(browser: Browser, shop: Written) -> No
         assert 0.2 * day < found < 0.35 * day
 
 
+@pytest.mark.slow
 def test_a_choice_of_workload_holds_for_all_candidates(browser: Browser, shop: Written) -> None:
     """In the tab that is open, and in those opened later."""
     visible = """() => Array.from(stowplan.drawn.values()).flatMap(figures => figures.roots())
@@ -208,6 +214,7 @@ def test_a_choice_of_workload_holds_for_all_candidates(browser: Browser, shop: W
         assert page.locator("#time [role=tabpanel]:visible select[data-picker=workload]").input_value() == "1"
 
 
+@pytest.mark.slow
 def test_a_thousand_nodes_are_turned_by_pages(browser: Browser, shop: Written) -> None:
     """Forty at a time; a filter starts anew."""
     factors = """() => Array.from(stowplan.drawn.values()).flatMap(figures => figures.roots())
@@ -227,6 +234,7 @@ def test_a_thousand_nodes_are_turned_by_pages(browser: Browser, shop: Written) -
         assert all(name.startswith("short") for name in page.evaluate(factors))
 
 
+@pytest.mark.slow
 def test_colours_follow_the_system_and_the_reader(browser: Browser, shop: Written) -> None:
     """Text of figures as well as of the page; printing is light."""
     with opened(browser, shop, scheme="dark") as watched:
@@ -248,6 +256,7 @@ def test_colours_follow_the_system_and_the_reader(browser: Browser, shop: Writte
         assert page.evaluate(INK) == light
 
 
+@pytest.mark.slow
 def test_a_finger_scrolls_the_page_over_figures(browser: Browser, shop: Written) -> None:
     """On a touch screen dragging does not zoom; the buttons do."""
     with opened(browser, shop, width=NARROW, has_touch=True, is_mobile=True) as watched:
@@ -260,6 +269,7 @@ def test_a_finger_scrolls_the_page_over_figures(browser: Browser, shop: Written)
         assert set(drags) == {None}
 
 
+@pytest.mark.slow
 def test_the_page_prints(browser: Browser, shop: Written) -> None:
     """To a PDF with its figures in it, without what only a screen needs."""
     with opened(browser, shop) as watched:

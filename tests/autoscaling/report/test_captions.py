@@ -26,12 +26,14 @@ def reported(folder: Path, document: dict[str, Any], *candidates: dict[str, Any]
     return report, (folder / "page.html").read_text()
 
 
+@pytest.mark.slow
 def test_where_all_was_up_before_the_run_nobody_has_waited(tmp_path: Path) -> None:
     report, page = reported(tmp_path, pooled(deployment(), settle="5m"))
     assert report.candidates[0].metrics["waiting.p95"].median == 0
     assert "No pod had to wait during the run." in page
 
 
+@pytest.mark.slow
 def test_shares_are_weighted_as_the_metrics_are_and_curves_of_cost_have_commitments(tmp_path: Path) -> None:
     """One full node beside nine empty ones, which go after five minutes; twenty are paid for."""
     (tmp_path / "prices.csv").write_text("type,price,committed\nm4,1,20\n")
@@ -46,6 +48,7 @@ def test_shares_are_weighted_as_the_metrics_are_and_curves_of_cost_have_commitme
     assert "20 USD/h at the end" in page
 
 
+@pytest.mark.slow
 def test_a_candidate_that_saves_by_leaving_work_undone_is_not_recommended(tmp_path: Path) -> None:
     """Its node expires under a Job that has one try."""
     once = job("1")

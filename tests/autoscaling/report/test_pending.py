@@ -56,6 +56,7 @@ def test_a_band_of_twenty_seeds_leaves_out_the_tails() -> None:
     assert few["a"].high[int(np.searchsorted(times, 5))] == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("seeds", "band"), [(19, "min to max"), (20, "p5 to p95")])
 def test_the_note_says_which_band_it_is(shop: Written, seeds: int, band: str) -> None:
     """From twenty seeds on another one."""

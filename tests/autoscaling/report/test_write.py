@@ -78,6 +78,7 @@ def page(shop: Written) -> Page:
     return Page(shop.page)
 
 
+@pytest.mark.slow
 def test_every_section_is_there(page: Page) -> None:
     """Each with a heading that names it, and a link to it."""
     sections = [attributes for name, attributes in page.tags if name == "section"]
@@ -155,6 +156,7 @@ def test_the_page_stays_small(shop: Written) -> None:
     assert shop.page.stat().st_size < 3.5 * MEGABYTE
 
 
+@pytest.mark.slow
 def test_the_same_comparison_gives_the_same_bytes(shop: Written, tmp_path: Path) -> None:
     """In another process, with other hashes, and after other figures."""
     (shop.folder / "comparison.json").write_bytes(report_bytes(shop.comparison))
@@ -183,6 +185,7 @@ def test_a_comparison_without_any_run_still_has_its_page(tmp_path: Path) -> None
     assert found.unbalanced == []
 
 
+@pytest.mark.slow
 def test_without_a_verdict_the_page_says_why_and_nothing_else(shop: Written, tmp_path: Path) -> None:
     """Such as without prices; limits are a reason only where there are some."""
     judged = msgspec.structs.replace(shop.comparison.verdict, recommended="", passes=None, summary="No verdict: why.")

@@ -42,6 +42,7 @@ def table_of(path: Path) -> list[list[str]]:
     return list(csv.reader(path.read_text().splitlines()))
 
 
+@pytest.mark.slow
 def test_the_same_seed_gives_the_same_bytes(tmp_path: Path) -> None:
     """In whatever folder; another seed gives others."""
     for name in ("a", "b"):
@@ -194,6 +195,7 @@ def test_tables_become_parquet_where_pyarrow_is(tmp_path: Path) -> None:
     assert (str(table.schema.field("ended").type), str(table.schema.field("attempts").type)) == ("double", "int64")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_used", [False, True])
 def test_a_run_that_is_killed_before_its_first_summary_can_begin_again(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_used: bool

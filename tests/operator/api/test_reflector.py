@@ -249,6 +249,7 @@ def follow(world_of: Any, *, refreshes: int = 0) -> tuple[World, Follower, Refle
     return asyncio.run(whole())
 
 
+@pytest.mark.slow
 @settings(max_examples=200)
 @given(
     seed=st.integers(0, 2**32),

@@ -208,6 +208,7 @@ def test_the_process_ends_with_the_exit_code(tmp_path: Path) -> None:
     assert done.stderr == f"stowplan: error: {tmp_path / 'none.yaml'}: no such file or folder\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments", [("profile", "lint", "-"), ("profile", "convert", "-"), ("story", "shop/cart", "--log", "-")]
 )
@@ -237,6 +238,7 @@ def one_node(tmp_path: Path) -> str:
     return str(path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("output", ["table", "json"])
 def test_a_full_disk_is_told_in_one_line(one_node: str, output: str) -> None:
     """A report that was not written must not look like one that was."""

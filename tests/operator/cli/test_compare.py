@@ -92,6 +92,7 @@ def test_each_finished_run_is_told_on_standard_error(done: tuple[str, Path, Resu
     assert told[-1].endswith("finished, 6 of 6")
 
 
+@pytest.mark.slow
 def test_the_second_time_nothing_runs_and_the_answer_is_the_same(done: tuple[str, Path, Result]) -> None:
     """To the byte, in a fraction of the time; as JSON and as YAML, too."""
     path, folder, first = done
@@ -105,6 +106,7 @@ def test_the_second_time_nothing_runs_and_the_answer_is_the_same(done: tuple[str
     assert contents(folder) == before
 
 
+@pytest.mark.slow
 def test_limits_can_fail_a_pipeline(tmp_path: Path) -> None:
     """With an exit code of its own, and only if it is asked for."""
     goals = [{"metric": "nodes.peak", "limit": 1}]
@@ -124,6 +126,7 @@ def test_limits_can_fail_a_pipeline(tmp_path: Path) -> None:
     assert (errors, process.returncode) == ("", 3)
 
 
+@pytest.mark.slow
 def test_the_folder_is_named_after_the_simulation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """And it is said where it is."""
     monkeypatch.chdir(tmp_path)
@@ -142,6 +145,7 @@ def test_seeds_and_time_of_the_command_line_count(tmp_path: Path) -> None:
     assert (found["seeds"], found["duration"]) == ([9], 120)
 
 
+@pytest.mark.slow
 def test_a_page_is_written_and_named(done: tuple[str, Path, Result], tmp_path: Path) -> None:
     """Where it was asked for; what cannot be written is an error, and the results stay."""
     path, folder, _ = done
@@ -152,6 +156,7 @@ def test_a_page_is_written_and_named(done: tuple[str, Path, Result], tmp_path: P
     assert page.read_text(encoding="utf-8").lstrip().lower().startswith("<!doctype html>")
 
 
+@pytest.mark.slow
 def test_a_page_that_cannot_be_written_is_noticed_before_anything_runs(tmp_path: Path) -> None:
     """The folder of the results may be a new one."""
     path = written(tmp_path, seeds=1, candidates=[{"name": "today"}])
@@ -166,6 +171,7 @@ def test_a_page_that_cannot_be_written_is_noticed_before_anything_runs(tmp_path:
     assert invoke("-f", path, "--results", str(out), "-q", "--report", str(out / "page.html")).exit_code == 0
 
 
+@pytest.mark.slow
 def test_a_table_that_is_damaged_is_run_again_or_named(done: tuple[str, Path, Result], tmp_path: Path) -> None:
     """Garbage is seen at once, a single cell by whoever needs it."""
     path, before, first = done
@@ -207,6 +213,7 @@ NO_ADDRESS = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -232,6 +239,7 @@ def test_wrong_arguments_are_refused_in_one_line(tmp_path: Path, arguments: tupl
     assert result.stderr.count("\n") == 1
 
 
+@pytest.mark.slow
 def test_a_simulation_without_candidates_is_refused(tmp_path: Path) -> None:
     """It says what to write, and what else there is."""
     result = run_program("-f", written(tmp_path, candidates=[]), cwd=tmp_path)
@@ -240,6 +248,7 @@ def test_a_simulation_without_candidates_is_refused(tmp_path: Path) -> None:
     assert not (tmp_path / "small-comparison").exists()
 
 
+@pytest.mark.slow
 def test_runs_that_fail_are_named_and_the_others_kept_and_shown(tmp_path: Path) -> None:
     """Exit code 1, and no verdict about who has no results."""
     candidates = [{"name": "today"}, {"name": "tight", "spec": {"bounds": {"pods": 1}}}]
@@ -293,6 +302,7 @@ def running(tmp_path: Path) -> Iterator[subprocess.Popen[str]]:
     process.communicate()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "code"), [(signal.SIGINT, 130), (signal.SIGTERM, 143)])
 def test_a_signal_ends_it_and_the_message_says_how_to_go_on(
     running: subprocess.Popen[str], tmp_path: Path, name: signal.Signals, code: int
@@ -306,6 +316,7 @@ def test_a_signal_ends_it_and_the_message_says_how_to_go_on(
     assert [run.stopped for each in found.candidates for run in each.runs] == ["interrupted", "interrupted"]
 
 
+@pytest.mark.slow
 def test_no_worker_ever_sees_a_signal_of_the_terminal(running: subprocess.Popen[str]) -> None:
     """They are blocked from the first moment on, when a worker has imported nothing yet and could not ignore them."""
     workers = [pid for pid in children_of(running.pid) if b"spawn_main" in Path(f"/proc/{pid}/cmdline").read_bytes()]
@@ -316,6 +327,7 @@ def test_no_worker_ever_sees_a_signal_of_the_terminal(running: subprocess.Popen[
         assert [name.name for name in (signal.SIGINT, signal.SIGTERM) if not blocked >> (name - 1) & 1] == []
 
 
+@pytest.mark.slow
 def test_a_warning_names_the_file_and_the_candidates_that_it_is_about(tmp_path: Path) -> None:
     """All candidates need not be listed."""
     taints = [{"key": "x", "effect": "NoSchedule"}]
@@ -340,6 +352,7 @@ def test_a_warning_names_the_file_and_the_candidates_that_it_is_about(tmp_path: 
     assert warnings[1] == f"{start} shut: spec.candidates[2]: has the same changes as closed"
 
 
+@pytest.mark.slow
 def test_workers_go_when_the_program_is_gone(running: subprocess.Popen[str]) -> None:
     """Nobody is left behind who computes for nobody."""
     workers = children_of(running.pid)
@@ -359,6 +372,7 @@ def _is_alive(pid: int) -> bool:
         return False
 
 
+@pytest.mark.slow
 def test_a_worker_that_dies_ends_it_with_one_message(running: subprocess.Popen[str]) -> None:
     """With exit code 1; what was running is named."""
     [*_, worker] = sorted(children_of(running.pid))
@@ -456,6 +470,7 @@ def test_one_candidate_can_be_run_alone(tmp_path: Path) -> None:
     assert wrong.exit_code == 2
 
 
+@pytest.mark.slow
 def test_what_an_earlier_comparison_left_does_not_pass_for_the_new_one(tmp_path: Path) -> None:
     """Its Parquet goes; its page may be wanted, and is named. The same comparison again leaves both alone."""
     out = tmp_path / "out"

@@ -430,6 +430,7 @@ main()
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("number", "code"), [(signal.SIGINT, 130), (signal.SIGTERM, 143)])
 def test_a_signal_ends_the_run_and_leaves_what_is_finished(number: signal.Signals, code: int, tmp_path: Path) -> None:
     """A real process and a real signal: the summary is whole, says `interrupted`, and so does the output."""

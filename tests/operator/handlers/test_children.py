@@ -122,6 +122,7 @@ def test_a_group_that_comes_back_while_it_is_drained_waits_for_that(tmp_path: Pa
     run(tmp_path, body)
 
 
+@pytest.mark.slow
 def test_a_worker_that_was_killed_is_started_again_and_meanwhile_reported_as_ended(tmp_path: Path) -> None:
     async def body(children: ChildWorkers) -> None:
         await children.apply({"default": plan(1)})
@@ -149,6 +150,7 @@ def test_a_worker_that_cannot_start_says_so_until_a_change_lets_it(tmp_path: Pat
     run(tmp_path, body)
 
 
+@pytest.mark.slow
 def test_a_worker_that_does_not_answer_is_silent_and_then_ended(tmp_path: Path) -> None:
     async def body(children: ChildWorkers) -> None:
         await children.apply({"default": plan(1, silent=True)})

@@ -117,6 +117,7 @@ def test_any_value_in_any_field_is_taken_or_refused(kind: str, data: st.DataObje
     assert not found or found.startswith("spec"), found
 
 
+@pytest.mark.slow
 def test_a_check_runs_in_a_process_of_its_own_and_its_verdict_is_kept_while_the_object_is_of_interest() -> None:
     good = observed({"metadata": {"name": "good", "uid": "u1", "generation": 1}, "spec": POOL})
     bad = observed({"metadata": {"name": "bad", "uid": "u2", "generation": 3}, "spec": {**POOL, "max": 0}})

@@ -147,6 +147,7 @@ def test_an_unknown_field_is_refused_with_its_path(path: Path) -> None:
     assert accepted["message"].startswith((texts(path), texts(path).replace("args.resources[0]", "args")))
 
 
+@pytest.mark.slow
 @given(ANYTHING, ANYTHING, ANYTHING)
 @settings(max_examples=200)
 def test_any_status_that_stands_there_is_replaced_by_a_true_one(status: Any, conditions: Any, entry: Any) -> None:

@@ -279,6 +279,7 @@ def test_a_name_without_an_address_is_said_to_be_unknown(answers: dict[str, tupl
     assert ask("https://none.mon.svc", DEFAULT_RULES, Names(answers)) == reason
 
 
+@pytest.mark.slow
 @given(
     st.text(alphabet=st.sampled_from("htps:/@.[]#?\\%0123456789abcdefxsvcmon-_ \t\n\u3002\uff0f"), max_size=40).map(
         "https://".__add__

@@ -150,6 +150,7 @@ def test_a_good_profile_has_no_finding_and_an_object_is_left_as_it_was() -> None
     assert bad == before
 
 
+@pytest.mark.slow
 @settings(max_examples=200)
 @given(spoilt())
 def test_of_one_thing_that_is_wrong_all_findings_speak(case: tuple[Path, dict[str, Any]]) -> None:
@@ -163,6 +164,7 @@ def test_of_one_thing_that_is_wrong_all_findings_speak(case: tuple[Path, dict[st
     assert bool(examined.problems) == bool(examined.taken_out)
 
 
+@pytest.mark.slow
 @settings(max_examples=100)
 @given(VALUES)
 @example({"schedulerName": "x", "pluginConfig": [{"name": FIT, "args": {"": {"": []}}}]})

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from msgspec.structs import replace
@@ -75,6 +76,7 @@ def world_of(cluster: tuple[tuple[Node, ...], list[Pod]]) -> World:
     return World(made, {pod.key: pod for pod in running}.values())
 
 
+@pytest.mark.slow
 @given(clusters, pods("one", count=NODES), pods("other", count=NODES))
 @settings(max_examples=60, suppress_health_check=[HealthCheck.too_slow])
 def test_pods_with_equal_keys_get_equal_answers(
@@ -92,6 +94,7 @@ def test_pods_with_equal_keys_get_equal_answers(
                 assert scored(scorer, first, world) == scored(scorer, variant, world), scorer.name
 
 
+@pytest.mark.slow
 @given(clusters, pods("one", count=NODES), pods("other", count=NODES))
 @settings(max_examples=40, suppress_health_check=[HealthCheck.too_slow])
 def test_rules_that_read_no_requests_cannot_tell_pods_of_one_template_apart(

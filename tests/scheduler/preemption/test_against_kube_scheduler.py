@@ -36,6 +36,7 @@ def differences(lines: Iterable[Line]) -> tuple[int, int, list[str]]:
     return compared, preempting, different
 
 
+@pytest.mark.slow
 def test_recorded_answers(repository: Path) -> None:
     """Victims, node, texts and nomination of every recorded scenario about preemption that is supported."""
     with gzip.open(repository / "tests/conformance/golden/evaluate.jsonl.gz", "rt", encoding="utf-8") as file:

@@ -39,6 +39,7 @@ def is_observed(loop: dict[str, Any], seen: dict[str, Any]) -> bool:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.shared
 @pytest.mark.parametrize("name", FILES)
 def test_our_loops_are_the_recorded_ones(shared_dir: Path, name: str) -> None:

@@ -84,6 +84,7 @@ def answer(made: World, gone: list[str], *, consolidating: bool) -> Any:
     return existing, claims_of(results), results.errors
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(40))
 def test_pods_that_are_alike_go_where_each_alone_would_go(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     quick = world(seed)

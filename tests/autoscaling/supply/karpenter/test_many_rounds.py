@@ -105,6 +105,7 @@ def consolidations(world: World) -> list[tuple[list[str], list[str]] | None]:
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_an_engine_that_has_seen_much_decides_as_a_new_one_does(seed: int) -> None:
     drawn = np.random.default_rng(seed)

@@ -52,6 +52,7 @@ def table_facts(table: NodeTable) -> tuple[object, ...]:
     return names, *places, rows, table.sound.tolist(), settled, columns
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 def test_a_renewed_snapshot_is_what_a_new_one_would_be(seed: int) -> None:
     drawn = np.random.default_rng(seed)
