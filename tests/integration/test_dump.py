@@ -44,4 +44,5 @@ def test_nothing_of_a_dump_starts_again_and_its_autoscaler_goes_on(rig: Path, kw
 
     played = play(tmp_path, scene(cluster={"snapshot": "dump.json"}, demand=[visits(steps(("0s", 200)))]))
     assert [row.end for row in played.rows(PodRecord)] == ["Running"] * 8
-    assert (played.report.scheduling.scheduled, played.report.warnings, played.report.findings) == (2, (), ())
+    assert (played.report.scheduling.scheduled, played.report.findings) == (2, ())
+    assert [each.partition(":")[0] for each in played.report.warnings] == ["estimated prices"]

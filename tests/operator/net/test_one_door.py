@@ -23,6 +23,9 @@ MAY = {
     "net/fetch.py": "URLs of custom resources, guarded",
     "net/lookup.py": "names of such URLs",
     "net/resolving.py": "names of such URLs",
+    "prometheus/client.py": "the Prometheus that the user of stowplan plan names, or the API server's proxy",
+    "prometheus/discovery.py": "the API server's proxy",
+    "prometheus/endpoint.py": "the same two: it makes their sessions",
     "serving.py": "serves, asks nobody",
 }
 """What they talk to."""
