@@ -96,9 +96,10 @@ build/lower-bounds/.installed: pyproject.toml | venv
 	  $$(sed -n '/^dependencies = /,/^]/s/^ *"\(.*\)>=\(.*\)",$$/\1==\2/p' pyproject.toml)
 	@touch $@
 
+# The two tests that are left out check the pinned versions themselves.
 .PHONY: test-lower-bounds
 test-lower-bounds: build/lower-bounds/.installed ## the quick tests with the oldest dependencies that pyproject.toml allows
-	@PYTHONPATH=$(CURDIR)/$(<D) $(PYTEST) $(QUICK) -W ignore::DeprecationWarning $(PYTEST_ARGS)
+	@PYTHONPATH=$(CURDIR)/$(<D) $(PYTEST) $(QUICK) -k "not pinned_client and not image_has_every_package" -W ignore::DeprecationWarning $(PYTEST_ARGS)
 
 .PHONY: coverage
 coverage: venv ## all tests, with a coverage report
