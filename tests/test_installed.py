@@ -66,6 +66,7 @@ def test_bash_completes_commands_and_options(installed, tmp_path):
     assert installed(script, tmp_path).split() == ["snapshot", "--anonymize"]
 
 
+@pytest.mark.slow
 def test_crds_prints_what_the_repository_publishes(repository):
     printed = list(yaml.safe_load_all(CliRunner().invoke(cli, ["crds"]).stdout))
     files = [repository / "crds" / f"{each['metadata']['name']}.yaml" for each in printed]

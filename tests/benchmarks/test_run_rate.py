@@ -47,6 +47,7 @@ def test_a_small_cluster_runs_with_all_features_and_has_no_target_then(tmp_path:
     assert found.text("a", SMALL, ["limits", "spread"]).endswith("MB (with limits, spread)")
 
 
+@pytest.mark.slow
 def test_a_small_cluster_runs(tmp_path: Path) -> None:
     """Two services from midnight, when their load is lowest; the HPAs sync every 15 s for six minutes."""
     found = measure(SMALL, 0.1, tmp_path)

@@ -311,6 +311,7 @@ def test_an_attempt_stays_sampled_until_its_end() -> None:
         assert bool(world.watch.calls) is sampled
 
 
+@pytest.mark.slow
 @given(histories(kinds=(*COMMON, *COMMON, *RARE, *BINDINGS), steps=40))
 @settings(max_examples=20, suppress_health_check=(HealthCheck.too_slow, HealthCheck.data_too_large))
 def test_hooks_change_no_effect(history: History) -> None:

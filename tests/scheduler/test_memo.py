@@ -106,6 +106,7 @@ print(count, digest.hexdigest())
 """A program that plays scenarios and prints the number of effects and what they come to, byte by byte."""
 
 
+@pytest.mark.slow
 def test_hashing_decides_nothing(repository: Path) -> None:
     """Sets of strings come in another order with every hash seed; effects must not."""
     lines = scenario_lines(repository)

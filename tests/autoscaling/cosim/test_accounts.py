@@ -83,6 +83,7 @@ def test_a_daemon_that_goes_with_its_node_is_no_eviction(tmp_path: Path) -> None
     assert played.report.contention.evictions == 1
 
 
+@pytest.mark.slow
 def test_time_without_nodes_does_not_thin_out_their_use(tmp_path: Path) -> None:
     """A machine is full for a minute, and goes about a minute later."""
     report = play(tmp_path, pooled(job("4"), duration="1h", sampling={"period": "1s"})).report
@@ -159,6 +160,7 @@ def test_replicas_that_a_quota_refuses_are_a_finding(tmp_path: Path) -> None:
     assert late.findings[0].startswith("Deployment shop/web has 10 replicas without a pod at the end (exceeded quota")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("outage", "findings"), [("2m", 0), ("30m", 1)])
 def test_an_autoscaler_that_is_blind_for_long_is_a_finding(tmp_path: Path, outage: str, findings: int) -> None:
     metrics = {"outages": [{"at": "10m", "duration": outage, "api": "Resource", "effect": "Error"}]}
@@ -202,6 +204,7 @@ def run_times(folder: Path, work: dict[str, Any], **spec: Any) -> tuple[list[flo
     return times, len(pods) - len(times)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["NonIndexed", "Indexed"])
 def test_work_that_is_begun_again_is_as_long_as_it_was(tmp_path: Path, mode: str) -> None:
     """Long work is hit most often: with a new draw, to lose it would be a saving."""

@@ -53,6 +53,7 @@ def test_one_summary_says_how_much_is_frozen(tmp_path):
     assert "56.5% of the cluster's CPU requests" in report.frozen.summary
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "without",
     [

@@ -52,6 +52,7 @@ def test_the_cluster_autoscaler_alone_does_nothing_about_a_notice(tmp_path: Path
     assert "SpotInterruption" not in {reason for _, _, reason in supply(played)}
 
 
+@pytest.mark.slow
 def test_a_machine_that_is_taken_leaves_a_silent_node_behind(tmp_path: Path) -> None:
     """Known as silent after 50 s without a beat of its heart, removed by the next pass; its pod is made again by then.
 
@@ -137,6 +138,7 @@ def test_a_group_does_not_replace_what_the_autoscaler_gave_back_meanwhile(tmp_pa
     assert replaced.isdisjoint(row.node for row in early)
 
 
+@pytest.mark.slow
 def test_a_fault_that_ends_does_not_bring_a_machine_back_that_was_taken(tmp_path: Path) -> None:
     """Its node falls silent before it is taken and would be heard again while it is still known."""
     simulation = pooled(

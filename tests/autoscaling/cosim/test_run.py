@@ -87,6 +87,7 @@ def test_the_same_seed_gives_the_same_bytes_in_every_process(tmp_path: Path) -> 
     assert (same, other, failed) == (names, [], [])
 
 
+@pytest.mark.slow
 def test_another_seed_gives_other_luck(tmp_path: Path) -> None:
     """Not the same arrivals."""
     simulations = [lively(), lively()]

@@ -37,6 +37,7 @@ def scaled_by(folder: Path, metrics: list[Any], sources: list[Any], **prometheus
     return play(folder, simulation)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["Pods", "External"])
 @pytest.mark.parametrize("prometheus", [{}, {"scrapeInterval": "45s"}, {"scrapeInterval": "2m"}])
 def test_a_rate_without_a_window_always_has_a_value(tmp_path: Path, kind: str, prometheus: dict[str, str]) -> None:

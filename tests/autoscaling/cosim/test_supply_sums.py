@@ -68,6 +68,7 @@ def random_scene(seed: int) -> dict[str, Any]:
     )  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_what_results_say_of_pools_adds_up(seed: int, tmp_path: Path) -> None:
     played = play(tmp_path, random_scene(seed))

@@ -58,6 +58,7 @@ def same(one: Service, other: Service) -> None:
     assert mine.response.mean == pytest.approx(theirs.response.mean, rel=1e-12, nan_ok=True)
 
 
+@pytest.mark.slow
 @settings(max_examples=60)
 @given(st.integers(0, 2**32))
 def test_services_of_one_fleet_do_what_they_do_alone(seed: int) -> None:

@@ -65,6 +65,7 @@ def test_endless_capacity_serves_all_at_once() -> None:
 amounts = st.integers(0, 40)
 
 
+@pytest.mark.slow
 @given(amounts, amounts, amounts, amounts, st.one_of(st.just(np.inf), st.integers(0, 30)), st.integers(1, 8))
 @settings(max_examples=150)
 def test_one_exact_step_equals_many_small_ones(

@@ -151,6 +151,7 @@ def test_age_works_over_days_that_repeat() -> None:
     assert jobs.age == pytest.approx(4 * 3600 - 14_400 / 3)
 
 
+@pytest.mark.slow
 @given(
     st.lists(st.integers(0, 30), min_size=1, max_size=6),
     st.integers(1, 25),

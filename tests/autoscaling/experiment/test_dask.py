@@ -117,6 +117,7 @@ def test_runs_end_soon_when_they_are_no_longer_wanted(cluster: DaskCluster, tmp_
     assert report.is_complete
 
 
+@pytest.mark.slow
 def test_a_cluster_without_workers_is_named(
     tmp_path_factory: pytest.TempPathFactory, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

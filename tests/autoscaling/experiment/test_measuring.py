@@ -281,6 +281,7 @@ def test_a_run_that_is_there_is_measured_again_where_its_measures_are_missing(tm
     assert (folder / MEASURES_FILE).read_bytes() == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_measured", [True, False])
 def test_a_run_with_a_damaged_table_runs_again(tmp_path: Path, is_measured: bool) -> None:
     """Rather than stop whoever compares."""
@@ -379,6 +380,7 @@ def test_pods_are_without_a_node_for_as_long_as_they_were(tmp_path: Path) -> Non
     assert 0 < sum(curve.values) * 5 < 0.1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("period", ["1s", "15s", "1m"])
 def test_replicas_are_missing_until_they_are_ready_not_until_the_next_row(tmp_path: Path, period: str) -> None:
     """A second for the first pod, and a second for the other one."""

@@ -133,6 +133,7 @@ def test_evictions_veto_where_they_are_a_goal(tmp_path):
     assert re.fullmatch(r"Keep today: x .*raises evictions of shop/web from 0 to 1.", report.verdict.summary)
 
 
+@pytest.mark.slow
 def test_a_tuned_hpa_on_fixed_nodes_saves_replica_hours(tmp_path):
     """Three cores of load: six replicas at 50%, five at 60%."""
     document = scene(deployment(replicas=6), hpa(), demand=[visits(steps(("0s", 300)))], duration="30m")

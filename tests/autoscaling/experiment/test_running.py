@@ -152,6 +152,7 @@ def test_a_comparison_has_bands_differences_and_a_verdict(finished: tuple[Plan, 
     assert report.goals[1].limit == 300
 
 
+@pytest.mark.slow
 def test_candidates_meet_the_same_luck(finished: tuple[Plan, Path]) -> None:
     """A third node changes nothing for the visitors: the same noise, the same requests."""
     _, folder = finished
@@ -184,6 +185,7 @@ def test_what_is_finished_is_not_run_again(finished: tuple[Plan, Path]) -> None:
     assert contents(folder) == before
 
 
+@pytest.mark.slow
 def test_only_what_has_changed_is_run_again(tmp_path: Path) -> None:
     """Another candidate, another seed, a candidate with other settings."""
     root = str(tmp_path / "out")
@@ -199,6 +201,7 @@ def test_only_what_has_changed_is_run_again(tmp_path: Path) -> None:
     assert executor.ran == ["more (seed 0)"]
 
 
+@pytest.mark.slow
 def test_an_interrupted_comparison_goes_on_where_it_was(tmp_path: Path, finished: tuple[Plan, Path]) -> None:
     """What is there is readable and says that it is not all; the rest comes to the same bytes."""
     plan, folder = finished
@@ -248,6 +251,7 @@ def test_the_table_has_a_line_for_each_number(finished: tuple[Plan, Path]) -> No
     assert "more,1,nodeHours,h,0.5" in lines
 
 
+@pytest.mark.slow
 def test_prices_of_the_book_and_its_commitments_count(tmp_path: Path) -> None:
     """Two machines at 0.6 for ten minutes are 0.2; three committed ones at 0.3, of which one is idle, are 0.15."""
     (tmp_path / "list.csv").write_text("type,price,currency\nm,0.6,EUR\n")

@@ -152,6 +152,7 @@ FACTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.shared
 @pytest.mark.parametrize(("name", "facts"), FACTS.items())
 def test_the_published_lists_have_their_published_totals(

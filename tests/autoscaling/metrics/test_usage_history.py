@@ -142,6 +142,7 @@ def test_the_integral_of_use_that_is_constant_between_looks_is_exact(
     assert history.cpu("a", a, b) == pytest.approx(expected[1] - expected[0], abs=1e-6)
 
 
+@pytest.mark.slow
 @given(
     waits=st.lists(st.lists(st.integers(0, 30), min_size=40, max_size=40), min_size=3, max_size=3),
     questions=st.lists(
@@ -300,6 +301,7 @@ def test_a_pod_that_moves_takes_its_past_along() -> None:
     assert history.cpu("a", 0, 20) == 6
 
 
+@pytest.mark.slow
 @given(
     looks=st.lists(
         st.tuples(st.integers(0, 40), st.sets(st.integers(0, 2), min_size=1), st.integers(0, 3)),

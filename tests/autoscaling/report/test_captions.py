@@ -62,6 +62,7 @@ def test_a_candidate_that_saves_by_leaving_work_undone_is_not_recommended(tmp_pa
     assert "raises Jobs failed from 0 to 1" in page
 
 
+@pytest.mark.slow
 def test_replicas_that_a_quota_refuses_are_stuck(tmp_path: Path) -> None:
     metadata = {"name": "few", "namespace": "shop"}
     quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": metadata, "spec": {"hard": {"pods": "2"}}}
@@ -70,6 +71,7 @@ def test_replicas_that_a_quota_refuses_are_stuck(tmp_path: Path) -> None:
     assert text(report.candidates[0].findings[0].message) in page
 
 
+@pytest.mark.slow
 def test_the_command_that_makes_it_again_has_seeds_and_duration(tmp_path: Path) -> None:
     """They may have come from the command line, and not from the file."""
     _, page = reported(tmp_path, pooled(deployment(), duration="2m", seed=7))

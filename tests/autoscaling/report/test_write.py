@@ -93,6 +93,7 @@ def test_every_section_is_there(page: Page) -> None:
     assert set(links) == {f"#{name}" for name in names}
 
 
+@pytest.mark.slow
 def test_the_markup_is_sound(page: Page) -> None:
     """Elements end where they should, and no two have the same identity."""
     assert page.unbalanced == []

@@ -477,6 +477,7 @@ def _faults(world: World, fate: Random) -> Iterator[tuple[int, Callable[[int], N
             yield fate.randrange(200 * SECOND), what
 
 
+@pytest.mark.slow
 @given(worlds(), st.integers(0, 2**32))
 def test_at_no_moment_two_believe_that_they_lead(world: World, seed: int) -> None:
     """Whatever is lost, late or refused, however clocks disagree, through crash and release."""
@@ -485,6 +486,7 @@ def test_at_no_moment_two_believe_that_they_lead(world: World, seed: int) -> Non
     world.run(300 * SECOND)
 
 
+@pytest.mark.slow
 @given(worlds())
 def test_when_the_network_heals_somebody_leads_within_the_lease_duration(world: World) -> None:
     """And goes on leading."""

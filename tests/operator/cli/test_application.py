@@ -150,6 +150,7 @@ def test_a_mistake_of_ours_is_not_hidden(monkeypatch: pytest.MonkeyPatch) -> Non
     assert isinstance(CliRunner().invoke(group, ["breaks"]).exception, ZeroDivisionError)
 
 
+@pytest.mark.slow
 def test_a_reader_that_goes_away_is_no_error_to_speak_of(tmp_path: Path) -> None:
     """`stowplan ... -o json | head -1` must not end with a traceback."""
     rows = "".join(f"n{i},4000,16384,0,\n" for i in range(2000))
@@ -201,6 +202,7 @@ app.main(["talk"])
     assert (errors, process.returncode) == ("", 0)
 
 
+@pytest.mark.slow
 def test_the_process_ends_with_the_exit_code(tmp_path: Path) -> None:
     """Not only inside of click's runner."""
     done = stowplan("simulate", str(tmp_path / "none.yaml"))
@@ -252,6 +254,7 @@ def test_a_full_disk_is_told_in_one_line(one_node: str, output: str) -> None:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("closed", "arguments", "code", "line"),
     [
@@ -273,6 +276,7 @@ def test_closed_streams_are_told_in_one_line(closed: str, arguments: str, code: 
     assert (done.returncode, done.stderr) == (code, f"stowplan: error: {line}\n")
 
 
+@pytest.mark.slow
 def test_json_is_utf_8_whatever_the_encoding_of_the_terminal(tmp_path: Path) -> None:
     """Programs read it; a table shows what it can."""
     path = tmp_path / "cluster.yaml"

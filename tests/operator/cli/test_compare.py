@@ -49,6 +49,7 @@ def report(done: tuple[str, Path, Result]) -> ComparisonReport:
     return read_comparison((done[1] / "comparison.json").read_bytes())
 
 
+@pytest.mark.slow
 def test_the_answer_fits_one_screen(done: tuple[str, Path, Result]) -> None:
     """The verdict, the ranked candidates, and where the rest is."""
     _, folder, result = done
@@ -136,6 +137,7 @@ def test_the_folder_is_named_after_the_simulation(tmp_path: Path, monkeypatch: p
     assert (tmp_path / "small-comparison" / "runs" / "today" / "seed-0" / "summary.json").exists()
 
 
+@pytest.mark.slow
 def test_seeds_and_time_of_the_command_line_count(tmp_path: Path) -> None:
     """Instead of those of the file."""
     path = written(tmp_path, candidates=[{"name": "today"}])
@@ -193,6 +195,7 @@ def test_a_table_that_is_damaged_is_run_again_or_named(done: tuple[str, Path, Re
     assert first.exit_code == 0
 
 
+@pytest.mark.slow
 def test_tables_become_parquet(done: tuple[str, Path, Result]) -> None:
     """Those of all runs, and that of the comparison."""
     parquet = pytest.importorskip("pyarrow.parquet", reason="needs pyarrow: pip install 'stowplan[parquet]'")

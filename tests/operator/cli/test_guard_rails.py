@@ -42,6 +42,7 @@ def test_a_directory_that_only_looks_like_ours_is_left_alone(tmp_path, name):
     assert [each for each in (tmp_path / "mine").rglob("*") if each.is_file()] == [path]
 
 
+@pytest.mark.slow
 def test_a_killed_comparison_of_the_first_release_is_resumed(tmp_path):
     file, results = simulation(tmp_path), tmp_path / "out"
     assert compare(file, results).exit_code == 0
@@ -50,6 +51,7 @@ def test_a_killed_comparison_of_the_first_release_is_resumed(tmp_path):
     assert compare(file, results).exit_code == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["compare", "simulate"])
 def test_a_directory_in_use_is_refused_until_the_other_run_ends(tmp_path, command):
     arguments = command, "-f", simulation(tmp_path), "--results", tmp_path / "out", "-q"
@@ -60,6 +62,7 @@ def test_a_directory_in_use_is_refused_until_the_other_run_ends(tmp_path, comman
     assert stowplan(*arguments, *(["--no-report", "-j1"] if command == "compare" else [])).exit_code == 0
 
 
+@pytest.mark.slow
 def test_a_report_leaves_out_a_run_of_another_simulation(tmp_path):
     assert compare(simulation(tmp_path), tmp_path / "a").exit_code == 0
     assert compare(simulation(tmp_path, duration="2m"), tmp_path / "b").exit_code == 0
@@ -123,6 +126,7 @@ def test_a_static_run_counts_its_pods_before_it_makes_them(tmp_path):
     assert (result.exit_code, "too many pods: at most 2,000,000" in result.stderr) == (2, True), result.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["compare", "simulate"])
 def test_max_input_works_where_the_message_recommends_it(tmp_path, command):
     arguments = command, "-f", simulation(tmp_path), "--results", tmp_path / "out", "-q"

@@ -88,6 +88,7 @@ def test_a_kubeconfig_that_kopf_cannot_follow_is_refused_at_once(kubeconfig: str
     assert "secret-token" not in line
 
 
+@pytest.mark.slow
 def test_a_folder_belongs_to_one_operator_at_a_time(tmp_path: Path, kubeconfig: str) -> None:
     path = Path(kubeconfig)
     path.write_text(path.read_text(encoding="utf-8").replace(", tls-server-name: other", ""), encoding="utf-8")

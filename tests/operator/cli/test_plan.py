@@ -56,6 +56,7 @@ def replica_hours(comparison):
     return {each["name"]: each["metrics"]["replicaHours"]["median"] for each in comparison["candidates"]}
 
 
+@pytest.mark.slow
 def test_a_change_from_standard_input_is_compared_and_compare_repeats_it_offline(recorded, tmp_path):
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "new"}, "stringData": {"key": SECRET}}
     change = yaml.safe_dump_all([hpa("web", minReplicas=8), secret])
@@ -70,6 +71,7 @@ def test_a_change_from_standard_input_is_compared_and_compare_repeats_it_offline
     assert [path for path in tmp_path.rglob("*.*") if SECRET.encode() in path.read_bytes()] == []
 
 
+@pytest.mark.slow
 def test_the_answer_begins_with_the_backtest_and_an_edited_simulation_is_kept(recorded, tmp_path):
     assert invoke("plan", *recorded).stdout.startswith("Backtest")
     assert "Backtest" in invoke("plan", *recorded, "-o", "markdown").stdout
@@ -79,6 +81,7 @@ def test_the_answer_begins_with_the_backtest_and_an_edited_simulation_is_kept(re
     assert simulation.read_text() == edited
 
 
+@pytest.mark.slow
 def test_a_new_scheduler_profile_takes_the_workloads(recorded, tmp_path):
     (tmp_path / "change").mkdir()
     (tmp_path / "change" / "profile.yaml").write_text(yaml.safe_dump(PACKING))
@@ -89,6 +92,7 @@ def test_a_new_scheduler_profile_takes_the_workloads(recorded, tmp_path):
     assert web.value["spec"]["template"]["spec"]["schedulerName"] == "packer"
 
 
+@pytest.mark.slow
 def test_without_prometheus_it_runs_on_the_present_load_and_says_so(recorded):
     done = invoke("plan", *recorded[:2], *QUICK)
     assert "history (--snapshot without --prometheus-url)" in " ".join(done.stdout.split())
@@ -106,6 +110,7 @@ def planned(arguments, change):
     return json.loads(invoke("plan", *arguments, "-f", "-", "-o", "json", input=json.dumps(change)).stdout)
 
 
+@pytest.mark.slow
 def test_an_object_without_a_namespace_is_not_added_beside_the_one_it_means(recorded):
     change = web(recorded)
     del change["metadata"]["namespace"]
@@ -115,6 +120,7 @@ def test_an_object_without_a_namespace_is_not_added_beside_the_one_it_means(reco
     assert replica_hours(planned(recorded, change)) == {"current": 1, "proposed": 2}
 
 
+@pytest.mark.slow
 def test_fewer_but_larger_replicas_on_fixed_nodes_are_said_to_save_nothing(recorded):
     answer = planned(recorded, web(recorded, requests={"cpu": "1500m"}))
     assert answer["verdict"]["recommended"] == "current"
@@ -123,11 +129,13 @@ def test_fewer_but_larger_replicas_on_fixed_nodes_are_said_to_save_nothing(recor
     assert "No node autoscaler is simulated, so fewer replicas do not lower the cost." in assumptions
 
 
+@pytest.mark.slow
 def test_the_answer_says_that_a_change_to_a_frozen_autoscaler_is_not_simulated(recorded):
     assumptions = planned([*recorded[:2], *QUICK], hpa("web", target=90))["assumptions"]
     assert assumptions[0].startswith(f"The change to HorizontalPodAutoscaler {NAMESPACE}/web is not simulated")
 
 
+@pytest.mark.slow
 def test_findings_count_no_requests_in_recorded_usage(recorded):
     change = web(recorded, requests={"cpu": "100m"}, limits={"cpu": "100m"})
     change = {"apiVersion": "v1", "kind": "List", "items": [change, hpa("web", maxReplicas=2)]}

@@ -483,6 +483,7 @@ def test_profiles_of_one_side_only_are_named(tmp_path: Path) -> None:
     assert result.stdout == f"dense: no difference\n\nsparse: only in {both}\n"
 
 
+@pytest.mark.slow
 def test_a_table_shows_of_plugins_what_only_one_side_has(tmp_path: Path) -> None:
     changed = profile_object("sparse", plugins={"score": {"disabled": [{"name": "ImageLocality"}]}})
     a, b = written(tmp_path / "a.yaml", profile_object("dense")), written(tmp_path / "b.yaml", changed)

@@ -213,6 +213,7 @@ def test_a_program_that_is_not_there_is_a_report_and_no_crash(tmp_path: Path) ->
     assert asyncio.run(main()) == "cannot be started: No such file or directory"
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="elsewhere a worker looks for its parent once a second")
 def test_workers_end_with_an_operator_that_is_killed(tmp_path: Path) -> None:
     program = f"""

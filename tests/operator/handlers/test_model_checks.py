@@ -108,6 +108,7 @@ ANYTHING: Final = st.recursive(
 )
 
 
+@pytest.mark.slow
 @given(st.sampled_from([NODE_POOL, SIMULATION]), st.data(), ANYTHING)
 @settings(max_examples=200)
 def test_any_value_in_any_field_is_taken_or_refused(kind: str, data: st.DataObject, value: Any) -> None:

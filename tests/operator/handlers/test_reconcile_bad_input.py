@@ -116,6 +116,7 @@ def test_the_document_that_is_spoilt_is_good() -> None:
     assert judge(FULL).condition("dense", "Accepted")["message"] == "generation 1 is good"
 
 
+@pytest.mark.slow
 @given(st.sampled_from(ALL_PATHS), ANYTHING)
 @settings(max_examples=200)
 def test_any_value_in_any_field_is_taken_or_refused_with_the_path_of_a_field(path: Path, value: Any) -> None:

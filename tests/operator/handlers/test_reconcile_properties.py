@@ -5,6 +5,7 @@ from __future__ import annotations
 from copy import deepcopy
 from typing import Any, Final
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -113,6 +114,7 @@ def test_at_every_moment_one_worker_at_most_acts_for_a_scheduler_name(actions: l
                     assert acting.setdefault(running.scheduler_name, report.group) == report.group
 
 
+@pytest.mark.slow
 @given(st.lists(profiles(), max_size=5), st.randoms(use_true_random=False))
 @settings(max_examples=60)
 def test_the_order_in_which_profiles_come_to_be_known_does_not_matter(made: list[dict[str, Any]], rng: Any) -> None:
@@ -167,6 +169,7 @@ def test_a_crash_between_any_two_writes_ends_in_the_same_state_after_as_many_wri
         assert crashed.writes == undisturbed.writes
 
 
+@pytest.mark.slow
 @given(st.sampled_from([PACK, SPREAD, {"percentageOfNodesToScore": 3}]), st.lists(st.sampled_from(SPECS), max_size=8))
 @settings(max_examples=60)
 def test_what_is_refused_leaves_the_last_good_specification_running(

@@ -69,6 +69,7 @@ def test_custom_and_external_metrics_drive_their_own_autoscaler(tmp_path):
     assert [each.workload for each in loaded.frozen.workloads] == ["Deployment shop/by-latency"]
 
 
+@pytest.mark.slow
 def test_the_run_begins_with_the_nodes_of_the_start_and_reproduces_their_hours(tmp_path):
     """Six pods on three nodes; the load falls to a third, and returns when two of those nodes are gone."""
     cluster = RecordedCluster(3600)

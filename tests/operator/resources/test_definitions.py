@@ -43,6 +43,7 @@ def test_the_file_is_what_make_crds_writes(repository: Path, kind: CustomKind) -
     assert (repository / "crds" / kind.file).read_text(encoding="utf-8") == definition_text(kind)
 
 
+@pytest.mark.slow
 @OF_EACH
 def test_the_text_says_the_same_as_the_definition(kind: CustomKind) -> None:
     """Nothing is lost on the way through YAML, such as a key that reads as a boolean."""

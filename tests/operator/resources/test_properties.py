@@ -5,6 +5,7 @@ from __future__ import annotations
 from random import Random
 from typing import Any
 
+import pytest
 from hypothesis import assume, example, given, settings
 from hypothesis import strategies as st
 
@@ -32,6 +33,7 @@ def test_the_full_spec_is_good_but_for_its_extenders() -> None:
     assert len(PATHS) > 60
 
 
+@pytest.mark.slow
 @settings(max_examples=200)
 @given(spoilt())
 def test_what_is_wrong_with_a_spoilt_profile_is_said_with_its_field(case: tuple[Path, dict[str, Any]]) -> None:
@@ -83,6 +85,7 @@ def test_a_good_profile_is_what_the_scheduler_s_own_loader_takes(spec: dict[str,
     assert differences(of_profile(profile), of_profile(again), running=False) == []
 
 
+@pytest.mark.slow
 @settings(max_examples=60)
 @given(configurations())
 def test_a_configuration_goes_to_profiles_and_back_without_another_meaning(configuration: dict[str, Any]) -> None:

@@ -62,6 +62,7 @@ class Recounted(Play):
         return effects
 
 
+@pytest.mark.slow
 @given(histories(kinds=(*COMMON, *COMMON, *RARE, *BINDINGS), steps=50))
 @settings(max_examples=50, suppress_health_check=[HealthCheck.too_slow])
 def test_counters_follow_every_pod_and_every_label(history: History) -> None:

@@ -221,6 +221,7 @@ def test_node_outside_the_added_affinity_does_not_help() -> None:
     assert ask(registration.hint, info, None, node("n").zone("z1").labels(disk="ssd").build()) is Hint.QUEUE
 
 
+@pytest.mark.slow
 @settings(max_examples=60)
 @given(strategies.nodes("n0"), strategies.nodes("n1"), strategies.nodes("n2"), strategies.pods())
 def test_vector_rule_agrees_with_the_scalar_one(a: Node, b: Node, c: Node, wanting: Pod) -> None:

@@ -184,6 +184,7 @@ def _world(nodes: list[list[tuple[int, int, int, bool]]]) -> World:
     return World(*made)
 
 
+@pytest.mark.slow
 @given(nodes=st.lists(SMALL_PODS, min_size=1, max_size=5), cpu=st.integers(1, 40), port=st.booleans())
 def test_many_nodes_at_once_give_what_one_by_one_gives(
     nodes: list[list[tuple[int, int, int, bool]]], cpu: int, port: bool

@@ -36,6 +36,7 @@ def count_looks(planner: Planner, looks: list[int], index: int) -> None:
     planner.update = counted  # type: ignore[method-assign]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", range(len(FLAGS)))
 def test_findings_that_are_kept_save_work_and_nothing_else(number: int) -> None:
     """One autoscaler works every loop out from nothing, the other does not: their results are the same."""

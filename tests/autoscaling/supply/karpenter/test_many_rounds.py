@@ -185,6 +185,7 @@ def test_a_round_sees_pods_that_came_after_the_last_one() -> None:
     assert [pods for _, pods, _ in claims_of(world.round(NOW + SECOND))] == [["p", "q"]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_a_look_that_repeats_one_in_vain_finds_what_a_new_look_finds(
     seed: int, monkeypatch: pytest.MonkeyPatch
