@@ -46,7 +46,7 @@ def recorded_nodes(history: History, loaded: LoadedSimulation) -> list[RecordedN
         name: tuple(amount_of(dig(each, "status", "allocatable", resource)) for resource in ("cpu", "memory"))
         for name, each in nodes.items()
     }
-    # One of each sort is enough to choose from; nodes that come and go are those of pools.
+    # One of each sort is enough to choose from; only nodes of pools are autoscaled.
     sorts = list({(offerings[name], shapes[name]): name for name in sorted(pooled or nodes)}.values())
     sizes = largest(history.of(Signal.NODE_ALLOCATABLE), "node", "resource")
     created = largest(history.of(Signal.NODE_CREATED), "node")

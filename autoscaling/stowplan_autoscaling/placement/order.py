@@ -34,7 +34,7 @@ def keeps_its_node(pod: Pod, profiles: Container[str]) -> bool:
     """Whether a pod that has a node stays there even if all pods are placed anew.
 
     It does if it belongs to the node, if it is being deleted, if no profile here would place it, and if it has
-    resource claims, which are not decided yet.
+    resource claims, which are not supported yet.
     """
     return (
         belongs_to_node(pod)

@@ -49,7 +49,7 @@ class StaticVolumes:
             yield from _changes(claim, self._provisioner.volume(name, claim, storage_class, labels))
 
     def leave(self, pod: Pod) -> Iterator[Event]:
-        """The pod leaves its node: its volumes are detached, and its generic ephemeral volumes will be made anew."""
+        """The pod leaves its node: its volumes are detached, and its generic ephemeral volumes will be recreated."""
         for volume in pod.spec.volumes:
             name = claim_name(pod, volume)
             claim = name and self._stores.of(PersistentVolumeClaim).get(f"{pod.metadata.namespace}/{name}")

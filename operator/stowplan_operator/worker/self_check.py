@@ -75,7 +75,7 @@ class SelfCheck:
 
 
 def _lacks(denied: tuple[Right, ...]) -> str:
-    """Which rights are missing. If only those for volumes are, the image was upgraded and the ClusterRole was not."""
+    """The missing permissions. If all are for volumes, the image was upgraded and the ClusterRole was not."""
     text = may_not("the worker", denied)
     if all(right.group == "storage.k8s.io" or right.resource.startswith("persistentvolume") for right in denied):
         return f"{text}. This version needs them to schedule: after an upgrade, apply the ClusterRole again"

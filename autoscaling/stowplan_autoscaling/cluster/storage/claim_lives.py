@@ -1,4 +1,4 @@
-"""When claims come and go by themselves: those of ephemeral volumes, and those that a StatefulSet does not retain.
+"""Claims that controllers create and delete: those of ephemeral volumes, and those that a StatefulSet does not retain.
 
 All other claims outlive their pods. A claim that is to go stays for as long as a pod uses it. Follows
 pkg/controller/volume/{ephemeral,pvcprotection} and pkg/controller/statefulset of Kubernetes v1.37.2; where upstream
