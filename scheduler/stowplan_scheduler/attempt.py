@@ -1,91 +1,48 @@
-"""One attempt to place a pod, from the pop to the confirmed binding or the failure handler.
+"""One attempt to place a pod: the scheduling cycle, from the pop to a chosen node or to preemption.
 
-Follows pkg/scheduler/schedule_one.go of Kubernetes v1.37.2. A binding that waits (for Permit, PreBind or Bind) is a
-record here; upstream keeps it in a goroutine.
+The binding cycle is in binding.py and the failure handler in failure_handler.py. Follows
+pkg/scheduler/schedule_one.go of Kubernetes v1.37.2.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, TypeVar
-
-import msgspec
+from typing import TYPE_CHECKING
 
 from stowplan_scheduler.cache.errors import CacheError
-from stowplan_scheduler.config.gotext import format_duration
 from stowplan_scheduler.effects import (
-    AttemptFailed,
-    Bind,
     DeleteVictim,
     Effect,
     Outcome,
-    PatchPodStatus,
-    PreBind,
-    RecordEvent,
 )
-from stowplan_scheduler.framework.cluster_event import ASSIGNED_POD_DELETE
-from stowplan_scheduler.framework.cycle_state import CycleState
 from stowplan_scheduler.framework.diagnosis import SchedulingError
-from stowplan_scheduler.framework.interface import PostFilterResult, PreparingPlugin
+from stowplan_scheduler.framework.interface import PostFilterResult
 from stowplan_scheduler.framework.pod_info import PodInfo
 from stowplan_scheduler.framework.runtime import Decision, FitFailure, NoNodesError, Profile
-from stowplan_scheduler.framework.status import SKIP, Code, Status, error
-from stowplan_scheduler.queue import SECOND, AlreadyQueuedError, NominatingMode, QueuedPodInfo, earlier
+from stowplan_scheduler.framework.status import Code, Status
+from stowplan_scheduler.queue import QueuedPodInfo
 
-from .failure import CLEAR, Failure, fit_failure, in_order, is_shown, refusal, truncated
-from .preparations import Preparations, Preparing
+from .binding import Bindings
+from .failure import CLEAR, Failure, fit_failure
 
 if TYPE_CHECKING:
     from stowplan_scheduler.preemption.executor import PreemptionExecutor
 
     from .scheduler import Scheduler
 
-T = TypeVar("T")
 
-MAX_PERMIT_WAIT = 15 * 60 * 1_000_000_000
-MOST_ATTEMPTS = 15
-UNSCHEDULABLE = "Unschedulable"
-SCHEDULER_ERROR = "SchedulerError"
-
-
-class Binding(msgspec.Struct):
-    """A pod that has a node and is not bound yet."""
-
-    pod: QueuedPodInfo
-    assumed: PodInfo
-    node_name: str
-    profile: Profile
-    state: CycleState
-    permitted_at: int = 0
-    """When the Permit plugins were asked."""
-    waits: dict[str, int] = {}
-    """Permit plugins that have not allowed it, with their deadlines."""
-    pre_binds: list[str] = []
-    """PreBind plugins whose effects are still to be asked for."""
-    is_binding: bool = False
-    """The Bind effect is under way."""
-
-
-class Attempts:
+class Attempts(Bindings):
     """Runs attempts and keeps the unfinished bindings and preemptions of one scheduler."""
 
     def __init__(self, scheduler: Scheduler) -> None:
         """Nothing under way."""
-        self._s = scheduler
+        super().__init__(scheduler)
         self._start_index = 0
-        self._by_effect: dict[int, Binding] = {}
-        self.waiting: dict[str, Binding] = {}
-        """The bindings that wait on Permit, by UID. To look at only."""
-        self.preparations: Preparations[Binding] = Preparations(scheduler.cache, scheduler.pods)
         self._preemptions: dict[int, PreemptionExecutor] = {}
-        self._begun: Binding | None = None
-        """What the running attempt has assumed."""
         self.last_decision: Decision | None = None
         """How the latest attempt chose its node; None if it chose none. For reports."""
         self.before_decision: Callable[[PodInfo, Profile, int], None] | None = None
         """Told the pod, its profile and the start index once the snapshot is up to date; must change nothing."""
-
-    # ---- scheduling cycle --------------------------------------------------------------------
 
     def attempt(self, pod: QueuedPodInfo, now: int) -> None:
         """Try one popped pod."""
@@ -190,219 +147,11 @@ class Attempts:
             else:
                 self._s.emit(effect)
 
-    # ---- assume, Reserve, Permit -------------------------------------------------------------
-
-    def _assume(self, pod: QueuedPodInfo, profile: Profile, node_name: str, state: CycleState, now: int) -> None:
-        scheduler = self._s
-        info = pod.info
-        spec = msgspec.structs.replace(info.pod.spec, node_name=node_name)
-        assumed = PodInfo(msgspec.structs.replace(info.pod, spec=spec), info.shape)
-        try:
-            scheduler.cache.assume_pod(assumed)
-        except CacheError as failure:
-            self._fail(pod, profile, Failure(rejected=False, message=str(failure)), now)
-            return
-        if scheduler.queue.has_nominated_pods():
-            scheduler.queue.delete_nominated_pod_if_exists(info.pod)
-        self._begun = binding = Binding(pod, assumed, node_name, profile, state)
-        refused = self._reserve(binding)
-        if refused is not None:
-            self._give_back(binding)
-            self._fail(pod, profile, refusal(refused, "Reserve"), now)
-            return
-        refused = self._permit(binding, now)
-        if refused is not None:
-            self._give_back(binding)
-            self._fail(pod, profile, refusal(refused, "Permit"), now)
-            return
-        if binding.waits:
-            self.waiting[assumed.uid] = binding
-        else:
-            self._pre_bind(binding, now)
-
-    def _reserve(self, binding: Binding) -> Status | None:
-        for plugin in binding.profile.reserve:
-            status = plugin.reserve(binding.state, binding.assumed, binding.node_name)
-            if not status.is_success:
-                return status.of(plugin.name)
-        return None
-
-    def _permit(self, binding: Binding, now: int) -> Status | None:
-        binding.permitted_at = now
-        for plugin in binding.profile.permit:
-            status, wait = plugin.permit(binding.state, binding.assumed, binding.node_name)
-            if status.code is Code.WAIT:
-                binding.waits[plugin.name] = now + min(wait, MAX_PERMIT_WAIT)
-            elif not status.is_success:
-                return status.of(plugin.name)
-        return None
-
-    def _give_back(self, binding: Binding) -> None:
-        """Unreserve and forget the pod, whatever a plugin raises."""
-        self._unreserve(binding)
-        self.waiting.pop(binding.assumed.uid, None)
-        if self._s.cache.is_assumed_pod(binding.assumed):
-            self._s.cache.forget_pod(binding.assumed)
-
-    def _call(self, point: Callable[[CycleState, PodInfo, str], T], binding: Binding) -> T | Status:
-        """What a plugin says of a binding. What it raises is an error of its own; the binding goes on its way."""
-        try:
-            return point(binding.state, binding.assumed, binding.node_name)
-        except Exception as failure:  # noqa: BLE001 - whatever an author's mistake may be
-            self._s.plugin_broke(failure)
-            return error(f"{type(failure).__name__}: {failure}")
-
-    def _unreserve(self, binding: Binding) -> None:
-        """In reverse order, plugins that were not asked included."""
-        for plugin in reversed(binding.profile.reserve):
-            self._call(plugin.unreserve, binding)
-
-    # ---- waiting on Permit -------------------------------------------------------------------
-
-    def permit_decided(self, uid: str, plugin: str, reason: str | None, now: int) -> None:
-        """A Permit plugin's answer for a waiting pod; None allows it."""
-        binding = self.waiting.get(uid)
-        if binding is None or plugin not in binding.waits:
-            return
-        if reason is not None:
-            self.reject_waiting(uid, plugin, reason, now)
-            return
-        del binding.waits[plugin]
-        if not binding.waits:
-            del self.waiting[uid]
-            self._waited(binding, Code.SUCCESS, now)
-            self._pre_bind(binding, now)
-
-    def reject_waiting(self, uid: str, plugin: str, reason: str, now: int) -> bool:
-        """Reject a pod that waits on Permit; False if none does."""
-        binding = self.waiting.get(uid)
-        if binding is None or not binding.waits:
-            return False
-        status = Status(Code.UNSCHEDULABLE, (reason,), plugin)
-        self._waited(binding, status.code, now)
-        self._binding_failed(binding, refusal(status, "Permit"), now)
-        return True
-
-    def _waited(self, binding: Binding, code: Code, now: int) -> None:
-        waited = (now - binding.permitted_at) / SECOND
-        self._s.observe("permit_wait_duration_seconds", waited, result=code.label)
-
-    def run_timers(self, now: int) -> None:
-        """Reject the pods whose wait on Permit is over, and check those that wait in PreBind."""
-        for preparing, status in self.preparations.ended(now):
-            self._prepared(preparing, status, now)
-        for uid, binding in list(self.waiting.items()):
-            due = sorted((deadline, name) for name, deadline in binding.waits.items() if deadline <= now)
-            if due:
-                self.reject_waiting(uid, due[0][1], _timeout_text(binding, due[0][1]), now)
-
-    def next_timer(self) -> int | None:
-        """The earliest deadline of a wait on Permit, or the next check of a wait in PreBind."""
-        check = self.preparations.next_check()
-        if not self.waiting:
-            return check
-        return earlier(check, min((t for each in self.waiting.values() for t in each.waits.values()), default=None))
-
-    # ---- binding -----------------------------------------------------------------------------
-
-    def _pre_bind(self, binding: Binding, now: int) -> None:
-        """From here on a failure is an error: the pod is no longer in flight."""
-        self._s.queue.done(binding.assumed.uid)
-        broken = self._pre_flight(binding)
-        if broken is not None:
-            message = f'running PreBind plugin "{broken.plugin}": {broken.message}'
-            self._binding_failed(binding, Failure(rejected=False, message=message), now)
-            return
-        self._next_step(binding, now)
-
-    def _pre_flight(self, binding: Binding) -> Status | None:
-        """Ask the PreBind plugins what there is to prepare; what broke, if anything did."""
-        for plugin in binding.profile.pre_bind:
-            status = self._call(plugin.pre_bind, binding)
-            if status.is_success:
-                binding.pre_binds.append(plugin.name)
-            elif not status.is_skip:
-                return status.of(plugin.name)
-        return None
-
-    def _next_step(self, binding: Binding, now: int) -> None:
-        effect_id = self._s.next_id()
-        pod, node_name = binding.assumed.pod, binding.node_name
-        if binding.pre_binds:
-            plugin_name = binding.pre_binds.pop(0)
-            self._by_effect[effect_id] = binding
-            self._prepare(binding, PreBind(id=effect_id, pod=pod, node_name=node_name, plugin=plugin_name))
-            return
-        status = self._choose_binder(binding)
-        if status.is_success:
-            binding.is_binding = True
-            self._by_effect[effect_id] = binding
-            self._s.emit(Bind(id=effect_id, pod=pod, node_name=node_name))
-            return
-        message = f'running Bind plugin "{status.plugin}": {status.message}'
-        if status.is_skip:
-            message = "all bind plugins skipped the pod"
-        self._binding_failed(binding, Failure(rejected=False, message=message), now)
-
-    def _prepare(self, binding: Binding, effect: PreBind) -> None:
-        plugin, uid, pod = binding.profile.plugins[effect.plugin], binding.assumed.uid, binding.pod.info.pod
-        if isinstance(plugin, PreparingPlugin):
-            preparation = plugin.preparation(binding.state)
-            self.preparations.by_uid[uid] = Preparing(binding, effect.pod, uid, plugin.name, preparation, effect.id)
-            effect = preparation.effect(effect)
-            if pod.status.nominated_node_name != binding.node_name:
-                # Tells node autoscalers that the pod has a node, and that the node is needed.
-                name = binding.node_name
-                self._s.emit(
-                    PatchPodStatus(id=self._s.next_id(), pod=pod, reason="", message="", nominated_node_name=name)
-                )
-        self._s.emit(effect)
-
-    def cancel_preparations(self, reason: str, now: int) -> bool:
-        """Send all pods that wait in PreBind back to the queue; False if there is none."""
-        uids = list(self.preparations.by_uid)
-        for uid in uids:
-            self._cancel(uid, reason, now)
-        return bool(uids)
-
-    def _cancel(self, uid: str, reason: str, now: int) -> bool:
-        preparing = self.preparations.by_uid.pop(uid, None)
-        if preparing is not None:
-            self._by_effect.pop(preparing.effect_id, None)
-            self._prepared(preparing, error(reason), now)
-        return preparing is not None
-
-    def _prepared(self, preparing: Preparing[Binding], status: Status, now: int) -> None:
-        """A wait in PreBind has ended."""
-        if status.is_success:
-            self._next_step(preparing.binding, now)
-            return
-        message = f'running PreBind plugin "{preparing.plugin}": {status.message}'
-        self._binding_failed(preparing.binding, Failure(rejected=False, message=message), now)
-
-    def _choose_binder(self, binding: Binding) -> Status:
-        """The answer of the first Bind plugin that does not skip the pod, with its name."""
-        for plugin in binding.profile.bind:
-            status = self._call(plugin.bind, binding)
-            if not status.is_skip:
-                return status.of(plugin.name)
-        return SKIP
-
     def effect_done(self, effect_id: int, outcome: Outcome, now: int) -> None:
         """The answer to a Bind, PreBind or DeleteVictim; answers to other effects need no attention."""
         binding = self._by_effect.pop(effect_id, None)
         if binding is not None:
-            preparing = self.preparations.by_uid.get(binding.assumed.uid)
-            if preparing is not None and outcome.is_done:
-                self.preparations.written(preparing, now)
-            elif preparing is not None:
-                self._prepared(self.preparations.by_uid.pop(preparing.uid), error(outcome.message), now)
-            elif not outcome.is_done:
-                self._binding_failed(binding, Failure(rejected=False, message=outcome.message), now)
-            elif binding.is_binding:
-                self._bound(binding, now)
-            else:
-                self._next_step(binding, now)
+            self._binding_step_done(binding, outcome, now)
             return
         executor = self._preemptions.pop(effect_id, None)
         if executor is not None:
@@ -412,128 +161,3 @@ class Attempts:
                 self._s.observe("preemption_goroutines_execution_total", 1, result=step.ended)
             if step.activate is not None:
                 self._s.queue.activate([step.activate], now)
-
-    def _bound(self, binding: Binding, now: int) -> None:
-        pod, profile = binding.pod, binding.profile
-        info = binding.assumed
-        if self._s.observes:
-            self._observe_bound(pod, profile, now)
-        note = f"Successfully assigned {info.key} to {binding.node_name}"
-        self._event(info, "Normal", "Scheduled", "Binding", note)
-        self._post_bind(binding)
-
-    def _observe_bound(self, pod: QueuedPodInfo, profile: Profile, now: int) -> None:
-        observe = self._s.observe
-        observe("schedule_attempts_total", 1, result="scheduled", profile=profile.scheduler_name)
-        observe("pod_scheduling_attempts", pod.attempts)
-        if pod.initial_attempt_timestamp is not None:
-            waited = (now - pod.initial_attempt_timestamp) / SECOND
-            observe("pod_scheduling_sli_duration_seconds", waited, attempts=_attempts_label(pod.attempts))
-        if pod.was_flushed_from_unschedulable:
-            observe("pod_scheduled_after_flush_total", 1)
-
-    def _post_bind(self, binding: Binding) -> None:
-        for plugin in binding.profile.post_bind:
-            self._call(plugin.post_bind, binding)
-
-    def _binding_failed(self, binding: Binding, failure: Failure, now: int) -> None:
-        """Give back and requeue; others may use the room (upstream handleBindingCycleError)."""
-        queue, assumed = self._s.queue, binding.assumed
-        self._give_back(binding)
-        if not failure.rejected:
-            queue.move_all_to_active_or_backoff(ASSIGNED_POD_DELETE, assumed.pod, None, now)
-        self._fail(binding.pod, binding.profile, failure, now)
-        if failure.rejected:
-            # Only now, and without the pod itself: its own leaving must not wake it.
-            queue.move_all_to_active_or_backoff(
-                ASSIGNED_POD_DELETE, assumed.pod, None, now, lambda waiting: waiting.uid != assumed.uid
-            )
-
-    # ---- failure handler ---------------------------------------------------------------------
-
-    def _fail(self, pod: QueuedPodInfo, profile: Profile, failure: Failure, now: int) -> None:
-        """Requeue the pod and say why it failed (upstream handleSchedulingFailure)."""
-        scheduler = self._s
-        if scheduler.observes:
-            outcome = "unschedulable" if failure.rejected else "error"
-            scheduler.observe("schedule_attempts_total", 1, result=outcome, profile=profile.scheduler_name)
-        scheduler.emit(
-            AttemptFailed(
-                id=scheduler.next_id(),
-                pod=pod.info.pod,
-                rejected=failure.rejected,
-                message=failure.message,
-                plugins=in_order(failure.plugins),
-                pending_plugins=in_order(failure.pending),
-                nominated_node=failure.nominated_node,
-                attempt=pod.attempts,
-            )
-        )
-        pod.clear_rejectors()
-        pod.unschedulable_plugins, pod.pending_plugins = failure.plugins, failure.pending
-        newest = scheduler.pods.by_key.get(pod.key)
-        info = pod.info
-        if newest is None or newest.pod.spec.node_name:
-            scheduler.queue.done(pod.uid)
-        elif pod.scheduler_name not in scheduler.profiles:
-            # A reconfiguration took its profile away while it was being bound.
-            scheduler.queue.done(pod.uid)
-            return
-        elif newest.uid != pod.uid:
-            # Made anew in the meantime: the new pod has its own life.
-            scheduler.queue.done(pod.uid)
-            return
-        else:
-            pod.info = info = newest
-            try:
-                scheduler.queue.add_unschedulable_if_not_present(pod, now)
-            except AlreadyQueuedError:
-                scheduler.queue.done(pod.uid)
-        self._nominate(info, failure.nominated_node)
-        self._event(info, "Warning", "FailedScheduling", "Scheduling", failure.message)
-        reason = UNSCHEDULABLE if failure.rejected else SCHEDULER_ERROR
-        self._patch(info, reason, failure)
-
-    def _nominate(self, info: PodInfo, node_name: str | None) -> None:
-        queue = self._s.queue
-        if node_name is None:
-            if info.pod.status.nominated_node_name or queue.has_nominated_pods():
-                queue.add_nominated_pod(info)
-        elif node_name or queue.has_nominated_pods():
-            queue.add_nominated_pod(info, node_name, NominatingMode.OVERRIDE)
-
-    def _patch(self, info: PodInfo, reason: str, failure: Failure) -> None:
-        """Condition and nomination, unless both are as they should be already."""
-        status = info.pod.status
-        name = failure.nominated_node
-        if name == status.nominated_node_name:
-            name = None
-        if name is None and is_shown(status.conditions, reason, failure.message):
-            return
-        effect_id = self._s.next_id()
-        self._s.emit(
-            PatchPodStatus(id=effect_id, pod=info.pod, reason=reason, message=failure.message, nominated_node_name=name)
-        )
-
-    def _event(self, info: PodInfo, kind: str, reason: str, action: str, note: str) -> None:
-        self._s.emit(
-            RecordEvent(
-                id=self._s.next_id(),
-                regarding=info.pod,
-                related=None,
-                type=kind,
-                reason=reason,
-                action=action,
-                note=truncated(note),
-            )
-        )
-
-
-def _attempts_label(attempts: int) -> str:
-    """Capped, so that the metric does not get a series for each number."""
-    return str(attempts) if attempts < MOST_ATTEMPTS else f"{MOST_ATTEMPTS}+"
-
-
-def _timeout_text(binding: Binding, plugin: str) -> str:
-    waited = format_duration(binding.waits[plugin] - binding.permitted_at)
-    return f"rejected due to timeout after waiting {waited} at plugin {plugin}"

@@ -15,7 +15,7 @@ import msgspec
 
 from stowplan_scheduler.framework.status import Code, Status
 
-from .attempt import Attempts, Binding
+from .attempt import Attempts
 
 if TYPE_CHECKING:
     from stowplan_scheduler.effects import Outcome
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from stowplan_scheduler.framework.timing import Hooks
     from stowplan_scheduler.queue import QueuedPodInfo
 
+    from .binding import Binding
     from .preparations import Preparing
     from .scheduler import Scheduler
 

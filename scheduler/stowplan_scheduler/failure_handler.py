@@ -1,0 +1,110 @@
+"""What happens to a pod after a failed attempt: it is requeued, and its status and an event say why.
+
+Follows handleSchedulingFailure in pkg/scheduler/schedule_one.go of Kubernetes v1.37.2.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from stowplan_scheduler.effects import (
+    AttemptFailed,
+    PatchPodStatus,
+    RecordEvent,
+)
+from stowplan_scheduler.framework.pod_info import PodInfo
+from stowplan_scheduler.framework.runtime import Profile
+from stowplan_scheduler.queue import AlreadyQueuedError, NominatingMode, QueuedPodInfo
+
+from .failure import Failure, in_order, is_shown, truncated
+
+if TYPE_CHECKING:
+    from .scheduler import Scheduler
+
+UNSCHEDULABLE = "Unschedulable"
+SCHEDULER_ERROR = "SchedulerError"
+
+
+class FailureHandler:
+    """The base of `Attempts`: both the scheduling cycle and the binding cycle end here when they fail."""
+
+    def __init__(self, scheduler: Scheduler) -> None:
+        """Handle the failures of this scheduler."""
+        self._s = scheduler
+
+    def _fail(self, pod: QueuedPodInfo, profile: Profile, failure: Failure, now: int) -> None:
+        """Requeue the pod and say why it failed (upstream handleSchedulingFailure)."""
+        scheduler = self._s
+        if scheduler.observes:
+            outcome = "unschedulable" if failure.rejected else "error"
+            scheduler.observe("schedule_attempts_total", 1, result=outcome, profile=profile.scheduler_name)
+        scheduler.emit(
+            AttemptFailed(
+                id=scheduler.next_id(),
+                pod=pod.info.pod,
+                rejected=failure.rejected,
+                message=failure.message,
+                plugins=in_order(failure.plugins),
+                pending_plugins=in_order(failure.pending),
+                nominated_node=failure.nominated_node,
+                attempt=pod.attempts,
+            )
+        )
+        pod.clear_rejectors()
+        pod.unschedulable_plugins, pod.pending_plugins = failure.plugins, failure.pending
+        newest = scheduler.pods.by_key.get(pod.key)
+        info = pod.info
+        if newest is None or newest.pod.spec.node_name:
+            scheduler.queue.done(pod.uid)
+        elif pod.scheduler_name not in scheduler.profiles:
+            # A reconfiguration took its profile away while it was being bound.
+            scheduler.queue.done(pod.uid)
+            return
+        elif newest.uid != pod.uid:
+            # Made anew in the meantime: the new pod has its own life.
+            scheduler.queue.done(pod.uid)
+            return
+        else:
+            pod.info = info = newest
+            try:
+                scheduler.queue.add_unschedulable_if_not_present(pod, now)
+            except AlreadyQueuedError:
+                scheduler.queue.done(pod.uid)
+        self._nominate(info, failure.nominated_node)
+        self._event(info, "Warning", "FailedScheduling", "Scheduling", failure.message)
+        reason = UNSCHEDULABLE if failure.rejected else SCHEDULER_ERROR
+        self._patch(info, reason, failure)
+
+    def _nominate(self, info: PodInfo, node_name: str | None) -> None:
+        queue = self._s.queue
+        if node_name is None:
+            if info.pod.status.nominated_node_name or queue.has_nominated_pods():
+                queue.add_nominated_pod(info)
+        elif node_name or queue.has_nominated_pods():
+            queue.add_nominated_pod(info, node_name, NominatingMode.OVERRIDE)
+
+    def _patch(self, info: PodInfo, reason: str, failure: Failure) -> None:
+        """Condition and nomination, unless both are as they should be already."""
+        status = info.pod.status
+        name = failure.nominated_node
+        if name == status.nominated_node_name:
+            name = None
+        if name is None and is_shown(status.conditions, reason, failure.message):
+            return
+        effect_id = self._s.next_id()
+        self._s.emit(
+            PatchPodStatus(id=effect_id, pod=info.pod, reason=reason, message=failure.message, nominated_node_name=name)
+        )
+
+    def _event(self, info: PodInfo, kind: str, reason: str, action: str, note: str) -> None:
+        self._s.emit(
+            RecordEvent(
+                id=self._s.next_id(),
+                regarding=info.pod,
+                related=None,
+                type=kind,
+                reason=reason,
+                action=action,
+                note=truncated(note),
+            )
+        )
