@@ -8,6 +8,7 @@ failure; a loop that runs while the program's work stands still is what the chec
 
 from __future__ import annotations
 
+import socket
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
@@ -18,6 +19,8 @@ from prometheus_client import CONTENT_TYPE_LATEST
 
 Check = Callable[[], str]
 """Why something is not well; "" if it is."""
+
+_UNSPECIFIED: Final = ("0.0.0.0", "::")  # noqa: S104 - only compared with what the user asked for
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,7 +45,7 @@ class PageServer:
     """Listens on one address from `start` to `stop`."""
 
     def __init__(self, pages: Pages, host: str, port: int) -> None:
-        """`port` 0 takes a free one."""
+        """`port` 0 takes a free one. As in kube-scheduler, the hosts 0.0.0.0 and :: both mean IPv4 and IPv6."""
         self._pages = pages
         self._host = host
         self._wanted = port
@@ -67,12 +70,18 @@ class PageServer:
         self._runner = web.AppRunner(application, access_log=None, handle_signals=False, shutdown_timeout=1)
         await self._runner.setup()
         try:
-            await web.TCPSite(self._runner, self._host, self._wanted).start()
+            await self._site(self._runner).start()
         except BaseException:
             await self._runner.cleanup()
             raise
         port: int = self._runner.addresses[0][1]
         return port
+
+    def _site(self, runner: web.AppRunner) -> web.BaseSite:
+        if self._host in _UNSPECIFIED and socket.has_dualstack_ipv6():
+            both = socket.create_server(("::", self._wanted), family=socket.AF_INET6, dualstack_ipv6=True)
+            return web.SockSite(runner, both)
+        return web.TCPSite(runner, self._host, self._wanted)
 
     async def stop(self) -> None:
         """Listen no more; requests that are being answered get a second."""

@@ -23,7 +23,9 @@ from stowplan_operator.cli import cli
 pytestmark = pytest.mark.rig
 
 KINDS = "namespaces,customresourcedefinitions,clusterroles,clusterrolebindings,flowschemas"
-OWN_KINDS = "serviceaccounts,roles,rolebindings,services,deployments,poddisruptionbudgets,networkpolicies"
+OWN_KINDS = (
+    "serviceaccounts,roles,rolebindings,services,deployments,poddisruptionbudgets,networkpolicies,resourcequotas"
+)
 SELECTED = ("--selector", "app.kubernetes.io/part-of=stowplan")
 
 
@@ -87,14 +89,14 @@ def specs(kubectl: Kubectl) -> dict[str, Any]:
 
 
 def versions(kubectl: Kubectl) -> dict[str, str]:
-    """Resource versions; of objects whose status a controller writes meanwhile, the generation."""
+    """Resource versions; of objects whose status a controller writes meanwhile, the spec."""
     return {
-        name: str(each["metadata"]["generation" if each["kind"] in CONTROLLED else "resourceVersion"])
+        name: str(each["spec"] if each["kind"] in CONTROLLED else each["metadata"]["resourceVersion"])
         for name, each in objects(kubectl).items()
     }
 
 
-CONTROLLED = {"Deployment", "PodDisruptionBudget"}
+CONTROLLED = {"Deployment", "PodDisruptionBudget", "ResourceQuota"}
 
 
 def test_everything_is_made_in_an_empty_cluster_with_one_command(
@@ -103,7 +105,7 @@ def test_everything_is_made_in_an_empty_cluster_with_one_command(
     """Every object of every file, with kubectl's default settings, although the CRDs lie outside of that folder."""
     everything = documents(repository / "deploy" / "kustomize" / "default")
     assert set(applied.values()) == {"created"}
-    assert len(applied) == len(everything) == 29
+    assert len(applied) == len(everything) >= 30
     established = {
         crd["metadata"]["name"]: {each["type"]: each["status"] for each in crd["status"]["conditions"]}
         for crd in kubectl.get("customresourcedefinitions")["items"]

@@ -105,3 +105,21 @@ def test_an_address_that_is_taken_is_an_error() -> None:
         taken.listen()
         with pytest.raises(OSError, match="address already in use"):
             asyncio.run(run(taken.getsockname()[1]))
+
+
+@pytest.mark.skipif(not socket.has_dualstack_ipv6(), reason="this machine has no IPv6")
+@pytest.mark.parametrize("host", ["0.0.0.0", "::"])
+def test_an_unspecified_address_listens_on_ipv4_and_ipv6(host: str) -> None:
+    """One manifest has to pass its probes on IPv4, IPv6 and dual-stack clusters."""
+
+    async def run() -> list[str]:
+        server = PageServer(pages(), host, 0)
+        port = await server.start()
+        try:
+            async with aiohttp.ClientSession() as session:
+                urls = [f"http://{address}:{port}/livez" for address in ("127.0.0.1", "[::1]")]
+                return [await (await session.get(url)).text() for url in urls]
+        finally:
+            await server.stop()
+
+    assert asyncio.run(run()) == ["ok", "ok"]

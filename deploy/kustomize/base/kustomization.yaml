@@ -4,6 +4,7 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
 - namespace.yaml
+- resource-quota.yaml
 - service-accounts.yaml
 - operator-rbac.yaml
 - worker-rbac.yaml

@@ -62,6 +62,12 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.namespace
+        # Workers that are Deployments inherit this pod's node selector, tolerations, pull secrets and environment.
+        - name: STOWPLAN_POD_NAME
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.name
         # Filled in by the kustomization.
         - name: STOWPLAN_WORKER_IMAGE
           value: stowplan

@@ -45,6 +45,15 @@ class ClusterFailure(Failure):
     help="The scheduler that places the pods of workers that are Deployments; one that does not depend on them.",
 )  # fmt: skip
 @click.option(
+    "--worker-pod", metavar="YAML", default="", envvar="STOWPLAN_WORKER_POD", show_envvar=True,
+    help="Settings for the pods of workers that are Deployments: a mapping with nodeSelector, tolerations, affinity, "
+    "imagePullSecrets, priorityClassName, imagePullPolicy, env, envFrom, resources, labels or annotations.",
+)  # fmt: skip
+@click.option(
+    "--pod-name", metavar="NAME", default="", envvar="STOWPLAN_POD_NAME", show_envvar=True,
+    help="The operator's own pod. Worker pods inherit from it what --worker-pod does not set.",
+)  # fmt: skip
+@click.option(
     "--work-dir", metavar="DIR",
     help="Folder for the files of child workers, for this operator alone. Default: a new one, removed at the end.",
 )  # fmt: skip
@@ -82,6 +91,8 @@ def operator(
     log_format: str,
     log_level: str,
     urls: UrlRules,
+    worker_pod: str = "",
+    pod_name: str = "",
 ) -> None:
     """Watch SchedulerProfiles, NodePools and Simulations, and keep a worker running for each group of profiles.
 
@@ -112,6 +123,7 @@ def operator(
     from stowplan_operator.handlers.operator_process import Operator, OperatorOptions, run_operator
     from stowplan_operator.handlers.self_check import NotReadyError
     from stowplan_operator.handlers.term import KopfEndedError
+    from stowplan_operator.handlers.worker_pod import read_worker_pod
     from stowplan_operator.resources.names import DNS_LABEL, DNS_SUBDOMAIN
     from stowplan_operator.worker.logs import set_up_logging
 
@@ -135,6 +147,10 @@ def operator(
         times = LeaseTimes.of(lease, deadline, period)
     except ValueError as error:
         raise click.BadParameter(str(error), param_hint="--leader-elect-lease-duration") from None
+    try:
+        pod_settings = read_worker_pod(worker_pod)
+    except ValueError as error:
+        raise click.BadParameter(str(error), param_hint="--worker-pod") from None
     third_party = third_party_plugins()
     connection = connection_of(kubeconfig, context)
     if connection.tls_server_name is not None:
@@ -155,6 +171,8 @@ def operator(
             lease=times,
             worker_image=worker_image,
             worker_scheduler_name=worker_scheduler_name,
+            worker_pod=pod_settings,
+            pod_name=pod_name,
             worker_arguments=tuple(arguments),
             urls=urls,
         )

@@ -13,8 +13,9 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 import aiohttp
@@ -30,6 +31,7 @@ from .groups import GroupPlan
 from .listing import CONFIG_MAPS, DEPLOYMENTS, DISRUPTION_BUDGETS, OWN_PODS, list_all
 from .names import GROUP_LABEL, MANAGED_BY, OPERATOR_MANAGER, worker_name
 from .observed import Health, WorkerReport, entries, heard, mapping, text
+from .worker_pod import inherited_from, with_settings
 
 log = logging.getLogger("stowplan.operator.deployments")
 
@@ -66,12 +68,15 @@ class DeploymentSettings:
     """`image`: of the workers; "" if none was named, then nothing can be deployed.
 
     `scheduler_name`: who places the workers' own pods. It must be a scheduler that does not depend on them.
+    `pod`: settings of the workers' pods (`worker_pod`). `operator_pod`: name of the pod that gives their defaults.
     """
 
     namespace: str
     image: str = ""
     scheduler_name: str = DEFAULT_SCHEDULER_NAME
     service_account: str = "stowplan-worker"
+    pod: Mapping[str, Any] = field(default_factory=dict)
+    operator_pod: str = ""
 
 
 class DeployedWorkers:
@@ -138,7 +143,21 @@ class DeployedWorkers:
 
     # ---- objects -----------------------------------------------------------------------------
 
+    async def _inherit(self) -> None:
+        """Fill in the pod settings from the operator's own pod, once: they cannot change while it runs."""
+        settings = self._settings
+        pods, _ = await list_all(self._client, OWN_PODS, settings.namespace)
+        own = [pod for pod in pods if mapping(pod.get("metadata")).get("name") == settings.operator_pod]
+        if not own:
+            log.warning(
+                "the operator's pod was not found: workers inherit nothing", extra={"pod": settings.operator_pod}
+            )
+        inherited = inherited_from(own[0]) if own else {}
+        self._settings = replace(settings, pod={**inherited, **settings.pod}, operator_pod="")
+
     async def _write(self, plan: GroupPlan) -> None:
+        if self._settings.operator_pod:
+            await self._inherit()
         wanted = objects_of(plan, self._settings)
         for resource in _APPLIED:
             if resource.kind in wanted:
@@ -195,9 +214,12 @@ class DeployedWorkers:
         living = [pod for pod in pods if text(mapping(pod.get("status")).get("phase")) not in _ENDED]
         reports = await asyncio.gather(*(self._report(pod) for pod in living))
         found = {f"{report.group}/{report.name}": report for report in reports}
-        for name in self._plans:
-            if not any(report.group == name for report in reports):
-                found[f"{name}/"] = self._without_pod(name)
+        counts = Counter(report.group for report in reports)
+        short = [name for name, plan in self._plans.items() if counts[name] < plan.replicas]
+        refusals = await self._refusals() if short else {}
+        for name in short:
+            if not counts[name] or refusals.get(name):
+                found[f"{name}/"] = self._without_pod(name, refusals.get(name, ""))
         self._quiet_since = {key: since for key, since in self._quiet_since.items() if key in found}
         self._take(found)
 
@@ -232,9 +254,20 @@ class DeployedWorkers:
         # The address of a pod that is gone may be that of another one, sooner than we are told.
         return found if found.get("name") == group else None
 
-    def _without_pod(self, group: str) -> WorkerReport:
+    async def _refusals(self) -> dict[str, str]:
+        """Why pods cannot be created (a quota, Pod Security, a webhook), by group."""
+        found, _ = await list_all(self._client, DEPLOYMENTS, self._settings.namespace, labels=_SELECTOR)
+        return {
+            text(mapping(mapping(each.get("metadata")).get("labels")).get(GROUP_LABEL)): text(condition.get("message"))
+            for each in found
+            for condition in entries(mapping(each.get("status")).get("conditions"))
+            if condition.get("type") == "ReplicaFailure" and condition.get("status") == "True"
+        }
+
+    def _without_pod(self, group: str, refusal: str) -> WorkerReport:
+        detail = f"a pod cannot be created: {refusal}" if refusal else "it has no pod yet"
         health = Health.STARTING if self._has_time(f"{group}/", POD_SECONDS) else Health.SILENT
-        return WorkerReport(group=group, name=worker_name(group), health=health, detail="it has no pod yet")
+        return WorkerReport(group=group, name=worker_name(group), health=health, detail=detail)
 
     def _has_time(self, key: str, seconds: float) -> bool:
         """Whether it was seen for the first time, or heard last, less than so long ago."""
@@ -282,6 +315,7 @@ def objects_of(plan: GroupPlan, settings: DeploymentSettings) -> dict[str, dict[
     selector = {"app.kubernetes.io/name": "stowplan-worker", GROUP_LABEL: plan.name}
     labels = {**selector, "app.kubernetes.io/part-of": "stowplan", MANAGED_BY: _MANAGER}
     metadata = {"labels": labels}
+    template = {"metadata": metadata, "spec": _pod(plan, settings, selector)}
     found: dict[str, dict[str, Any]] = {
         CONFIG_MAPS.kind: {"metadata": metadata, "data": {CONFIG_KEY: plan.text}},
         DEPLOYMENTS.kind: {
@@ -291,7 +325,7 @@ def objects_of(plan: GroupPlan, settings: DeploymentSettings) -> dict[str, dict[
                 "revisionHistoryLimit": 3,
                 "selector": {"matchLabels": selector},
                 "strategy": {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}},
-                "template": {"metadata": {"labels": labels}, "spec": _pod(plan, settings, selector)},
+                "template": with_settings(template, settings.pod),
             },
         },
     }

@@ -62,6 +62,8 @@ class OperatorOptions:
     lease: LeaseTimes = field(default_factory=LeaseTimes)
     worker_image: str = ""
     worker_scheduler_name: str = DEFAULT_SCHEDULER_NAME
+    worker_pod: Mapping[str, Any] = field(default_factory=dict)
+    pod_name: str = ""
     worker_arguments: tuple[str, ...] = ()
     urls: UrlRules = DEFAULT_RULES
     """Which URLs profiles may have."""
@@ -201,6 +203,8 @@ class Operator:
             namespace=options.namespace,
             image=options.worker_image,
             scheduler_name=options.worker_scheduler_name,
+            pod=options.worker_pod,
+            operator_pod=options.pod_name,
         )
         return Runtimes(ChildWorkers(children, changed), DeployedWorkers(self._client, deployed, changed))
 
