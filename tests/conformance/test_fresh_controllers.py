@@ -1,7 +1,7 @@
-"""Scenarios that nobody has seen before, run by the real controllers and by ours.
+"""Generated scenarios, run by the real controllers and by ours.
 
-The recorded timelines could be learnt by heart; these cannot. Every run draws a new seed and prints it; with
-``STOWPLAN_SEED`` set to it, the same scenarios come again. `make differential` runs more of them.
+The seed is fixed, so that a run fails only for a change in the code. ``STOWPLAN_SEED`` chooses other scenarios, and
+`make differential` draws a new seed every time.
 
 The real controllers work in parallel. What they do in virtual time is nearly always the same in every run, but some
 preemptions, and autoscalers that share a target, are races. A scenario that we answer otherwise is given to them again:
@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import json
 import os
-import random
 import sys
 from pathlib import Path
 
@@ -21,7 +20,8 @@ import pytest
 from conformance.differential import MOST_UNSETTLED, program_path, record_controllers, unsettled
 from conformance.run import compare_mode
 
-SEED = int(os.environ.get("STOWPLAN_SEED") or random.SystemRandom().randrange(10_000, 2**31))
+SEED = int(os.environ.get("STOWPLAN_SEED") or 1_570_345_274)
+"""The first cluster scenario of this seed ends during an attempt for a pod that may not preempt."""
 COUNTS = {"hpa": 300, "cluster": 20, "workloads": 60}
 
 LEAVES_A_PIPE_OPEN = pytest.mark.filterwarnings("ignore:unclosed file:ResourceWarning")
@@ -38,8 +38,6 @@ def test_fresh_scenarios_run_like_upstream(
     """Byte for byte, but for the few scenarios that upstream itself answers in several ways."""
     program = program_path(mode)
     assert program.is_file(), f"{program} is not built, though {oracle} is: run `make oracle`"
-    with capsys.disabled():  # also in the log of a run that passes
-        print(f" {mode}: STOWPLAN_SEED={SEED} ", end="", flush=True)
     path = tmp_path / f"{mode}.jsonl"
     record_controllers(program, mode, SEED, COUNTS[mode], path)
     report = compare_mode(mode, path).report

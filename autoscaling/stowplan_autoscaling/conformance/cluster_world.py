@@ -36,6 +36,7 @@ from stowplan_scheduler.conformance.scenario import First
 from stowplan_scheduler.defaulting import default_pod, resolve_priority
 from stowplan_scheduler.effects import AttemptFailed, Effect, RecordEvent
 from stowplan_scheduler.objects import Namespace, ObjectMeta, PodSpec
+from stowplan_scheduler.preemption.default_preemption import NEVER
 from stowplan_scheduler.quantity import milli_value, parse_quantity
 from stowplan_scheduler.queue import QueuedPodInfo
 from stowplan_scheduler.scheduler import Scheduler
@@ -179,7 +180,9 @@ class ClusterWorld:
         none = f"0/{count} nodes are available:"
         plugins = ["NodeAffinity"] if count and _names_its_nodes(pod.info.pod.spec) else []
         reason = f" {count} node(s) didn't satisfy plugin(s) [NodeAffinity]." if plugins else ""
-        message = f"{none}{reason} preemption: {none} {count} Preemption is not helpful for scheduling."
+        never = pod.info.pod.spec.preemption_policy == "Never"
+        preemption = NEVER if never else f"{none} {count} Preemption is not helpful for scheduling."
+        message = f"{none}{reason} preemption: {preemption}"
         if not count:
             message = "no nodes available to schedule pods"
         self._note("unschedulable", pod=life.log["name"], message=message, plugins=plugins)
