@@ -2333,6 +2333,19 @@ spec:
                                     maxLength: 64
                               maxItems: 256
                               x-kubernetes-list-type: atomic
+                        peakMemory:
+                          description: 'Largest working set of the main container in any one pod. Only `stowplan tune` reads
+                            it, as a floor. Default: 0.'
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          x-kubernetes-int-or-string: true
+                          maxLength: 64
+                        throttled:
+                          description: 'Its pods were throttled, so true demand was higher. `stowplan tune` leaves such a
+                            workload alone. Default: false.'
+                          type: boolean
                         metrics:
                           description: What the target's autoscaler reads, in the place of spec.metrics.sources.
                           type: array

@@ -20,6 +20,8 @@ class Signal(Enum):
     """Cores used by all pods together, by owner and container."""
     MEMORY = auto()
     """Peak working set since the sample before, mean over the pods, by owner and container."""
+    PEAK_MEMORY = auto()
+    """Largest working set of any one pod, by owner and container."""
     PODS = auto()
     """Pods that report CPU use, by owner."""
     THROTTLED = auto()

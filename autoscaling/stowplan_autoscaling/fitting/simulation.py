@@ -169,7 +169,8 @@ def _of_history(objects: Sequence[Object], history: History, loaded: LoadedSimul
         message = "none of the snapshot's workloads has recorded CPU usage: is this the same cluster's Prometheus?"
         raise InputError("history", "", "", message)
     scaled = add_metrics(objects, entries, history, out)
-    check_history(workloads, scaled, history, owners, out)
+    for key in check_history(workloads, scaled, history, owners, out) & entries.keys():
+        entries[key]["usage"]["throttled"] = True
     kubelet = kubelet_spec(workloads, history, owners)
     delay = parse_duration(kubelet.get("containerStart", "0s")) / 1e9
     jobs = Jobs(objects, history, owners, delay)

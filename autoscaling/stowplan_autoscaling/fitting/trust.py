@@ -54,8 +54,9 @@ def trimmed(history: History, out: Output) -> History:
 
 def check_history(
     workloads: Sequence[Workload], scaled: Collection[Key], history: History, owners: Owners, out: Output
-) -> None:
-    """Adds the warnings. `scaled`: the workloads whose autoscaler runs in the simulation."""
+) -> set[Key]:
+    """Adds the warnings, and returns the throttled workloads. `scaled`: those whose autoscaler is simulated."""
+    capped = set()
     recording = ~np.isnan(on_grid(history.of(Signal.CPU), history.times))
     throttled, resets = (owners.grouped(history.of(each)) for each in (Signal.THROTTLED, Signal.RESETS))
     most, least = (owners.grouped(history.of(each)) for each in (Signal.MOST_REQUESTED, Signal.LEAST_REQUESTED))
@@ -66,6 +67,7 @@ def check_history(
             out.warn("history: CPU counters of {} were reset (container restarts): usage around them is too low", key)
         shares = on_grid(throttled.get(key, ()), history.coarse_times, np.maximum)
         if (shares > _THROTTLED).sum() > _OFTEN * len(shares) or _is_capped(each, history):
+            capped.add(key)
             out.warn(
                 "history: pods of {} were throttled or ran at their CPU limit: true demand was higher than recorded, "
                 "so more replicas or higher limits help more than predicted",
@@ -83,6 +85,7 @@ def check_history(
     if history.of(Signal.DOUBLE_SCRAPES):
         out.warn("history: containers are scraped by more than one job; each is counted once")
     _check_rest({each.key for each in workloads}, history, owners, out)
+    return capped
 
 
 def _check_coverage(workload: Workload, recording: np.typing.NDArray[np.bool_], history: History, out: Output) -> None:

@@ -68,6 +68,9 @@ def _usage(workload: Workload, name: str, idle: float, history: History, out: Ou
     usage: dict[str, Any] = {"idleCPU": quantity(idle), "memory": kibibytes(float(total.max()))}
     if total.min() < (1 - _STEADY) * total.max():
         usage["memorySeries"] = out.series(f"memory/{name}", at, total.round(-3), interpolate=False)
+    main = containers.get("container") or next((name for name in names if name in workload.peak_memory), "")
+    if peak := workload.peak_memory.get(main):
+        usage["peakMemory"] = kibibytes(peak + 1023)
     return usage | containers
 
 

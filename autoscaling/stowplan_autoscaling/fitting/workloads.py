@@ -26,7 +26,8 @@ class Workload:
     """One workload of the snapshot. Arrays are at `History.times`; `memory` and `pods` at `History.coarse_times`.
 
     cpu: cores of all pods together; NaN in gaps. cpu_by_container, memory: by container, memory for one pod. pods: how
-    many reported CPU. replicas: spec.replicas, NaN where unknown; None if it was never recorded.
+    many reported CPU. replicas: spec.replicas, NaN where unknown; None if it was never recorded. peak_memory: by
+    container, the most that any one pod used.
     """
 
     key: Key
@@ -36,6 +37,7 @@ class Workload:
     memory: Mapping[str, Floats]
     pods: Floats
     replicas: Floats | None
+    peak_memory: Mapping[str, float]
 
     def running(self, history: History, at: Floats) -> Floats:
         """How many pods there were at some times: the replicas, or else those that reported."""
@@ -48,6 +50,7 @@ def workloads_of(objects: Mapping[Key, Object], history: History, owners: Owners
     """Those of these objects of which anything was recorded."""
     times, coarse = history.times, history.coarse_times
     cpu, memory, pods = (owners.grouped(history.of(each)) for each in (Signal.CPU, Signal.MEMORY, Signal.PODS))
+    peaks = owners.grouped(history.of(Signal.PEAK_MEMORY))
     recorded = {
         Key(kind, series.label("namespace"), series.label(label)): series
         for signal, kind, label in _REPLICAS
@@ -73,6 +76,10 @@ def workloads_of(objects: Mapping[Key, Object], history: History, owners: Owners
                 memory={name: on_grid(each, coarse, np.maximum) for name, each in sizes.items()},
                 pods=on_grid(pods.get(key, ()), coarse),
                 replicas=replicas,
+                peak_memory={
+                    name: max(float(s.values.max(initial=0.0)) for s in each)
+                    for name, each in _by_container(peaks.get(key, ())).items()
+                },
             )
         )
     return found

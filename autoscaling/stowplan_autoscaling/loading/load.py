@@ -129,13 +129,20 @@ def load_simulation(
     duration: int | None = None,
     candidate: str = "",
     third_party: Mapping[str, PluginFactory] | None = None,
+    document: Mapping[str, Any] | None = None,
 ) -> LoadedSimulation:
     """Reads a file with one Simulation. `seed` and `duration` (nanoseconds) replace those of the file.
 
-    `candidate`: the one of spec.candidates that is to be run; "" is the simulation without any. Raises InputError.
+    `candidate`: the one of spec.candidates that is to be run; "" is the simulation without any. `document`: plain
+    values that are loaded in the place of the file's contents. Raises InputError.
     """
     files = Files(source)
-    return _load(_document(source, files), source, files, seed, duration, candidate, third_party or {})
+    if document is None:
+        document = read_document(source, files)
+    else:
+        # The digests begin with the simulation's own.
+        files.note(source)
+    return _load(document, source, files, seed, duration, candidate, third_party or {})
 
 
 def check_simulation(value: Any, files: Files, *, third_party: Mapping[str, PluginFactory] | None = None) -> None:
@@ -223,7 +230,8 @@ def parse_simulation(value: Any) -> Simulation:
         raise field_error(error, Simulation) from None
 
 
-def _document(source: str, files: Files) -> Any:
+def read_document(source: str, files: Files) -> Any:
+    """The one document of a file, as plain values. Raises InputError."""
     data, form = files.read(source)
     if form is Format.CSV:
         raise InputError(source, "", "", f"is a CSV file: a {KIND} in YAML or JSON is expected")
@@ -260,7 +268,7 @@ def _loaded(
     spec = simulation.spec
     manifests = Manifests(files, source)
     totals.check_nodes(spec)
-    _add_objects(manifests, spec)
+    add_objects(manifests, spec)
     warnings: list[str] = []
     scheduler = _scheduler(spec, files, third_party, warnings)
     scheduler, more = with_running_profiles(scheduler, spec, manifests.settings, third_party)
@@ -325,7 +333,8 @@ def _loaded(
     )
 
 
-def _add_objects(manifests: Manifests, spec: SimulationSpec) -> None:
+def add_objects(manifests: Manifests, spec: SimulationSpec) -> None:
+    """Reads the objects of spec.cluster and spec.workloads as they are written. Raises FieldError, InputError."""
     manifests.add_inline(spec.cluster.objects, "spec.cluster.objects")
     manifests.add_files(spec.cluster.files, "spec.cluster.files")
     if spec.cluster.snapshot:

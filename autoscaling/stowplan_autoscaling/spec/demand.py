@@ -201,7 +201,12 @@ class Usage(PodCosts):
     memory_series: Series | None = option(
         None, "Working set of one pod over time, in bytes, in the place of `memory`. Sidecars keep theirs."
     )
-
+    peak_memory: Bytes = option(
+        0, "Largest working set of the main container in any one pod. Only `stowplan tune` reads it, as a floor."
+    )
+    throttled: bool = option(
+        False, "Its pods were throttled, so true demand was higher. `stowplan tune` leaves such a workload alone."
+    )
     metrics: Annotated[tuple[RecordedMetric, ...], FromList] = parts(
         "What the target's autoscaler reads, in the place of spec.metrics.sources.", max_length=32
     )

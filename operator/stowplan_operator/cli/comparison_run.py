@@ -57,7 +57,7 @@ def run_comparison(arguments: CompareArguments) -> int:
     if arguments.parquet:
         check_parquet()
     plan = _plan(arguments)
-    executor = _executor(arguments)
+    executor = executor_of(arguments.executor, arguments.jobs)
     root = arguments.results or f"{plan.name}-comparison"
     _check_report(arguments, root)
     if not arguments.quiet:
@@ -129,14 +129,15 @@ def _plan(arguments: CompareArguments) -> Plan:
         raise BadInput(str(error)) from None
 
 
-def _executor(arguments: CompareArguments) -> Executor:
+def executor_of(address: str | None, jobs: int | None) -> Executor:
+    """Of --executor and --jobs. Raises BadInput."""
     from stowplan_autoscaling.experiment import DaskExecutor, LocalExecutor
     from stowplan_operator.garbage import relax_collector
 
-    if arguments.executor is None:
-        return LocalExecutor(arguments.jobs, prepare=relax_collector)
+    if address is None:
+        return LocalExecutor(jobs, prepare=relax_collector)
     try:
-        return DaskExecutor(arguments.executor)
+        return DaskExecutor(address)
     except ValueError as error:
         raise BadInput(f"--executor: {error}") from None
 

@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from .compare import OUTPUTS
-from .live_options import cluster_options
+from .live_options import Command, cluster_options
 from .options import duration as duration_option
 from .options import folder as folder_option
 from .options import max_input_option
@@ -46,45 +46,61 @@ def _labels(ctx: click.Context, param: click.Parameter, values: tuple[str, ...])
     return {name: text for name, _, text in (value.partition("=") for value in values)}
 
 
+_INPUT_OPTIONS = (
+    cluster_options,
+    click.option("--snapshot", metavar="FILE", help="Read the cluster from this file (stowplan snapshot) instead."),
+    click.option(
+        "--history", default="24h", show_default=True, callback=_history, metavar="TIME",
+        help="How much history is replayed, from 5m to 31d.",
+    ),
+    click.option("--end", callback=_end, metavar="TIME", help=f"End of the history, {_TIME_EXAMPLE}. Default: now."),
+    click.option(
+        "--prometheus-url", metavar="URL", envvar="STOWPLAN_PROMETHEUS_URL",
+        help="The query API. Default: found by its Service labels, and reached through the API server.",
+    ),
+    click.option("--prometheus-service", metavar="NS/NAME:PORT", help="Use this Service through the API server."),
+    click.option("--no-prometheus", is_flag=True, help="Read no history: run on the snapshot's present load."),
+    click.option(
+        "--cluster-label", "labels", multiple=True, callback=_labels, metavar="LABEL=VALUE",
+        help="Selects this cluster's series in a store that several clusters share.",
+    ),
+    click.option("--prometheus-token-file", metavar="FILE", help="A bearer token. Or set STOWPLAN_PROMETHEUS_TOKEN."),
+    click.option(
+        "--prometheus-user", metavar="NAME", help="Basic auth; set the password in STOWPLAN_PROMETHEUS_PASSWORD."
+    ),
+    click.option(
+        "--prometheus-header", "headers", multiple=True, metavar="'NAME: VALUE'",
+        help="An extra header, such as X-Scope-OrgID; may be repeated.",
+    ),
+    click.option("--prometheus-ca", metavar="FILE", help="CA certificates (PEM) to verify the server with."),
+    click.option("--prometheus-cert", metavar="FILE", help="A client certificate (PEM)."),
+    click.option("--prometheus-key", metavar="FILE", help="The client certificate's key (PEM)."),
+    click.option(
+        "--prometheus-sigv4", metavar="REGION", help="Sign requests for Amazon Managed Service for Prometheus."
+    ),
+    click.option(
+        "--prometheus-timeout", default="60s", show_default=True, callback=duration_option, metavar="TIME",
+        help="How long one query may take.",
+    ),
+    click.option("--prices", metavar="FILE", help="Your price book (CSV). Default: recorded prices, else estimates."),
+    click.option("--catalog", metavar="FILE", help="Instance types that node pools may choose from."),
+)  # fmt: skip
+
+
+def input_options(command: Command) -> Command:
+    """The cluster, its history and its prices: what `plan` and `tune` both read."""
+    for option in reversed(_INPUT_OPTIONS):
+        command = option(command)
+    return command
+
+
 @click.command(short_help="what a change would do to your cluster under its recorded load")
 @click.option(
     "-f", "--file", "files", metavar="FILE", multiple=True,
     help="What you would apply: HPAs, workloads, NodePools, SchedulerProfiles, a KubeSchedulerConfiguration. A file, "
     "a directory, or - for standard input; may be repeated.",
 )  # fmt: skip
-@cluster_options
-@click.option("--snapshot", metavar="FILE", help="Read the cluster from this file (stowplan snapshot) instead.")
-@click.option(
-    "--history", default="24h", show_default=True, callback=_history, metavar="TIME",
-    help="How much history is replayed, from 5m to 31d.",
-)  # fmt: skip
-@click.option("--end", callback=_end, metavar="TIME", help=f"End of the history, {_TIME_EXAMPLE}. Default: now.")
-@click.option(
-    "--prometheus-url", metavar="URL", envvar="STOWPLAN_PROMETHEUS_URL",
-    help="The query API. Default: found by its Service labels, and reached through the API server.",
-)  # fmt: skip
-@click.option("--prometheus-service", metavar="NS/NAME:PORT", help="Use this Service through the API server.")
-@click.option("--no-prometheus", is_flag=True, help="Read no history: run on the snapshot's present load.")
-@click.option(
-    "--cluster-label", "labels", multiple=True, callback=_labels, metavar="LABEL=VALUE",
-    help="Selects this cluster's series in a store that several clusters share.",
-)  # fmt: skip
-@click.option("--prometheus-token-file", metavar="FILE", help="A bearer token. Or set STOWPLAN_PROMETHEUS_TOKEN.")
-@click.option("--prometheus-user", metavar="NAME", help="Basic auth; set the password in STOWPLAN_PROMETHEUS_PASSWORD.")
-@click.option(
-    "--prometheus-header", "headers", multiple=True, metavar="'NAME: VALUE'",
-    help="An extra header, such as X-Scope-OrgID; may be repeated.",
-)  # fmt: skip
-@click.option("--prometheus-ca", metavar="FILE", help="CA certificates (PEM) to verify the server with.")
-@click.option("--prometheus-cert", metavar="FILE", help="A client certificate (PEM).")
-@click.option("--prometheus-key", metavar="FILE", help="The client certificate's key (PEM).")
-@click.option("--prometheus-sigv4", metavar="REGION", help="Sign requests for Amazon Managed Service for Prometheus.")
-@click.option(
-    "--prometheus-timeout", default="60s", show_default=True, callback=duration_option, metavar="TIME",
-    help="How long one query may take.",
-)  # fmt: skip
-@click.option("--prices", metavar="FILE", help="Your price book (CSV). Default: recorded prices, else estimates.")
-@click.option("--catalog", metavar="FILE", help="Instance types that node pools may choose from.")
+@input_options
 @click.option(
     "--scheduler-for", multiple=True, metavar="NS[/NAME]",
     help="Workloads that a new scheduler profile in -f takes. Default: all but DaemonSets and kube-system.",

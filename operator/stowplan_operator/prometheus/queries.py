@@ -140,6 +140,9 @@ class Queries:
         labelled = over(f"node, {label}", "kube_node_labels", f'{label}!=""')
         of_karpenter = over("node_name, instance_type", "karpenter_nodes_allocatable")
         return {
+            Signal.PEAK_MEMORY: (
+                f"max by ({_OWNER}, container) ({self._owned(self._containers('max_over_time', _MEMORY, span), span)})"
+            ),
             Signal.MOST_REQUESTED: requests("max"),
             Signal.LEAST_REQUESTED: requests("min"),
             Signal.REPLICASET_OWNERS: over(f"{_OWNER}, replicaset", "kube_replicaset_owner", _OWNED),
