@@ -1,5 +1,5 @@
 """What operator and workers serve over HTTP: /healthz, /livez, /readyz, /metrics, /configz and /status; the operator
-also /workers/GROUP/metrics, for the workers that are its child processes.
+also /workers/metrics and /workers/GROUP/metrics, for the workers that are its child processes.
 
 Checks answer as kube-scheduler's do: "ok" with 200, or 500 and a line for each check, with ?verbose also where all is
 well. The server lives in the program's own loop: a loop that is stuck answers nothing at all, which a probe takes for a
@@ -29,7 +29,7 @@ class Pages:
 
     `live` and `ready`: checks by name. `configz` and `status` are documents. `resources`: the page /metrics/resources,
     None without one. `worker_metrics`: a page of metrics, by its path, of the worker of a group; None if there is none
-    here.
+    here. `all_worker_metrics`: the metrics of all groups on one page.
     """
 
     live: Mapping[str, Check]
@@ -39,6 +39,7 @@ class Pages:
     configz: Callable[[], Mapping[str, Any]]
     status: Callable[[], Mapping[str, Any]]
     worker_metrics: Callable[[str, str], Awaitable[bytes | None]] | None = None
+    all_worker_metrics: Callable[[], Awaitable[bytes]] | None = None
 
 
 class PageServer:
@@ -61,6 +62,8 @@ class PageServer:
         application.router.add_get("/metrics", self._metrics)
         if pages.resources is not None:
             application.router.add_get("/metrics/resources", _text(pages.resources))
+        if pages.all_worker_metrics is not None:
+            application.router.add_get("/workers/metrics", _text(pages.all_worker_metrics))
         if pages.worker_metrics is not None:
             for path in ("/metrics", "/metrics/resources"):
                 application.router.add_get(f"/workers/{{group}}{path}", _of_workers(pages.worker_metrics, path))

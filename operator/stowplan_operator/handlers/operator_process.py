@@ -28,6 +28,7 @@ from stowplan_operator.serving import Pages, PageServer
 from stowplan_scheduler.config.defaults import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.framework.handle import PluginFactory
 
+from .child_metrics import child_metrics
 from .children import ChildSettings, ChildWorkers
 from .compiling import ProfileCompiler
 from .conditions import conditions_of
@@ -225,6 +226,7 @@ class Operator:
             ready={"cluster": self._not_ready},
             metrics=self._metrics.exposition,
             worker_metrics=self._worker_metrics,
+            all_worker_metrics=self._all_worker_metrics,
             configz=self._configz,
             status=self._status,
         )
@@ -239,6 +241,9 @@ class Operator:
 
     async def _worker_metrics(self, group: str, path: str) -> bytes | None:
         return None if self._term is None else await self._term.runtime.metrics(group, path)
+
+    async def _all_worker_metrics(self) -> bytes:
+        return b"" if self._term is None else await child_metrics(self._term.runtime)
 
     def _configz(self) -> Mapping[str, Any]:
         options = self._options
