@@ -83,8 +83,9 @@ class Processes:
         self._numbers = count(2)
 
     def address(self, pod: str) -> str:
-        number = next(self._numbers)
-        return f"127.77.{number // 256}.{number % 256}"
+        # All pods listen on one port, and clusters run side by side: each has the /24 named by its API server's port.
+        port = int(self._server.rpartition(":")[2])
+        return f"127.{port // 256}.{port % 256}.{next(self._numbers)}"
 
     def release(self, pod: str) -> None:
         """Nothing is left of an address."""

@@ -126,15 +126,16 @@ def is_ready(pod: Manifest) -> bool:
 
 
 @contextlib.contextmanager
-def pod_cluster(rig: Path, manifests: Path, folder: Path) -> Iterator[PodCluster]:
-    """One with a kustomization applied, from its start to its end.
+def pod_cluster(rig: Path, manifests: Path | None, folder: Path) -> Iterator[PodCluster]:
+    """One with a kustomization applied, or an empty one, from its start to its end.
 
     Pods are processes; with STOWPLAN_CONTAINERS=podman containers from the image, which `make image-check` is for.
     """
     containers = os.environ.get("STOWPLAN_CONTAINERS") == "podman"
     audit = BindingAudit(folder)
     flags = {
-        API_SERVER: (*audit.flags, *(API_SERVER_FLAGS if containers else ())),
+        # Without an advertised address the API server needs a default route.
+        API_SERVER: (*audit.flags, *(API_SERVER_FLAGS if containers else ("--advertise-address", HOST))),
         # It hands the authority to every namespace, from where pods have it.
         CONTROLLER_MANAGER: ("--root-ca-file", "certs/apiserver.crt"),
     }
@@ -149,7 +150,8 @@ def pod_cluster(rig: Path, manifests: Path, folder: Path) -> Iterator[PodCluster
         kubelet = stack.enter_context(Kubelet(plane, folder / "pods", runtime, images={IMAGE}))
         cluster = PodCluster(plane, audit, kubelet)
         stack.callback(cluster.api.close)
-        cluster.kubectl("apply", "--kustomize", str(manifests))
-        for kind in KINDS:
-            wait_until_served(cluster.api, kind)
+        if manifests is not None:
+            cluster.kubectl("apply", "--kustomize", str(manifests))
+            for kind in KINDS:
+                wait_until_served(cluster.api, kind)
         yield cluster
