@@ -1,0 +1,103 @@
+# With these defaults the chart renders deploy/kustomize/default, except for the Namespace.
+
+image:
+  # No image is published: build deploy/image/Dockerfile and push it to a registry that your nodes can reach.
+  repository: stowplan
+  # Defaults to the chart's appVersion.
+  tag: ""
+  # sha256:...; takes precedence over the tag.
+  digest: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+crds:
+  enabled: true
+  # Keep the CRDs, and with them all profiles, pools and simulations, when the release is uninstalled.
+  keep: true
+
+# Added to every object, and to the operator's pods.
+commonLabels: {}
+
+operator:
+  replicas: 2
+  # Merged over the defaults: 250m, 512Mi, limit 2Gi; with workers.runtime=deployment 50m, 128Mi, limit 512Mi.
+  resources: {}
+  logLevel: ""
+  logFormat: ""
+  # More flags of `stowplan operator`, such as --deny-url-network=192.168.0.0/16.
+  extraArgs: []
+  env: []
+  envFrom: []
+  extraVolumes: []
+  extraVolumeMounts: []
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: system-cluster-critical
+  # The scheduler of the operator's own pods. Set it when a profile takes over default-scheduler.
+  schedulerName: ""
+  podAnnotations: {}
+  podLabels: {}
+  # Merged over the default. On OpenShift set runAsUser, runAsGroup and fsGroup to IDs in the namespace's range.
+  podSecurityContext: {}
+  serviceAccountAnnotations: {}
+
+workers:
+  # child: workers run in the operator's pod, which then has their RBAC permissions.
+  # deployment: workers run as Deployments, and the operator has no permissions on pods outside its namespace.
+  runtime: child
+  # Workers that are Deployments inherit the operator's placement, pull secrets and environment. A key here replaces
+  # the inherited value: nodeSelector, tolerations, affinity, imagePullSecrets, priorityClassName, imagePullPolicy,
+  # env, envFrom, resources, labels, annotations.
+  pod: {}
+
+# ClusterRoles that extend the built-in roles view, edit and admin.
+userRoles:
+  enabled: true
+
+flowSchemas:
+  enabled: true
+
+podDisruptionBudget:
+  enabled: true
+
+# GKE admits pods of the class system-cluster-critical only in a namespace with such a quota.
+resourceQuota:
+  enabled: true
+
+networkPolicy:
+  # Denies all other traffic of every pod in the release's namespace.
+  enabled: true
+  apiServer:
+    # Empty: 443, 6443, 8443 and 16443.
+    ports: []
+    # Empty: any address.
+    cidrs: []
+  # More rules: for Prometheus, extenders, a proxy or NodeLocal DNSCache.
+  extraIngress: []
+  extraEgress: []
+
+# A MutatingAdmissionPolicy gives new pods in a namespace labelled stowplan.io/profile=NAME that profile's schedulerName.
+namespaceProfiles:
+  enabled: false
+
+monitoring:
+  # Needs the Prometheus Operator. Prometheus's namespace needs the label stowplan.io/metrics=enabled.
+  podMonitor:
+    enabled: false
+    interval: 30s
+    labels: {}
+  prometheusRule:
+    enabled: false
+    labels: {}
+    # Names of alerts to leave out.
+    disabled: []
+  # ConfigMaps for Grafana's dashboard sidecar.
+  dashboards:
+    enabled: false
+    labels:
+      grafana_dashboard: "1"
+
+argocd:
+  # Annotates the objects, so that Argo CD syncs them before the custom resources of the same Application.
+  syncWaves: false

@@ -1,0 +1,113 @@
+# Prometheus alerting rules; the chart wraps them in a PrometheusRule. Tested by: promtool test rules alerts.test.yaml
+# Workers use kube-scheduler's metric names. The label worker_group tells their series from kube-scheduler's.
+groups:
+- name: stowplan-operator
+  rules:
+  - alert: StowplanOperatorDown
+    expr: absent(stowplan_operator_leading == 1)
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: No Stowplan operator is the leader.
+      description: Child workers and node pools are stopped, or the operator is not scraped. Check the pods of the Deployment stowplan-operator.
+  - alert: StowplanReconcileErrors
+    expr: sum by (error) (rate(stowplan_operator_reconcile_errors_total[5m])) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: The Stowplan operator keeps failing to reconcile.
+      description: "Reconciliations fail with {{ $labels.error }}. Check the operator's log."
+  - alert: StowplanResourceRefused
+    expr: max by (kind, name) (stowplan_condition{type="Accepted"}) == 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: The newest spec of a Stowplan resource was refused.
+      description: "Run: kubectl describe {{ $labels.kind }}.stowplan.io {{ $labels.name }}"
+  - alert: StowplanResourceDegraded
+    expr: |
+      max by (kind, name) (stowplan_condition{type="Degraded"}) == 1
+        unless max by (kind, name) (stowplan_condition{type="Accepted"}) == 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: A Stowplan resource is degraded.
+      description: "Run: kubectl describe {{ $labels.kind }}.stowplan.io {{ $labels.name }}"
+  - alert: StowplanProfileNotRunning
+    expr: |
+      max by (name) (stowplan_condition{kind="SchedulerProfile",type="Programmed"}) == 0
+        and max by (name) (stowplan_condition{kind="SchedulerProfile",type="Degraded"}) == 1
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: No worker runs a SchedulerProfile.
+      description: "Its pods may stay pending. Run: kubectl describe sprof {{ $labels.name }}"
+- name: stowplan-workers
+  rules:
+  - alert: StowplanWorkersWithoutLeader
+    expr: max by (worker_group) (leader_election_master_status{worker_group!=""}) == 0
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: A group of Stowplan workers has no leader.
+      description: "The pods of worker group {{ $labels.worker_group }} are not scheduled."
+  - alert: StowplanWatchFailing
+    expr: max by (worker_group, kind) (stowplan_watch_failing_seconds) > 60
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: A Stowplan worker cannot watch the cluster.
+      description: "Worker group {{ $labels.worker_group }} cannot list or watch {{ $labels.kind }}. Check its RBAC and the API server."
+  - alert: StowplanBindingErrors
+    # 404 and 409 are normal: the pod was deleted, or is bound already.
+    expr: |
+      sum by (worker_group) (rate(stowplan_binds_total{code!~"201|404|409"}[5m]))
+        / sum by (worker_group) (rate(stowplan_binds_total[5m])) > 0.05
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: The API server rejects Stowplan's bindings.
+      description: "{{ $value | humanizePercentage }} of the bindings of worker group {{ $labels.worker_group }} fail."
+  - alert: StowplanPodsUnschedulable
+    expr: max by (worker_group) (scheduler_pending_pods{worker_group!="",queue="unschedulable"}) > 0
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: Pods have been unschedulable for 30 minutes.
+      description: "Worker group {{ $labels.worker_group }} has {{ $value }} pods that fit no node."
+  - alert: StowplanSchedulingSlow
+    expr: |
+      histogram_quantile(0.99, sum by (worker_group, le) (
+        rate(scheduler_scheduling_attempt_duration_seconds_bucket{worker_group!="",result="scheduled"}[5m]))) > 5
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: Stowplan is slow to schedule pods.
+      description: "The 99th percentile of worker group {{ $labels.worker_group }} is over 5 seconds per pod."
+- name: stowplan-pools-and-simulations
+  rules:
+  - alert: StowplanPoolAtMaximum
+    expr: |
+      max by (pool) (stowplan_pool_desired_nodes) >= max by (pool) (stowplan_pool_max_nodes)
+        and max by (pool) (stowplan_pool_pending_pods) > 0
+        and on (pool) stowplan_pool_info{mode!="Recommend"}
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: A NodePool is at its maximum while pods are pending.
+      description: "Raise spec.max of NodePool {{ $labels.pool }}, or reduce the load."
+  - alert: StowplanPoolScalingFails
+    expr: sum by (pool, direction) (increase(stowplan_pool_failures_total[30m])) > 2
+    labels: {severity: warning}
+    annotations:
+      summary: A NodePool repeatedly fails to scale.
+      description: "Scaling {{ $labels.direction }} fails. Run: kubectl describe spnp {{ $labels.pool }}"
+  - alert: StowplanPredictionOff
+    expr: |
+      abs(max by (profile) (stowplan_rollout_nodes{source="observed"})
+        / max by (profile) (stowplan_rollout_nodes{source="predicted"} > 0) - 1) > 0.25
+    for: 1h
+    labels: {severity: info}
+    annotations:
+      summary: The node count differs from what a rollout gate predicted.
+      description: "The prediction for profile {{ $labels.profile }} is off by {{ $value | humanizePercentage }}. Check that the gate's scenario matches the cluster."

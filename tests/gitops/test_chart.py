@@ -1,0 +1,153 @@
+"""What the Helm chart renders. test_helm_release.py installs it."""
+
+import json
+import re
+
+import pytest
+import yaml
+
+import stowplan_scheduler
+from deploy.linter import lint
+from deploy.manifests import read
+from gitops.helm import CHART, DEPLOY, HelmError, helm, kustomized, rendered
+from stowplan_operator.cli.operator import operator
+
+NO_CRDS = {"crds": {"enabled": False}}
+OPERATOR = "Deployment stowplan-system/stowplan-operator"
+MONITORING = {name: {"enabled": True} for name in ("podMonitor", "prometheusRule", "dashboards")}
+
+
+def pod_of(objects):
+    pod = objects[OPERATOR]["spec"]["template"]["spec"]
+    return pod, pod["containers"][0]
+
+
+def flags_of(container):
+    """The operator's flags, parsed by the operator itself."""
+    return operator.make_context("operator", container["args"][1:]).params
+
+
+@pytest.mark.parametrize(("runtime", "directory"), [("child", "default"), ("deployment", "separate-workers")])
+def test_the_chart_renders_what_kustomize_does(runtime, directory):
+    expected = kustomized(DEPLOY / "kustomize" / directory)
+    del expected["Namespace stowplan-system"]
+    assert rendered({"crds": {"keep": False}, "workers": {"runtime": runtime}}) == expected
+
+
+def test_the_package_is_self_contained_and_has_the_version_of_the_code(tmp_path):
+    helm("lint", "--strict", "--kube-version=1.37.2", CHART)
+    helm("package", CHART, "--destination", tmp_path)
+    package = tmp_path / f"stowplan-{stowplan_scheduler.__version__}.tgz"
+    values = {"monitoring": MONITORING, "namespaceProfiles": {"enabled": True}}
+    objects = rendered(values, chart=package)
+    assert objects == rendered(values)
+    assert pod_of(objects)[1]["image"] == f"stowplan:{stowplan_scheduler.__version__}"
+
+
+def test_another_namespace_replaces_every_mention():
+    values = {**NO_CRDS, "monitoring": MONITORING, "namespaceProfiles": {"enabled": True}}
+    assert "stowplan-system" not in json.dumps(rendered(values, namespace="platform"))
+
+
+@pytest.mark.parametrize("namespace", ["default", "kube-system"])
+def test_a_shared_namespace_is_refused(namespace):
+    with pytest.raises(HelmError, match="needs a namespace of its own"):
+        rendered(namespace=namespace)
+
+
+def test_values_reach_the_operators_pod():
+    placement = {
+        "nodeSelector": {"pool": "system"},
+        "tolerations": [{"key": "system", "operator": "Exists"}],
+        "priorityClassName": "high",
+        "schedulerName": "system-scheduler",
+    }
+    digest = "sha256:" + "a" * 64
+    objects = rendered(
+        {
+            **NO_CRDS,
+            "image": {"repository": "registry.example.com:5000/stowplan", "digest": digest},
+            "imagePullSecrets": [{"name": "pull"}],
+            "commonLabels": {"team": "platform", "app.kubernetes.io/name": "ignored"},
+            "workers": {"pod": {"tolerations": []}},
+            "operator": {
+                **placement,
+                "logLevel": "debug",
+                "extraArgs": ["--allow-url-http"],
+                "env": [{"name": "HTTPS_PROXY", "value": "http://proxy:3128"}],
+                "resources": {"limits": {"memory": "4Gi"}},
+            },
+        }
+    )
+    pod, container = pod_of(objects)
+    environment = {each["name"]: each.get("value") for each in container["env"]}
+    assert {key: pod[key] for key in placement} == placement
+    assert pod["imagePullSecrets"] == [{"name": "pull"}]
+    assert container["image"] == environment["STOWPLAN_WORKER_IMAGE"] == f"registry.example.com:5000/stowplan@{digest}"
+    assert container["resources"] == {"requests": {"cpu": "250m", "memory": "512Mi"}, "limits": {"memory": "4Gi"}}
+    assert json.loads(environment["STOWPLAN_WORKER_POD"]) == {"tolerations": []}
+    assert environment["STOWPLAN_WORKER_SCHEDULER_NAME"] == "system-scheduler"
+    assert environment["HTTPS_PROXY"] == "http://proxy:3128"
+    assert flags_of(container)["log_level"] == "debug"
+    assert container["args"][-1] == "--allow-url-http"
+    assert {each["metadata"]["labels"]["team"] for each in objects.values()} == {"platform"}
+    assert "ignored" not in json.dumps(objects), "selectors depend on the chart's own labels"
+    assert lint(objects.values()) == []
+
+
+def test_optional_objects_can_be_switched_off():
+    switches = ("crds", "flowSchemas", "networkPolicy", "podDisruptionBudget", "resourceQuota", "userRoles")
+    objects = rendered({name: {"enabled": False} for name in switches})
+    kinds = {"ServiceAccount", "Service", "Deployment", "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding"}
+    assert {each["kind"] for each in objects.values()} == kinds
+    assert "aggregate-to" not in json.dumps(objects)
+
+
+def test_the_network_policy_takes_the_api_servers_address_and_more_rules():
+    extra = {"ports": [{"port": 9090, "protocol": "TCP"}]}
+    values = {"apiServer": {"ports": [7443], "cidrs": ["10.0.0.1/32"]}, "extraEgress": [extra]}
+    policy = rendered({**NO_CRDS, "networkPolicy": values})["NetworkPolicy stowplan-system/stowplan-allowed"]
+    assert policy["spec"]["egress"][-2:] == [
+        {"ports": [{"port": 7443, "protocol": "TCP"}], "to": [{"ipBlock": {"cidr": "10.0.0.1/32"}}]},
+        extra,
+    ]
+
+
+def test_monitoring_objects_hold_the_shipped_files():
+    rule = {"enabled": True, "labels": {"release": "prometheus"}, "disabled": ["StowplanPredictionOff"]}
+    objects = rendered({**NO_CRDS, "monitoring": {**MONITORING, "prometheusRule": rule}})
+    (shipped,) = read(DEPLOY / "monitoring" / "alerts.yaml")
+    for group in shipped["groups"]:
+        group["rules"] = [each for each in group["rules"] if each["alert"] != "StowplanPredictionOff"]
+    assert objects["PrometheusRule stowplan-system/stowplan"]["spec"] == shipped
+    assert objects["PrometheusRule stowplan-system/stowplan"]["metadata"]["labels"]["release"] == "prometheus"
+    dashboards = {path.name: path.read_text().strip() for path in (DEPLOY / "monitoring" / "dashboards").iterdir()}
+    data = objects["ConfigMap stowplan-system/stowplan-dashboards"]["data"]
+    assert {name: text.strip() for name, text in data.items()} == dashboards
+
+
+def test_the_admission_policy_needs_a_cluster_that_serves_it():
+    values = {**NO_CRDS, "namespaceProfiles": {"enabled": True}}
+    assert kustomized(DEPLOY / "kustomize" / "namespace-profiles").items() <= rendered(values).items()
+    with pytest.raises(HelmError, match=r"needs Kubernetes 1\.36"):
+        rendered(values, "--kube-version=1.34.3")
+    beta = "admissionregistration.k8s.io/v1beta1"
+    objects = rendered(values, "--kube-version=1.34.3", f"--api-versions={beta}/MutatingAdmissionPolicy")
+    assert objects["MutatingAdmissionPolicy stowplan-namespace-profiles"]["apiVersion"] == beta
+
+
+@pytest.mark.parametrize(
+    ("values", "named"),
+    [
+        ("operator: {replica: 1}", "replica"),
+        ("workers: {runtime: Child}", "/workers/runtime"),
+        ("image: {repository: 'example.com/stowplan:0.1.0'}", "/image/repository"),
+        ("image: {tag: 1.10}", "/image/tag"),
+        ("crds: {keep: 'false'}", "/crds/keep"),
+        ("networkPolicy: {apiServer: {cidrs: [10.0.0.1]}}", "/networkPolicy/apiServer/cidrs"),
+        ("monitoring: {prometheusRule: {enabled: true, disabled: [Typo]}}", "no alert is named Typo"),
+    ],
+)
+def test_a_bad_value_is_refused_by_name(values, named):
+    with pytest.raises(HelmError, match=re.escape(named)):
+        rendered(yaml.safe_load(values))
