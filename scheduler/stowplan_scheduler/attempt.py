@@ -43,6 +43,8 @@ class Attempts(Bindings):
         """How the latest attempt chose its node; None if it chose none. For reports."""
         self.before_decision: Callable[[PodInfo, Profile, int], None] | None = None
         """Told the pod, its profile and the start index once the snapshot is up to date; must change nothing."""
+        self.veto_preemption: Callable[[PodInfo, PostFilterResult, int], str] | None = None
+        """Asked before victims are evicted, with the time. A reason cancels the preemption and the nomination."""
 
     def attempt(self, pod: QueuedPodInfo, now: int) -> None:
         """Try one popped pod."""
@@ -100,7 +102,10 @@ class Attempts(Bindings):
             diagnosis.post_filter_message = status.message
             nominated = None if result is None else result.nominated_node
             if result is not None and result.victims:
-                evictions = self._preempt(pod.info, profile, result)
+                if self.veto_preemption is not None and (reason := self.veto_preemption(pod.info, result, now)):
+                    diagnosis.post_filter_message, nominated = f"preemption: {reason}", CLEAR
+                else:
+                    evictions = self._preempt(pod.info, profile, result)
         self._fail(pod, profile, fit_failure(diagnosis, nominated), now)
         # Upstream deletes victims in the background: its first write on behalf of the pod is the pod's own status.
         if profile.preemption is not None:

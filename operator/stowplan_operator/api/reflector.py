@@ -1,8 +1,9 @@
 """Keeps a handler told of all objects of one kind: list, then watch, and again whenever that breaks.
 
-A list comes as a stream of events (WatchList) where the server offers that, else in pages. The watch goes on where the
-last event, or bookmark, left off; only where the server has forgotten that version (410) is everything listed again. A
-watch that has been silent for longer than bookmarks come apart is given up: a connection may be open and dead.
+A list comes as a stream of events (WatchList) where the server offers that; else, and after a failure of such a stream,
+in pages. The watch goes on where the last event, or bookmark, left off; only where the server has forgotten that
+version (410) is everything listed again. A watch that has been silent for longer than bookmarks come apart is given up:
+a connection may be open and dead.
 
 Follows client-go's tools/cache/reflector.go (v0.37.2). Clock, chance and sleep are handed in.
 """
@@ -94,6 +95,10 @@ class Reflector:
         self._backoff = Backoff(self._rng)
         self._streams_lists = True
         """Whether the server offers WatchList, as far as is known."""
+        self._stream_failed = False
+        """Whether the last streamed list failed: the next list is read in pages."""
+        self._failing_since: float | None = None
+        self._watching_since: float | None = None
         self._version = ""
         self._must_list = True
         self._must_be_current = False
@@ -130,6 +135,15 @@ class Reflector:
     def version(self) -> str:
         """Everything up to this version was told; "" before the first list."""
         return self._version
+
+    def failing_seconds(self) -> float:
+        """For how long every attempt has failed; 0 if it works.
+
+        A watch of a kind that never changes says nothing for a minute, so one that stays open counts as working.
+        """
+        now = self._clock()
+        is_open = self._watching_since is not None and now - self._watching_since > _LONG_ENOUGH
+        return 0.0 if self._failing_since is None or is_open else now - self._failing_since
 
     async def wait_synced(self) -> None:
         """Wait for the first complete list."""
@@ -173,7 +187,7 @@ class Reflector:
     async def _attempt(self) -> None:
         if not self._must_list:
             await self._watch()
-        elif self._streams_lists and not self._must_be_current:
+        elif self._streams_lists and not self._stream_failed and not self._must_be_current:
             await self._stream_list()
         else:
             await self._list_pages()
@@ -181,6 +195,8 @@ class Reflector:
     async def _pause(self, error: ApiError, began: float) -> None:
         now = self._clock()
         self.failures += 1
+        if self._failing_since is None and not (isinstance(error, _SilentError) and not self._must_list):
+            self._failing_since = now
         is_told, self.last_error = self.last_error == str(error), str(error)
         if now - began > _LONG_ENOUGH:
             self._backoff.reset()
@@ -203,6 +219,7 @@ class Reflector:
         self.last_heard = self._clock()
 
     def _works(self) -> None:
+        self._failing_since = None
         if self.last_error:
             log.info("%s: works again", self._resource.plural)
             self.last_error = ""
@@ -216,10 +233,16 @@ class Reflector:
             async with self._client.stream(self._call(query, timeout=_LIST_TIMEOUT)) as stream:
                 await self._read(stream, [])
         except ApiError as error:
-            if error.status not in {400, 422}:
+            if not self._must_list:
+                # The list was complete, and the watch after it failed.
+                raise
+            # Pages cost a server more, so one that asks for less load is asked for a stream again.
+            self._stream_failed = error.status != 429
+            if error.status in {400, 422}:
+                self._streams_lists = False
+            elif error.status != 500 or error.retry_after:
                 raise
             log.info("%s: the server streams no lists, so pages are read: %s", self._resource.plural, error)
-            self._streams_lists = False
 
     async def _list_pages(self) -> None:
         objects: list[Any] = []
@@ -239,7 +262,7 @@ class Reflector:
         if self._old_lists.refuses(number_of(version), number_of(self._version), self._clock()):
             raise UnreachableError(0, "", f"the list shows version {version}, and {self._version} is known already")
         self._version = version
-        self._must_list = self._must_be_current = False
+        self._must_list = self._must_be_current = self._stream_failed = False
         self.lists += 1
         self._works()
         self._handler.replaced(self._resource.kind, objects, version)
@@ -253,7 +276,13 @@ class Reflector:
         async with self._client.stream(self._call(query)) as stream:
             self.watches += 1
             self._forgotten = 0
-            await self._read(stream, None)
+            self._watching_since = self._clock()
+            try:
+                await self._read(stream, None)
+            finally:
+                if self._clock() - self._watching_since > _LONG_ENOUGH:
+                    self._failing_since = None
+                self._watching_since = None
         if self._version == told and self._clock() - began < _SHORTEST_WATCH:
             raise UnreachableError(0, "", "the watch ended as soon as it had begun")
 

@@ -91,6 +91,10 @@ class WorkerReport:
     pending: Mapping[str, int] = field(default_factory=dict)
     utilization: Mapping[str, int] = field(default_factory=dict)
     shadow: Mapping[str, Mapping[str, int]] = field(default_factory=dict)
+    watch_failure: str = ""
+    """Which kinds it cannot list or watch, and why."""
+    contested: Mapping[str, str] = field(default_factory=dict)
+    """Why preemption has backed off, by name of the profile."""
 
 
 def heard(report: WorkerReport, status: object) -> WorkerReport:
@@ -117,6 +121,8 @@ def heard(report: WorkerReport, status: object) -> WorkerReport:
         pending={text(entry.get("profile")): integer(entry.get("pending")) for entry in profiles},
         utilization=_integers(found.get("utilization")),
         shadow={text(name): _integers(figures) for name, figures in mapping(found.get("shadow")).items()},
+        watch_failure=text(found.get("watchFailure")),
+        contested={text(entry.get("profile")): why for entry in profiles if (why := text(entry.get("contested")))},
     )
 
 

@@ -17,6 +17,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
+from stowplan_operator.worker.other_schedulers import CONTESTED
 from stowplan_operator.worker.settings import Mode
 
 from .accepted import Accepted
@@ -33,6 +34,7 @@ WORKERS_CHANGING: Final = "WorkersChanging"
 WORKER_REFUSED: Final = "WorkerRefused"
 WORKER_SILENT: Final = "WorkerSilent"
 WORKER_HINDERED: Final = "WorkerHindered"
+WATCH_FAILING: Final = "WatchFailing"
 HANDING_OVER: Final = "HandingOver"
 NO_LEADER: Final = "NoLeader"
 NOT_SYNCED: Final = "NotSynced"
@@ -184,15 +186,27 @@ def _degraded(verdict: Verdict, accepted: Accepted, around: Surroundings) -> Con
     if refused:
         message = f"worker {refused[0].name} goes on with what it had: {refused[0].error}"
         return condition(DEGRADED, True, WORKER_REFUSED, message, generation)
-    hindered = [report for report in around.reports if report.health is Health.ANSWERS and report.detail]
-    if hindered:
-        message = f"worker {hindered[0].name}: {hindered[0].detail}"
-        return condition(DEGRADED, True, WORKER_HINDERED, message, generation)
+    answering = [report for report in around.reports if report.health is Health.ANSWERS]
+    if hindrance := _hindrance(answering):
+        return condition(DEGRADED, True, *hindrance, generation)
     silent = [report for report in around.reports if report.health is Health.SILENT]
     if silent:
         details = "; ".join(f"{report.name}: {report.detail or 'does not answer'}" for report in silent)
         return condition(DEGRADED, True, WORKER_SILENT, details, generation)
+    for report in answering:
+        if report.is_leading and accepted.name in report.contested:
+            return condition(DEGRADED, True, CONTESTED, report.contested[accepted.name], generation)
     return condition(DEGRADED, False, AS_EXPECTED, "nothing is known to be wrong", generation)
+
+
+def _hindrance(reports: Sequence[WorkerReport]) -> tuple[str, str] | None:
+    """Reason and message, if one of these workers answers and cannot do its work."""
+    for report in reports:
+        if report.detail:
+            return WORKER_HINDERED, f"worker {report.name}: {report.detail}"
+        if report.watch_failure:
+            return WATCH_FAILING, f"worker {report.name} {report.watch_failure}"
+    return None
 
 
 def _paused(running: Running, generation: int) -> Condition:
@@ -210,9 +224,8 @@ def _ready(running: Running, accepted: Condition, programmed: Condition, around:
         return condition(READY, False, "Paused", "rollout.mode is Paused: its pods stay pending", generation)
     answering = [report for report in around.reports if report.health is Health.ANSWERS]
     leaders = [report for report in answering if report.is_leading]
-    for report in leaders[:1] or answering:
-        if report.detail:
-            return condition(READY, False, WORKER_HINDERED, f"worker {report.name}: {report.detail}", generation)
+    if hindrance := _hindrance(leaders[:1] or answering):
+        return condition(READY, False, *hindrance, generation)
     if not leaders:
         message = "no worker holds the Lease of the group yet: its pods stay pending"
         return condition(READY, False, NO_LEADER, message, generation)

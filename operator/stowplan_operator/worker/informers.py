@@ -82,6 +82,10 @@ class Informers:
         """Why a kind cannot be listed or watched at the moment, by kind."""
         return {kind: reflector.last_error for kind, reflector in self._reflectors.items() if reflector.last_error}
 
+    def failing(self) -> Mapping[str, float]:
+        """For how many seconds each kind has been impossible to list or watch; 0 for those that work."""
+        return {kind: reflector.failing_seconds() for kind, reflector in self._reflectors.items()}
+
     # ---- running -------------------------------------------------------------------------------
 
     async def run(self) -> None:

@@ -201,6 +201,9 @@ class Interpreter:
         newest = self._scheduler.pods.of_uid(effect.pod.metadata.uid)
         if newest is None or newest.spec.node_name or newest.metadata.uid in self.bindings:
             return
+        if newest.spec.scheduler_name not in self._scheduler.profiles:
+            # A preemption clears nominations of lower priority, and another scheduler's are not ours to clear.
+            return
         if self.leading:
             self.writes.patch(effect)
         else:

@@ -32,6 +32,7 @@ from stowplan_scheduler.queue import Place
 from stowplan_scheduler.scheduler import Scheduler
 
 from .interpreter import Interpreter, place_of
+from .other_schedulers import OtherSchedulers
 from .requests import Answer, Change, Request
 from .settings import MachineSettings
 from .shadow import ShadowReport, Shadows
@@ -103,6 +104,7 @@ class WorkerMachine:
             on_observe=on_observe,
         )
         self._shadows = Shadows(settings, self.scheduler, third_party)
+        self._others = OtherSchedulers(self.scheduler, _names(settings))
         self._failures = 0
         self._active = settings.active
         self._is_fresh = False
@@ -184,6 +186,10 @@ class WorkerMachine:
     def shadow_reports(self) -> dict[str, ShadowReport]:
         """What each shadow profile has counted, by scheduler name."""
         return self._shadows.reports()
+
+    def contested(self) -> dict[str, str]:
+        """Why preemption has backed off, by scheduler name of the profiles for which it has."""
+        return self._others.contested()
 
     @property
     def node_count(self) -> int:
@@ -276,6 +282,8 @@ class WorkerMachine:
         self._interpreter.set_limit(settings.max_binds_in_flight)
         self._active = settings.active
         self._interpreter.carry_out(effects, now)
+        self._others.reconfigure(_names(settings), self._pending, now)
+        self._plan_timer(now)
         return self._flush(now)
 
     # ---- pods ------------------------------------------------------------------------------------
@@ -290,6 +298,7 @@ class WorkerMachine:
             self._shadows.claims.forget(pod)
             if self._story.knows(pod):
                 self._story.tell(Moment.GONE, pod, now, self.epoch)
+            self._others.pod_gone(uid, now)
             self._receive(ObjectDeleted(pod) if new is None else ObjectUpdated(pod), now)
             self._interpreter.gone(uid, now)
             return
@@ -317,8 +326,12 @@ class WorkerMachine:
             self._interpreter.writes.forget(uid)
             if self._story.knows(pod):
                 self._story.tell(Moment.SEEN_BOUND, pod, now, self.epoch, node=pod.spec.node_name)
+        known = self.scheduler.pods.of_uid(uid)
         if not self._receive(ObjectUpdated(pod), now):
             return
+        if known is None or not known.spec.node_name:
+            self._others.pod_set(pod, now)
+            self._plan_timer(now)
         if is_new and self._story.knows(pod):
             self._tell_seen(pod, now)
         self._interpreter.seen(pod, now)
@@ -377,6 +390,11 @@ class WorkerMachine:
         self._interpreter.carry_out(effects, now)
         return True
 
+    def _plan_timer(self, now: int) -> None:
+        """Pods were requeued from outside the core, which has to know when their back-off ends."""
+        if self.scheduler.queue.has_new_deadline:
+            self._receive(TimerFired(), now)
+
     def _saw_ahead(self, pod: Pod, now: int) -> None:
         """A read showed the pod on another node. Taken in at once, or it would be tried until the watch shows it."""
         if pod.metadata.uid not in self._pending:
@@ -400,6 +418,10 @@ def _core_configuration(settings: MachineSettings) -> KubeSchedulerConfiguration
         return configuration
     profiles = tuple(profile for profile in configuration.profiles if profile.scheduler_name in active)
     return configuration.model_copy(update={"profiles": profiles})
+
+
+def _names(settings: MachineSettings) -> frozenset[str]:
+    return frozenset(profile.scheduler_name for profile in settings.profiles)
 
 
 def _version(pod: Pod) -> int:

@@ -340,6 +340,13 @@ OWN: Final[tuple[Metric, ...]] = (
         "Seconds since the API server last sent anything, bookmarks included, about a kind.",
         ("kind",),
     ),
+    Metric(
+        "stowplan_watch_failing_seconds",
+        "gauge",
+        "",
+        "Seconds for which every list or watch of a kind has failed; 0 while they work.",
+        ("kind",),
+    ),
     Metric("stowplan_informers_synced", "gauge", "", "1 once the kind was listed in full.", ("kind",)),
     Metric("stowplan_lease_age_seconds", "gauge", "", "Seconds since the Lease was last renewed by this worker."),
     Metric("stowplan_lease_epoch", "gauge", "", "leaseTransitions of the Lease as this worker last saw it."),

@@ -365,7 +365,7 @@ class Worker:
         states = self._states
         return Pages(
             live={"loop": lambda: states.stuck(self._clock(), STUCK)},
-            ready={"cluster": states.cannot_work, "informers": states.not_synced},
+            ready={"cluster": states.cannot_work, "informers": lambda: states.not_synced() or states.watch_failure()},
             metrics=self._metrics.exposition,
             resources=self._resources,
             configz=states.configz,

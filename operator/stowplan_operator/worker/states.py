@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from typing import Any, Final
 
 import msgspec
 
@@ -16,6 +16,9 @@ from .machine import WorkerMachine
 from .metrics import Sample
 from .reload import ConfigurationFile
 from .self_check import SelfCheck
+
+WATCH_PATIENCE: Final = 15.0
+"""Seconds that a watch may fail before the worker reports it. An API server restarts in less."""
 
 
 class WorkerStates:
@@ -68,12 +71,20 @@ class WorkerStates:
         waiting = (f"{kind} ({problems[kind]})" if kind in problems else kind for kind in self._informers.waiting_for)
         return f"not listed yet: {', '.join(waiting)}"
 
+    def watch_failure(self) -> str:
+        """Which kinds have been impossible to list or watch for a while, and the error; "" if none."""
+        problems = self._informers.problems()
+        kinds = sorted(kind for kind, seconds in self._informers.failing().items() if seconds >= WATCH_PATIENCE)
+        if not kinds:
+            return ""
+        return f"cannot list or watch {', '.join(kinds)}: {problems.get(kinds[0], '')}"
+
     # ---- documents -------------------------------------------------------------------------------
 
     def status(self) -> Mapping[str, Any]:
         """/status: what the operator and people want to know."""
         machine = self._machine
-        pending_of = machine.pending_of()
+        pending_of, contested = machine.pending_of(), machine.contested()
         return {
             "name": self._name,
             "identity": self._identity,
@@ -93,6 +104,7 @@ class WorkerStates:
                     "hash": profile.hash,
                     "mode": profile.mode,
                     "pending": pending_of.get(profile.scheduler_name, 0),
+                    "contested": contested.get(profile.scheduler_name, ""),
                 }
                 for profile in self._file.current.profiles
             ],
@@ -101,6 +113,7 @@ class WorkerStates:
             "utilization": machine.utilization(),
             "shadow": {name: msgspec.to_builtins(report) for name, report in machine.shadow_reports().items()},
             "watches": dict(self._informers.problems()),
+            "watchFailure": self.watch_failure(),
         }
 
     def configz(self) -> Mapping[str, Any]:
@@ -129,4 +142,5 @@ class WorkerStates:
                 left = (self.lease.valid_until - now) / 1e9
                 yield "stowplan_lease_age_seconds", [((), self._file.current.lease.renew_deadline - left)]
         yield "stowplan_heartbeat_age_seconds", [((), (now - self._beat) / 1e9)]
+        yield "stowplan_watch_failing_seconds", [((kind,), age) for kind, age in self._informers.failing().items()]
         yield "stowplan_events_dropped_total", [((), self._events.dropped)]

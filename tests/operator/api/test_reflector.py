@@ -356,6 +356,11 @@ class Refusing:
     def __init__(self, *replies: Reply) -> None:
         self._replies = list(replies)
 
+    async def call(self, call: Call) -> Reply:
+        if not self._replies:
+            await asyncio.Event().wait()
+        return self._replies.pop(0)
+
     @asynccontextmanager
     async def stream(self, call: Call) -> AsyncIterator[Any]:
         if self._replies:
@@ -450,7 +455,7 @@ def test_after_an_attempt_that_held_for_long_the_next_failure_is_a_first_one() -
             async with super().stream(call) as watch:
                 yield watch
 
-    assert max(pauses_of(Slow(*[reply_of(500, b"{}")] * 4), 4, clock=clock)[2:]) >= 3.2
+    assert max(pauses_of(Slow(*[reply_of(500, b"{}")] * 4), 4, listed=True, clock=clock)[2:]) >= 3.2
     assert clock.pauses[3] <= 1.6
 
 
@@ -473,3 +478,55 @@ def test_a_watch_or_list_that_ends_at_once_again_and_again_is_waited_for(ended: 
 
     first, second, third, fourth = pauses_of(Ending(Random(1), 0.0, 0), 4, listed=listed)
     assert 0.8 <= first <= 1.6 <= second <= 3.2 <= third <= 6.4 <= fourth <= 12.8
+
+
+@pytest.mark.parametrize("status", [0, 403, 410, 500, 502, 504])
+def test_pages_are_read_after_a_streamed_list_has_failed(status: int) -> None:
+    """Kubernetes 1.34 on an old etcd answers every streamed list with an error 500."""
+
+    class NoStreams(World):
+        @asynccontextmanager
+        async def stream(self, call: Call) -> AsyncIterator[Watch]:
+            if "sendInitialEvents" in dict(call.query):
+                raise error_for(status, "", "no streams")
+            async with super().stream(call) as watch:
+                yield watch
+
+    async def whole() -> tuple[int, float]:
+        client = cast(ApiClient, NoStreams(Random(0), 0.0, 0))
+        reflector = Reflector(client, NAMESPACES, Follower(), sleep=Clock().sleep)
+        task = asyncio.create_task(reflector.run())
+        await asyncio.wait_for(reflector.wait_synced(), 30)
+        task.cancel()
+        await asyncio.gather(task, return_exceptions=True)
+        return reflector.lists, reflector.failing_seconds()
+
+    assert asyncio.run(whole()) == (1, 0.0)
+
+
+def test_failures_count_from_the_first_until_a_quiet_watch_has_stayed_open() -> None:
+    clock, is_open = Clock(), asyncio.Event()
+
+    class Recovering(Refusing):
+        @asynccontextmanager
+        async def stream(self, call: Call) -> AsyncIterator[Any]:
+            if self._replies:
+                raise self._replies.pop(0).error()
+            yield self
+
+        async def lines(self) -> None:
+            is_open.set()
+            await asyncio.Event().wait()
+
+    async def whole() -> tuple[float, float]:
+        client = cast(ApiClient, Recovering(*[reply_of(500, b"{}")] * 4))
+        reflector = Reflector(client, NAMESPACES, Follower(), clock=lambda: clock.now, sleep=clock.sleep)
+        reflector._version, reflector._must_list = "10", False
+        task = asyncio.create_task(reflector.run())
+        await asyncio.wait_for(is_open.wait(), 30)
+        failing = reflector.failing_seconds()
+        clock.now += 11
+        task.cancel()
+        return failing, reflector.failing_seconds()
+
+    assert asyncio.run(whole()) == (pytest.approx(sum(clock.pauses)), 0.0)
