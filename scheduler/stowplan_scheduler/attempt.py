@@ -15,6 +15,8 @@ from stowplan_scheduler.effects import (
     Effect,
     Outcome,
 )
+from stowplan_scheduler.extender import interested_in
+from stowplan_scheduler.extender.open_cycle import OpenCycle
 from stowplan_scheduler.framework.diagnosis import SchedulingError
 from stowplan_scheduler.framework.interface import PostFilterResult
 from stowplan_scheduler.framework.pod_info import PodInfo
@@ -39,6 +41,8 @@ class Attempts(Bindings):
         super().__init__(scheduler)
         self._start_index = 0
         self._preemptions: dict[int, PreemptionExecutor] = {}
+        self.open_cycle: OpenCycle | None = None
+        """The scheduling cycle that waits for an extender, if one does."""
         self.last_decision: Decision | None = None
         """How the latest attempt chose its node; None if it chose none. For reports."""
         self.before_decision: Callable[[PodInfo, Profile, int], None] | None = None
@@ -58,22 +62,56 @@ class Attempts(Bindings):
             scheduler.update_snapshot()
             if self.before_decision is not None:
                 self.before_decision(pod.info, profile, self._start_index)
-            result, self._start_index = profile.schedule(
-                pod.info, scheduler.cluster, scheduler.queue, self._start_index, scheduler.tie_break, scheduler.rng
-            )
-        except NoNodesError as failure:
-            self._fail(pod, profile, Failure(rejected=True, message=str(failure)), now)
-            return
+            result: Decision | FitFailure | None
+            if profile.extenders and (extenders := interested_in(pod.info.pod, profile.extenders)):
+                start, ignored = self._start_index, self._extender_ignored
+                result = self._advance(OpenCycle(scheduler, pod, profile, extenders, start=start, ignored=ignored))
+            else:
+                result, self._start_index = profile.schedule(
+                    pod.info, scheduler.cluster, scheduler.queue, self._start_index, scheduler.tie_break, scheduler.rng
+                )
         except (SchedulingError, CacheError) as failure:
-            if isinstance(failure, SchedulingError) and failure.next_start is not None:
-                self._start_index = failure.next_start
-            self._fail(pod, profile, Failure(rejected=False, message=str(failure)), now)
+            self._cycle_failed(pod, profile, failure, now)
             return
-        if isinstance(result, FitFailure):
+        self._decided(pod, profile, result, now)
+
+    def _decided(self, pod: QueuedPodInfo, profile: Profile, result: Decision | FitFailure | None, now: int) -> None:
+        """Act on the cycle's result; None while it waits for an extender."""
+        if isinstance(result, Decision):
+            self.last_decision = result
+            self._assume(pod, profile, result.node_name, result.state, now)
+        elif result is not None:
             self._post_filter(pod, profile, result, now)
-            return
-        self.last_decision = result
-        self._assume(pod, profile, result.node_name, result.state, now)
+
+    def _cycle_failed(self, pod: QueuedPodInfo, profile: Profile, failure: Exception, now: int) -> None:
+        if isinstance(failure, SchedulingError) and failure.next_start is not None:
+            self._start_index = failure.next_start
+        self._fail(pod, profile, Failure(rejected=isinstance(failure, NoNodesError), message=str(failure)), now)
+
+    def _advance(self, cycle: OpenCycle) -> Decision | FitFailure | None:
+        self.open_cycle = None
+        result = cycle.advance()
+        self._start_index = cycle.start
+        if result is None:
+            self.open_cycle = cycle
+        return result
+
+    def _resume(self, cycle: OpenCycle, now: int) -> None:
+        """All calls of the open cycle are answered."""
+        try:
+            self._decided(cycle.pod, cycle.profile, self._advance(cycle), now)
+        except SchedulingError as failure:
+            self._cycle_failed(cycle.pod, cycle.profile, failure, now)
+        except Exception as failure:  # noqa: BLE001 - a plugin broke its contract
+            self.abandon(cycle.pod, failure, now)
+            self._s.plugin_broke(failure)
+
+    def cancel_cycle(self, reason: str, now: int) -> bool:
+        """Send the pod that waits for an extender back to the queue; False if none does. Late answers are ignored."""
+        cycle, self.open_cycle = self.open_cycle, None
+        if cycle is not None:
+            self._fail(cycle.pod, cycle.profile, Failure(rejected=False, message=reason, nominated_node=None), now)
+        return cycle is not None
 
     def abandon(self, pod: QueuedPodInfo, failure: Exception, now: int) -> None:
         """A plugin raised while a node was chosen: the pod must not stay in flight, nor hold its room."""
@@ -118,8 +156,9 @@ class Attempts(Bindings):
         last: PostFilterResult | None = None
         reasons: list[str] = []
         rejected_by = ""
-        for plugin in profile.post_filters:
-            result = plugin.post_filter(pod, failure.search, failure.diagnosis, self._s.rng)
+        known = failure.post_filtered
+        for index, plugin in enumerate(profile.post_filters):
+            result = known[index] if known else plugin.post_filter(pod, failure.search, failure.diagnosis, self._s.rng)
             if self._s.observes and plugin in profile.preempting:
                 self._s.observe("preemption_attempts_total", 1)
             status = result.status
@@ -153,10 +192,15 @@ class Attempts(Bindings):
                 self._s.emit(effect)
 
     def effect_done(self, effect_id: int, outcome: Outcome, now: int) -> None:
-        """The answer to a Bind, PreBind or DeleteVictim; answers to other effects need no attention."""
+        """The answer to a Bind, PreBind, AskExtender or DeleteVictim; other answers need no attention."""
         binding = self._by_effect.pop(effect_id, None)
         if binding is not None:
             self._binding_step_done(binding, outcome, now)
+            return
+        cycle = self.open_cycle
+        if cycle is not None and cycle.awaits(effect_id):
+            if cycle.answered(effect_id, outcome):
+                self._resume(cycle, now)
             return
         executor = self._preemptions.pop(effect_id, None)
         if executor is not None:

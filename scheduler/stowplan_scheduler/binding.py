@@ -18,16 +18,18 @@ from stowplan_scheduler.effects import (
     Outcome,
     PatchPodStatus,
     PreBind,
+    RecordEvent,
 )
+from stowplan_scheduler.extender import EXTENDER, ExtenderCall, Verb, interested_in
 from stowplan_scheduler.framework.cluster_event import ASSIGNED_POD_DELETE
 from stowplan_scheduler.framework.cycle_state import CycleState
 from stowplan_scheduler.framework.interface import PreparingPlugin
 from stowplan_scheduler.framework.pod_info import PodInfo
 from stowplan_scheduler.framework.runtime import Profile
-from stowplan_scheduler.framework.status import SKIP, Code, Status, error
+from stowplan_scheduler.framework.status import SKIP, SUCCESS, Code, Status, error
 from stowplan_scheduler.queue import SECOND, QueuedPodInfo, earlier
 
-from .failure import Failure, refusal
+from .failure import Failure, refusal, truncated
 from .failure_handler import FailureHandler
 from .preparations import Preparations, Preparing
 
@@ -56,6 +58,8 @@ class Binding(msgspec.Struct):
     """PreBind plugins whose effects are still to be asked for."""
     is_binding: bool = False
     """The Bind effect is under way."""
+    call: ExtenderCall | None = None
+    """Set while an extender is asked to bind it."""
 
 
 class Bindings(FailureHandler):
@@ -214,11 +218,13 @@ class Bindings(FailureHandler):
             self._by_effect[effect_id] = binding
             self._prepare(binding, PreBind(id=effect_id, pod=pod, node_name=node_name, plugin=plugin_name))
             return
+        call = _bind_call(binding) if binding.profile.extenders and binding.call is None else None
+        binding.call = call
         status = self._choose_binder(binding)
         if status.is_success:
             binding.is_binding = True
             self._by_effect[effect_id] = binding
-            self._s.emit(Bind(id=effect_id, pod=pod, node_name=node_name))
+            self._s.emit(Bind(id=effect_id, pod=pod, node_name=node_name, call=call))
             return
         message = f'running Bind plugin "{status.plugin}": {status.message}'
         if status.is_skip:
@@ -263,6 +269,8 @@ class Bindings(FailureHandler):
 
     def _choose_binder(self, binding: Binding) -> Status:
         """The answer of the first Bind plugin that does not skip the pod, with its name."""
+        if binding.call is not None:
+            return SUCCESS.of(EXTENDER)
         for plugin in binding.profile.bind:
             status = self._call(plugin.bind, binding)
             if not status.is_skip:
@@ -276,12 +284,30 @@ class Bindings(FailureHandler):
             self.preparations.written(preparing, now)
         elif preparing is not None:
             self._prepared(self.preparations.by_uid.pop(preparing.uid), error(outcome.message), now)
+        elif outcome.from_extender and binding.call is not None and binding.call.extender.ignorable:
+            self._extender_ignored(binding.call, outcome.message)
+            self._next_step(binding, now)
         elif not outcome.is_done:
             self._binding_failed(binding, Failure(rejected=False, message=outcome.message), now)
         elif binding.is_binding:
             self._bound(binding, now)
         else:
             self._next_step(binding, now)
+
+    def _extender_ignored(self, call: ExtenderCall, why: str) -> None:
+        """Upstream only logs it. An event shows the pod's owner that it was placed without the extender."""
+        note = truncated(f"going on without {call.verb} of extender {call.extender.url_prefix}: {why}")
+        self._s.emit(
+            RecordEvent(
+                id=self._s.next_id(),
+                regarding=call.pod,
+                related=None,
+                type="Warning",
+                reason="ExtenderIgnored",
+                action="Scheduling",
+                note=note,
+            )
+        )
 
     def _bound(self, binding: Binding, now: int) -> None:
         pod, profile = binding.pod, binding.profile
@@ -318,6 +344,13 @@ class Bindings(FailureHandler):
             queue.move_all_to_active_or_backoff(
                 ASSIGNED_POD_DELETE, assumed.pod, None, now, lambda waiting: waiting.uid != assumed.uid
             )
+
+
+def _bind_call(binding: Binding) -> ExtenderCall | None:
+    """At most one extender binds; it goes before the Bind plugins if it is interested in the pod."""
+    pod = binding.assumed.pod
+    binder = next((each for each in interested_in(pod, binding.profile.extenders) if each.bind_verb), None)
+    return None if binder is None else ExtenderCall(binder, Verb.BIND, pod, node_name=binding.node_name)
 
 
 def _attempts_label(attempts: int) -> str:

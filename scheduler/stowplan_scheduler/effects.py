@@ -7,10 +7,14 @@ once; whoever carries it out answers once.
 from __future__ import annotations
 
 from enum import StrEnum
+from typing import TYPE_CHECKING
 
 import msgspec
 
 from stowplan_scheduler.objects import PersistentVolume, PersistentVolumeClaim, Pod
+
+if TYPE_CHECKING:
+    from stowplan_scheduler.extender import ExtenderCall
 
 
 class Effect(msgspec.Struct, frozen=True, kw_only=True):
@@ -20,10 +24,23 @@ class Effect(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Bind(Effect, frozen=True, kw_only=True):
-    """Bind the pod (by UID) to the node. Outcome: done, or failed with a text."""
+    """Bind the pod (by UID) to the node. Outcome: done, or failed with a text.
+
+    With `call`, an extender binds it: post that instead, and answer as for `AskExtender`.
+    """
 
     pod: Pod
     node_name: str
+    call: ExtenderCall | None = None
+
+
+class AskExtender(Effect, frozen=True, kw_only=True):
+    """Post `call` to its extender. Outcome: `call.outcome(...)` or `call.no_reply(...)`.
+
+    The scheduling cycle stays open, and no other begins, until all its calls are answered.
+    """
+
+    call: ExtenderCall
 
 
 class PreBind(Effect, frozen=True, kw_only=True):
@@ -124,12 +141,15 @@ class Outcome(msgspec.Struct, frozen=True):
     """The answer to an effect.
 
     `in_memory`: a victim that never reached the API server was given up. `missing`: the object was gone already.
+    `body`: an extender's reply. `from_extender`: the failure is the extender's, so `ignorable` applies to it.
     """
 
     result: Result = Result.DONE
     message: str = ""
     in_memory: bool = False
     missing: bool = False
+    body: bytes = b""
+    from_extender: bool = False
 
     @property
     def is_done(self) -> bool:

@@ -28,6 +28,7 @@ from stowplan_scheduler.events import (
     ObjectUpdated,
     TimerFired,
 )
+from stowplan_scheduler.extender import EXTENDER
 from stowplan_scheduler.framework.cluster import Cluster, Stores
 from stowplan_scheduler.framework.cluster_event import ClusterEvent, EventRegistration
 from stowplan_scheduler.framework.handle import PluginFactory, PluginHandle
@@ -77,8 +78,8 @@ class Scheduler:
     ) -> None:
         """An empty cluster. `start`: when the queue's 30-second flush begins.
 
-        `rng` is this scheduler's own from now on. Raises ConfigurationError, also for a valid configuration with
-        extenders: they are not asked yet, and a decision without them would be another one.
+        `rng` is this scheduler's own from now on. Raises ConfigurationError. With extenders in the configuration the
+        caller must answer AskExtender effects, and Bind effects that have a `call`.
 
         `metrics=False` leaves out the Observe effects and what the queue counts, which a simulation has no use for.
         `hooks` hear how long things take; decisions are the same without.
@@ -123,8 +124,6 @@ class Scheduler:
 
     def _built(self, config: KubeSchedulerConfiguration, running: Mapping[str, Profile]) -> Mapping[str, Profile]:
         """The profiles of a configuration; see `build_profiles`."""
-        if config.extenders:
-            raise ConfigurationError(["extenders: not decided yet; a configuration must come without them"], "build")
         handle = PluginHandle(self.stores)
         profiles = build_profiles(
             config,
@@ -166,6 +165,9 @@ class Scheduler:
             before = old.get(name)
             if before is not None and before is not profile and profile.preemption is not None:
                 profile.preemption.take_over(before.preemption)
+        asking = self.attempts.open_cycle
+        if asking is not None and profiles.get(asking.profile.scheduler_name) is not asking.profile:
+            self.attempts.cancel_cycle("the profile changed while an extender was being called", now)
         self.profiles = profiles
         self.queue.reconfigure(
             hints,
@@ -238,12 +240,12 @@ class Scheduler:
         return [] if pod is None else self.finish_cycle(pod, now)
 
     def begin_cycle(self, now: int) -> QueuedPodInfo | None:
-        """Take the next pod out of the queue; None if there is none.
+        """Take the next pod out of the queue; None if there is none, or a cycle waits for an extender.
 
         For callers in whose time a cycle takes some: changes up to `finish_cycle` are seen by the decision, and heard
         of by the pod if it fails.
         """
-        return self.queue.pop(now)
+        return self.queue.pop(now) if self.attempts.open_cycle is None else None
 
     def finish_cycle(self, pod: QueuedPodInfo, now: int) -> list[Effect]:
         """Try the pod that `begin_cycle` took; returns what is to be done. Raises as `run_cycle`."""
@@ -256,7 +258,7 @@ class Scheduler:
 
     def has_work(self) -> bool:
         """Whether `run_cycle` would try a pod."""
-        return self.queue.has_poppable()
+        return self.queue.has_poppable() and self.attempts.open_cycle is None
 
     def next_timer(self, now: int) -> int | None:
         """When TimerFired is due next; None if nothing waits for time to pass."""
@@ -320,7 +322,12 @@ class Scheduler:
         return self.queue.nominated_pods_for_node(node)
 
     def update_snapshot(self) -> None:
-        """Bring snapshot and node table up to date. Raises CacheError after a repair; the next call is fine."""
+        """Bring snapshot and node table up to date. Raises CacheError after a repair; the next call is fine.
+
+        Does nothing while a cycle waits for an extender: that cycle keeps the snapshot it began with.
+        """
+        if self.attempts.open_cycle is not None:
+            return
         cluster = self.cluster
         try:
             delta = self.cache.update_snapshot(cluster.snapshot)
@@ -334,7 +341,8 @@ class Scheduler:
 
 
 def _hint_map(profile: Profile) -> HintMap:
-    return HintMap({name: _events_of(plugin) for name, plugin in profile.plugins.items()})
+    events = {name: _events_of(plugin) for name, plugin in profile.plugins.items()}
+    return HintMap({EXTENDER: None, **events} if profile.extenders else events)
 
 
 def _events_of(plugin: Plugin) -> tuple[EventRegistration, ...] | None:

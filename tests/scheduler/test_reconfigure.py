@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from scheduler.test_scheduler import BIG, CONFIG, FAILED, SECOND, World, only
-from stowplan_scheduler.config import ConfigurationError, load_configuration
+from stowplan_scheduler.config import ConfigurationError, PluginTraits, load_configuration
 from stowplan_scheduler.effects import AttemptFailed, Bind, DeleteVictim, Effect, RecordEvent
 from stowplan_scheduler.queue import Place
 from support.builders import PodBuilder, node, pod
@@ -202,8 +202,10 @@ def test_a_configuration_that_cannot_be_built_changes_nothing() -> None:
     world = Running(node("n").build())
     world.add(pod("p").build())
     before = world.scheduler.profiles
-    with pytest.raises(ConfigurationError, match="extenders: not decided yet"):
-        world.by(packing(), extenders=[{"urlPrefix": "http://example.com", "filterVerb": "filter"}])
+    profiles = [{"plugins": {"score": {"enabled": [{"name": "Elsewhere"}]}}}]
+    config = load_configuration({**CONFIG, "profiles": profiles}, extra_plugins={"Elsewhere": PluginTraits.of("score")})
+    with pytest.raises(ConfigurationError, match="Elsewhere"):
+        world.scheduler.reconfigure(config, world.now)
     assert world.scheduler.profiles is before
     assert only(world.cycle(), Bind).pod.key == "default/p"
 

@@ -22,6 +22,9 @@ class NodeView:
 
     __slots__ = ("_columns", "infos", "rows", "size", "table")
 
+    is_bare = False
+    """Whether the nodes count as having no pods at all; see `BareView`."""
+
     def __init__(self, table: NodeTable, rows: Rows, infos: Sequence[NodeInfo] | None = None) -> None:
         """`rows` is a slice with both ends set, or an array of row numbers."""
         self.table = table
@@ -119,6 +122,14 @@ class NodeView:
         if resources == BASE_RESOURCES[: len(resources)]:
             return _at(base[: len(resources)], self.rows)
         return _matrix([column(name)[self.rows] for name in resources], self.size)
+
+
+class BareView(NodeView):
+    """Nodes that an extender returned as objects. Upstream scores those as if they had no pods."""
+
+    __slots__ = ()
+
+    is_bare = True
 
 
 _CPU_AND_MEMORY = BASE_RESOURCES[:2]

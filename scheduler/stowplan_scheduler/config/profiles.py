@@ -8,7 +8,7 @@ implements.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from types import MappingProxyType
 
 from .args_validation import args_errors, wrong_type_text
@@ -79,7 +79,8 @@ class EffectiveProfile:
 
     `points` maps each of POINTS to the plugins in the order in which they run. `args` maps the name of every needed
     plugin that has args to them: a model of plugin_args.py, or RawArgs for plugins of others.
-    `percentage_of_nodes_to_score` is the profile's own; None means that the global one counts.
+    `percentage_of_nodes_to_score` is the profile's own; None means that the global one counts. `extenders` are the
+    configuration's, which all its profiles share.
     """
 
     scheduler_name: str
@@ -87,6 +88,7 @@ class EffectiveProfile:
     score_weights: Mapping[str, int]
     args: Mapping[str, object]
     percentage_of_nodes_to_score: int | None
+    extenders: tuple[Extender, ...] = ()
 
 
 def effective_profiles(
@@ -102,7 +104,7 @@ def effective_profiles(
     built: list[EffectiveProfile] = []
     for profile in config.profiles:
         try:
-            built.append(_build(profile, registry, ignored))
+            built.append(replace(_build(profile, registry, ignored), extenders=config.extenders))
         except PluginSetError as error:
             where = f"initializing profiles: creating profile for scheduler name {profile.scheduler_name}: "
             raise _build_error(f"{where}{error}") from None

@@ -152,6 +152,10 @@ class Diagnosis(msgspec.Struct):
             return fit_message(self.node_count, self.pre_filter_message, self.post_filter_message)
         if len(self.failed) == self.node_count:
             return self.failed.message(self.post_filter_message)
+        return self.counted_message()
+
+    def counted_message(self) -> str:
+        """The message made from `reason_counts`."""
         return fit_message(self.node_count, reason_text(self.reason_counts()), self.post_filter_message)
 
     def reason_counts(self) -> Mapping[str, int]:

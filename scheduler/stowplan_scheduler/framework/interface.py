@@ -36,6 +36,7 @@ if TYPE_CHECKING:
     from stowplan_scheduler.cache.node_view import NodeView
     from stowplan_scheduler.effects import PreBind
     from stowplan_scheduler.objects import Node
+    from stowplan_scheduler.preemption.choice import Candidate
 
     from .cluster import Cluster
     from .cycle_state import CycleState
@@ -201,12 +202,13 @@ class PostFilterResult(msgspec.Struct, frozen=True):
     """status Success (room was made), Unschedulable (go on with the next plugin), anything else ends the loop.
 
     `nominated_node`: None keeps the nomination the pod has, "" takes it away, a name replaces it. `victims` are to be
-    deleted, the most important first.
+    deleted, the most important first. `candidates`: all that the node was chosen from; extenders may trim them.
     """
 
     status: Status
     nominated_node: str | None = None
     victims: tuple[PodInfo, ...] = ()
+    candidates: Sequence[Candidate] = ()
 
 
 class PostFilterPlugin(Plugin):

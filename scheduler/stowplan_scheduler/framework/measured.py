@@ -101,7 +101,12 @@ class MeasuredProfile(Profile):
         counts.searched(search, found, candidates, verdicts)
         search.on_hypotheses = counts.hypothetical
 
-    def _totals(self, search: Search, view: NodeView) -> Scores:
+    def resume(self) -> None:
+        """The wait for an extender counts for no extension point."""
+        self._mark = self._hooks.clock()
+
+    def totals(self, search: Search, view: NodeView) -> Scores:
+        """As `Profile.totals`."""
         plan, pod, cluster = search.plan, search.pod, search.cluster
         if not plan.has_scores:
             return total_scores(plan, pod, cluster, view)

@@ -1,7 +1,8 @@
 """The runtime of one profile: its plugins at their extension points, and one scheduling decision with them.
 
 Follows pkg/scheduler/framework/runtime/framework.go and schedulePod in pkg/scheduler/schedule_one.go of Kubernetes
-v1.37.2. Extenders and opportunistic batching (inert with the default profile) are not part of it.
+v1.37.2. Opportunistic batching (inert with the default profile) is left out. A pod that extenders are interested in
+takes the same steps in extender/cycle.py.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ import msgspec
 import numpy as np
 
 from stowplan_scheduler.cache.node_view import NodeView
+from stowplan_scheduler.extender import in_calling_order
 
 from .cycle_state import CycleState
 from .diagnosis import NO_NODES, Diagnosis, FitError, SchedulingError, Verdicts, distinct, verdict_status
@@ -24,6 +26,7 @@ from .interface import (
     Plugin,
     PostBindPlugin,
     PostFilterPlugin,
+    PostFilterResult,
     PreBindPlugin,
     PreEnqueuePlugin,
     QueueSortPlugin,
@@ -124,6 +127,8 @@ class Profile:
         self.pre_bind = self._at("preBind", PreBindPlugin)
         self.bind = self._at("bind", BindPlugin)
         self.post_bind = self._at("postBind", PostBindPlugin)
+        self.extenders = () if made_of is None else in_calling_order(made_of.extenders)
+        self._compares_nodes = bool(self.scores) or any(e.filter_verb or e.prioritize_verb for e in self.extenders)
         self._planner = Planner(self.pre_filters, self.filters, self.scores, self.memo)
         self._reasons = [plugin.reasons for plugin in self.filters]
         self._heap_order = HeapOrder()
@@ -228,21 +233,39 @@ class Profile:
         state = CycleState()
         search, outcome = self.search(pod, state, cluster, nominations)
         if not outcome.status.is_success:
-            return FitFailure(self._rejected(outcome, table.size), search, state), start
+            return FitFailure(self.rejected(outcome, table.size), search, state), start
         diagnosis = Diagnosis(node_count=table.size, unschedulable_plugins=outcome.plugins)
         nominated = pod.pod.status.nominated_node_name
-        if nominated and self._nominated_fits(search, nominated, diagnosis):
+        if nominated and self.nominated_fits(search, nominated, diagnosis):
             row = table.row_of[nominated]
             return Decision(nominated, row, 1, 1, 1, state), start
+        found, failed = self.search_nodes(search, outcome.node_names, diagnosis, start)
+        start = (start + found.count + failed) % table.size
+        if found.count == 0:
+            return FitFailure(diagnosis, search, state), start
+        try:
+            return self._select(search, found, failed, state, tie_break, rng), start
+        except SchedulingError as failure:
+            failure.next_start = start
+            raise
+
+    def search_nodes(
+        self, search: Search, names: frozenset[str] | None, diagnosis: Diagnosis, start: int, *, diagnose: bool = False
+    ) -> tuple[Found, int]:
+        """The feasible nodes among `names` (None: all), and how many nodes failed. Raises RuleBroke.
+
+        `diagnose`: record why nodes failed even if others fit.
+        """
+        table = search.cluster.table
         candidates = None
-        if outcome.node_names is not None:
-            rows = [table.row_of[name] for name in outcome.node_names if name in table.row_of]
+        if names is not None:
+            rows = [table.row_of[name] for name in names if name in table.row_of]
             candidates = np.array(sorted(rows), np.intp)
             # Upstream prints the set of rejectors as it is by now: those of a failed nominated node are in it.
             listed = " ".join(sorted(diagnosis.unschedulable_plugins))
             diagnosis.absent = unresolvable(f"node(s) didn't satisfy plugin(s) [{listed}]")
         found = self._find(search, candidates, start)
-        if found.count == 0 or len(diagnosis.rows) or (found.failed_count and self._may_break()):
+        if diagnose or found.count == 0 or len(diagnosis.rows) or (found.failed_count and self._may_break()):
             try:
                 self._diagnose(diagnosis, search, found, candidates)
             except RuleBroke as failure:
@@ -253,23 +276,19 @@ class Profile:
             # Nobody asks why nodes failed if others fit.
             failed = found.failed_count
         self._searched(search, found, diagnosis, table.size if candidates is None else len(candidates))
-        start = (start + found.count + failed) % table.size
-        if found.count == 0:
-            return FitFailure(diagnosis, search, state), start
-        try:
-            return self._select(search, found, failed, state, tie_break, rng), start
-        except SchedulingError as failure:
-            failure.next_start = start
-            raise
+        return found, failed
+
+    def resume(self) -> None:
+        """A cycle with extenders begins, or goes on after a call. For measuring."""
 
     def _find(self, search: Search, candidates: RowArray | None, start: int) -> Found:
         count = search.cluster.table.size if candidates is None else len(candidates)
         if candidates is None and search.is_hopeless():
             return none_of(count, start)
-        want = nodes_to_find(count, self.percentage) if self.scores else 1
+        want = nodes_to_find(count, self.percentage) if self._compares_nodes else 1
         return search.find(candidates, start, want)
 
-    def _nominated_fits(self, search: Search, name: str, diagnosis: Diagnosis) -> bool:
+    def nominated_fits(self, search: Search, name: str, diagnosis: Diagnosis) -> bool:
         """Try the nominated node alone; if it fails its status stays in the diagnosis."""
         row = search.cluster.table.row_of.get(name)
         if row is None:
@@ -316,7 +335,8 @@ class Profile:
             raise RuleBroke(statuses[int(verdicts[first])], int(failed[first]))
         return Verdicts(failed, verdicts, statuses)
 
-    def _rejected(self, outcome: PreFilterOutcome, node_count: int) -> Diagnosis:
+    def rejected(self, outcome: PreFilterOutcome, node_count: int) -> Diagnosis:
+        """The diagnosis of a pod that PreFilter rejected."""
         status = outcome.status
         plugins = outcome.plugins | ({status.plugin} if status.plugin else frozenset())
         return Diagnosis(
@@ -339,13 +359,13 @@ class Profile:
         index, ties = 0, 1
         if found.count > 1:
             view = NodeView(table, rows)
-            totals = self._totals(search, view)
+            totals = self.totals(search, view)
             index, ties = choose(totals, found.shift, tie_break, self._heap_order, rng)
         row = rows.start + index if isinstance(rows, slice) else int(rows[index])
         name = table.infos[row].name
         return Decision(name, row, found.count + failed, found.count, ties, state)
 
-    def _totals(self, search: Search, view: NodeView) -> Scores:
+    def totals(self, search: Search, view: NodeView) -> Scores:
         """What the feasible nodes are worth; see `total_scores`."""
         return total_scores(search.plan, search.pod, search.cluster, view)
 
@@ -360,6 +380,8 @@ class FitFailure(msgspec.Struct, frozen=True):
     diagnosis: Diagnosis
     search: Search
     state: CycleState
+    post_filtered: Sequence[PostFilterResult] = ()
+    """What the PostFilter plugins said, if they have run already because an extender takes part in preemption."""
 
     def error(self) -> FitError:
         """The error users see."""

@@ -1,11 +1,13 @@
 """DefaultPreemption: makes room for a pod that fits nowhere by deleting pods of lower priority.
 
 Follows pkg/scheduler/framework/plugins/defaultpreemption/default_preemption.go and evaluate of
-pkg/scheduler/framework/preemption/preemption.go of Kubernetes v1.37.2, without extenders and pod groups.
+pkg/scheduler/framework/preemption/preemption.go of Kubernetes v1.37.2, without pod groups. Extenders have their say in
+extender/preemption.py.
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import lru_cache
 from typing import Final
 
@@ -21,7 +23,7 @@ from stowplan_scheduler.objects import Pod
 
 from .budgets import Budgets
 from .candidates import CandidateSearch, Outcome, candidates_wanted, hopeless_text, potential_nodes, starting_at
-from .choice import choose_candidate
+from .choice import Candidate, choose_candidate
 from .executor import PreemptionExecutor
 from .lowest_priority import LowestPriorities
 
@@ -65,10 +67,10 @@ class DefaultPreemption(PostFilterPlugin, PreEnqueuePlugin):
         """A node and its victims, or why there are none."""
         newest = self._newest(pod)
         if newest is None:
-            return PostFilterResult(_said(Code.ERROR, f'pod "{pod.pod.metadata.name}" not found'))
+            return PostFilterResult(preemption_status(Code.ERROR, f'pod "{pod.pod.metadata.name}" not found'))
         refusal = why_not_eligible(newest, search, diagnosis)
         if refusal:
-            return PostFilterResult(_said(Code.UNSCHEDULABLE, refusal))
+            return PostFilterResult(preemption_status(Code.UNSCHEDULABLE, refusal))
         cluster, rows = search.cluster, potential_nodes(diagnosis)
         tried = len(rows)
         if not self._lowest.any_below(cluster, rows, pod.priority):
@@ -79,14 +81,11 @@ class DefaultPreemption(PostFilterPlugin, PreEnqueuePlugin):
         offset = int(rng.integers(0, tried)) if tried else 0
         outcome = self._find_candidates(search, starting_at(rows, offset))
         if outcome.candidates:
-            best = choose_candidate(outcome.candidates)
-            found = f"found a potential placement for pod on node {best.node_name}"
-            text = f"{found}, preempting {len(best.victims)} victims"
-            return PostFilterResult(_said(Code.SUCCESS, text), best.node_name, best.victims)
+            return best_of(outcome.candidates)
         if outcome.errors:
-            return PostFilterResult(_said(Code.ERROR, outcome.error_text()))
+            return PostFilterResult(preemption_status(Code.ERROR, outcome.error_text()))
         text = outcome.diagnosis(cluster.table.size).message()
-        return PostFilterResult(_said(Code.UNSCHEDULABLE, text), _CLEARED)
+        return PostFilterResult(preemption_status(Code.UNSCHEDULABLE, text), _CLEARED)
 
     def _newest(self, pod: PodInfo) -> Pod | None:
         """The pod may have changed while it was being tried."""
@@ -96,6 +95,13 @@ class DefaultPreemption(PostFilterPlugin, PreEnqueuePlugin):
         wanted = candidates_wanted(len(rows), self._percentage, self._absolute)
         budgets = Budgets(self._stores.pod_disruption_budgets.values())
         return CandidateSearch(search, budgets, self._lowest, wanted).run(rows)
+
+
+def best_of(candidates: Sequence[Candidate]) -> PostFilterResult:
+    """The result that nominates the best of these; there is at least one."""
+    best = choose_candidate(candidates)
+    text = f"found a potential placement for pod on node {best.node_name}, preempting {len(best.victims)} victims"
+    return PostFilterResult(preemption_status(Code.SUCCESS, text), best.node_name, best.victims, candidates)
 
 
 def why_not_eligible(pod: Pod, search: Search, diagnosis: Diagnosis) -> str:
@@ -122,14 +128,15 @@ def terminates_by_preemption(pod: Pod) -> bool:
     return False
 
 
-def _said(code: Code, text: str) -> Status:
+def preemption_status(code: Code, text: str) -> Status:
+    """A status as DefaultPreemption words it."""
     return Status(code, (f"preemption: {text}",), DefaultPreemption.name)
 
 
 @lru_cache(maxsize=1024)
 def _hopeless(nodes: int, tried: int) -> PostFilterResult:
     """Nobody on the `tried` potential nodes is less important."""
-    return PostFilterResult(_said(Code.UNSCHEDULABLE, hopeless_text(nodes, tried)), _CLEARED)
+    return PostFilterResult(preemption_status(Code.UNSCHEDULABLE, hopeless_text(nodes, tried)), _CLEARED)
 
 
 def _never(pod: PodInfo, old: object, new: object) -> Hint:

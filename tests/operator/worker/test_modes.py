@@ -6,7 +6,7 @@ import pytest
 
 from stowplan_operator.worker.requests import BindPod, PatchPod
 from stowplan_operator.worker.settings import MachineSettings, Mode, ProfileSettings
-from stowplan_scheduler.config import ConfigurationError, load_configuration
+from stowplan_scheduler.config import ConfigurationError, PluginTraits, load_configuration
 from support.machines import CONFIG, SECOND, Desk, of, profile, settings, small, the, waiting
 
 BOTH = (profile("stowplan"), profile("dense"))
@@ -92,15 +92,10 @@ def test_a_configuration_that_is_refused_changes_nothing() -> None:
     desk = Desk(small(), waiting())
     before = desk.machine.settings
     bad = settings()
-    extenders = load_configuration(
-        {
-            **CONFIG,
-            "profiles": [{"schedulerName": "stowplan"}],
-            "extenders": [{"urlPrefix": "http://x", "filterVerb": "f"}],
-        }
-    )
-    with pytest.raises(ConfigurationError, match="extenders"):
-        desk.machine.reconfigure(MachineSettings(configuration=extenders, profiles=bad.profiles), desk.now)
+    profiles = [{"schedulerName": "stowplan", "plugins": {"score": {"enabled": [{"name": "Elsewhere"}]}}}]
+    config = load_configuration({**CONFIG, "profiles": profiles}, extra_plugins={"Elsewhere": PluginTraits.of("score")})
+    with pytest.raises(ConfigurationError, match="Elsewhere"):
+        desk.machine.reconfigure(MachineSettings(configuration=config, profiles=bad.profiles), desk.now)
     assert desk.machine.settings is before
     assert len(of(BindPod, desk.tick())) == 1
 

@@ -92,6 +92,8 @@ def raw_scores(state: ScoreState, view: NodeView) -> Scores:
         if constraint.topology_key == HOSTNAME:
             # Counted on the node itself: two nodes may carry the same host name.
             counts = counter.channels[HOSTNAME].per_row[view.rows]
+            if view.is_bare:
+                counts = np.zeros_like(counts)
         else:
             counts = counter.at(constraint.topology_key, view.rows)
         part: Any = counts * preference.weight
