@@ -47,6 +47,10 @@ spec:
       type: string
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       priority: 1
+    - name: AGREE%
+      type: integer
+      jsonPath: .status.shadow.agreementPercent
+      priority: 1
     - name: STRATEGY
       type: string
       jsonPath: .spec.scoringStrategy.type
@@ -1153,7 +1157,7 @@ spec:
                         minItems: 1
                         x-kubernetes-list-type: atomic
                         x-kubernetes-validations:
-                        - rule: self.all(i, p, i == 0 || self[i - 1].utilization < p.utilization)
+                        - rule: self.map(p, p.utilization).isSorted() && self.all(p, self.exists_one(q, q.utilization == p.utilization))
                           message: points must stand by rising utilization, each once
                 x-kubernetes-validations:
                 - rule: (self.type == 'RequestedToCapacityRatio') == has(self.requestedToCapacityRatio)
@@ -1412,12 +1416,18 @@ spec:
                 minimum: 0
                 format: int64
               shadow:
-                description: 'Figures of a shadow by name, such as decided and agreed: pods, or whole percents.'
+                description: 'Figures of a shadow since its worker started. agreementPercent: the share of compared pods for
+                  which it chose the same node (agreed) or an equally good one (tied). Names that end in Percent are percentages;
+                  the others count pods.'
                 type: object
                 additionalProperties:
                   type: integer
                   format: int64
                 maxProperties: 64
+              shadowSummary:
+                description: The figures of a shadow in words.
+                type: string
+                maxLength: 1024
               conditions:
                 description: Ready, Accepted, Programmed, Degraded, Paused.
                 type: array

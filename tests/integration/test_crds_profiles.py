@@ -48,7 +48,12 @@ def pasted(profile: dict[str, Any]) -> dict[str, Any]:
 @pytest.mark.any_cluster
 def test_profiles_of_configurations_can_be_pasted(api: KubeApi, repository: Path) -> None:
     """Word for word, args with their apiVersion and kind included."""
-    names = ("profiles/default", "profiles/most-allocated", "profiles/requested-to-capacity-ratio", "bookshop/profiles")
+    names = (
+        "scheduler-configs/default",
+        "scheduler-configs/most-allocated",
+        "scheduler-configs/requested-to-capacity-ratio",
+        "bookshop/profiles",
+    )
     count = 0
     for configuration in documents(*(repository / "examples" / f"{name}.yaml" for name in names)):
         for profile in configuration["profiles"]:

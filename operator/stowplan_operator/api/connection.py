@@ -19,6 +19,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
+from .proxies import proxy_for
+
 TOKEN_FILE: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount/token")
 NAMESPACE_FILE: Final = TOKEN_FILE.with_name("namespace")
 DEFAULT_NAMESPACE: Final = "default"
@@ -120,6 +122,8 @@ class _Source(ABC):
 
     what: str
     rotates: bool
+    proxy_url: object = None
+    """Of the kubeconfig's cluster."""
 
     def __init__(self) -> None:
         self._configuration = self._load()
@@ -168,6 +172,12 @@ class _Source(ABC):
             raise ConnectionSettingsError(
                 f"{self.what}: insecure-skip-tls-verify is not supported; name the cluster's certificate-authority"
             )
+        try:
+            proxy = proxy_for(server, self.proxy_url, os.environ)
+        except ValueError as error:
+            raise ConnectionSettingsError(f"{self.what}: {error}") from None
+        # The official client has read the environment by rules of its own.
+        configuration.proxy, configuration.no_proxy = proxy, None
         credential = self._credential()
         context = _ssl_context(self.what, configuration.ssl_ca_cert)
         with _told(self.what):
@@ -179,7 +189,7 @@ class _Source(ABC):
             renew=self.renew,
             ssl_context=context,
             tls_server_name=configuration.tls_server_name,
-            proxy=configuration.proxy,
+            proxy=proxy,
             client_configuration=configuration,
         )
 
@@ -232,6 +242,7 @@ class _Kubeconfig(_Source):
         cluster = config["clusters"].get_with_name(active["cluster"])["cluster"]
         if not cluster.safe_get("server"):
             raise ConnectionSettingsError(f"cluster {active['cluster']!r} has no server")
+        self.proxy_url = cluster.safe_get("proxy-url")
         user = active.get("user")
         entry = config["users"].get_with_name(user, safe=True) if user and config.value.get("users") else None
         return active, dict(entry["user"].value) if entry is not None and entry.safe_get("user") else {}

@@ -153,8 +153,6 @@ def operator(
         raise click.BadParameter(str(error), param_hint="--worker-pod") from None
     third_party = third_party_plugins()
     connection = connection_of(kubeconfig, context)
-    if connection.tls_server_name is not None:
-        raise BadInput("tls-server-name of the kubeconfig is not supported by the operator; it is by stowplan worker")
     set_up_logging(log_format, log_level)
     arguments = ["--log-format", log_format, "--log-level", log_level]
     arguments += ["--kubeconfig", str(Path(kubeconfig).absolute())] if kubeconfig is not None else []

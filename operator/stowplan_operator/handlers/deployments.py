@@ -16,6 +16,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import count
 from typing import Any, Final
 
 import aiohttp
@@ -58,6 +59,9 @@ STOP_SECONDS: Final = 30
 _MANAGER: Final = "stowplan"
 _SELECTOR: Final = f"{MANAGED_BY}={_MANAGER},{GROUP_LABEL}"
 _APPLIED: Final = (CONFIG_MAPS, DEPLOYMENTS, DISRUPTION_BUDGETS)
+_REFUSALS: Final = frozenset({400, 403, 422, 500})
+"""Admission and validation. Server-side apply answers an unknown field or a wrong type with 500."""
+_POLLS_PER_RETRY: Final = 5
 _ENDED: Final = frozenset({"Succeeded", "Failed"})
 _BEING_MADE: Final = frozenset({"ContainerCreating", "PodInitializing"})
 """Reasons of a container to wait that are none to worry."""
@@ -101,6 +105,7 @@ class DeployedWorkers:
         self._applied: dict[str, tuple[GroupPlan, float]] = {}
         self._reports: dict[str, WorkerReport] = {}
         self._quiet_since: dict[str, float] = {}
+        self._refused: dict[str, str] = {}
         self._was_pruned = False
         self._polling: asyncio.Task[None] | None = None
 
@@ -112,15 +117,15 @@ class DeployedWorkers:
         """Write what differs from what was written last, and delete the objects of groups that are gone."""
         gone = not plans.keys() >= self._plans.keys()
         self._plans = dict(plans)
+        self._refused = {name: why for name, why in self._refused.items() if name in plans}
         if plans and not self._settings.image:
             self._take({f"{name}/": _without_image(name) for name in plans})
             return
         now = self._clock()
         for name, plan in plans.items():
             known = self._applied.get(name)
-            if known is None or known[0] != plan or now - known[1] > APPLY_AGAIN_SECONDS:
-                await self._write(plan)
-                self._applied[name] = plan, now
+            if known is None or known[0] != plan or name in self._refused or now - known[1] > APPLY_AGAIN_SECONDS:
+                await self._try_write(plan, now)
         if gone or not self._was_pruned:
             await self._prune()
         if (plans or self._reports) and self._polling is None:
@@ -155,6 +160,18 @@ class DeployedWorkers:
         inherited = inherited_from(own[0]) if own else {}
         self._settings = replace(settings, pod={**inherited, **settings.pod}, operator_pod="")
 
+    async def _try_write(self, plan: GroupPlan, now: float) -> None:
+        """A refusal goes into the group's report, so that status names it and other groups are not held up."""
+        try:
+            await self._write(plan)
+        except ApiError as error:
+            if error.status not in _REFUSALS:
+                raise
+            self._refused[plan.name] = f"its Deployment cannot be applied: {error}"
+        else:
+            self._refused.pop(plan.name, None)
+            self._applied[plan.name] = plan, now
+
     async def _write(self, plan: GroupPlan) -> None:
         if self._settings.operator_pod:
             await self._inherit()
@@ -178,8 +195,7 @@ class DeployedWorkers:
         for resource in reversed(_APPLIED):
             found, _ = await list_all(self._client, resource, self._settings.namespace, labels=_SELECTOR)
             for each in found:
-                meta = mapping(each.get("metadata"))
-                group = text(mapping(meta.get("labels")).get(GROUP_LABEL))
+                meta, group = mapping(each.get("metadata")), _group_of(each)
                 if group not in self._plans:
                     await self._delete(resource, text(meta.get("name")))
                     self._applied.pop(group, None)
@@ -197,8 +213,10 @@ class DeployedWorkers:
     # ---- reports -----------------------------------------------------------------------------
 
     async def _poll(self) -> None:
-        while True:
+        for number in count(1):
             await self._look()
+            if self._refused and number % _POLLS_PER_RETRY == 0:
+                self._changed()
             await asyncio.sleep(POLL_SECONDS)
 
     async def _look(self) -> None:
@@ -216,8 +234,8 @@ class DeployedWorkers:
         found = {f"{report.group}/{report.name}": report for report in reports}
         counts = Counter(report.group for report in reports)
         short = [name for name, plan in self._plans.items() if counts[name] < plan.replicas]
-        refusals = await self._refusals() if short else {}
-        for name in short:
+        refusals = {**(await self._refusals() if short else {}), **self._refused}
+        for name in self._plans:
             if not counts[name] or refusals.get(name):
                 found[f"{name}/"] = self._without_pod(name, refusals.get(name, ""))
         self._quiet_since = {key: since for key, since in self._quiet_since.items() if key in found}
@@ -225,7 +243,7 @@ class DeployedWorkers:
 
     async def _report(self, pod: Mapping[str, Any]) -> WorkerReport:
         meta, status = mapping(pod.get("metadata")), mapping(pod.get("status"))
-        group, name = text(mapping(meta.get("labels")).get(GROUP_LABEL)), text(meta.get("name"))
+        group, name = _group_of(pod), text(meta.get("name"))
         key = f"{group}/{name}"
         before = self._reports.get(key, WorkerReport(group=group, name=name, health=Health.STARTING, detail="is new"))
         address = text(status.get("podIP"))
@@ -258,16 +276,15 @@ class DeployedWorkers:
         """Why pods cannot be created (a quota, Pod Security, a webhook), by group."""
         found, _ = await list_all(self._client, DEPLOYMENTS, self._settings.namespace, labels=_SELECTOR)
         return {
-            text(mapping(mapping(each.get("metadata")).get("labels")).get(GROUP_LABEL)): text(condition.get("message"))
+            _group_of(each): f"a pod cannot be created: {text(condition.get('message'))}"
             for each in found
             for condition in entries(mapping(each.get("status")).get("conditions"))
             if condition.get("type") == "ReplicaFailure" and condition.get("status") == "True"
         }
 
     def _without_pod(self, group: str, refusal: str) -> WorkerReport:
-        detail = f"a pod cannot be created: {refusal}" if refusal else "it has no pod yet"
         health = Health.STARTING if self._has_time(f"{group}/", POD_SECONDS) else Health.SILENT
-        return WorkerReport(group=group, name=worker_name(group), health=health, detail=detail)
+        return WorkerReport(group=group, name=worker_name(group), health=health, detail=refusal or "it has no pod yet")
 
     def _has_time(self, key: str, seconds: float) -> bool:
         """Whether it was seen for the first time, or heard last, less than so long ago."""
@@ -278,6 +295,10 @@ class DeployedWorkers:
         if reports != self._reports:
             self._reports = reports
             self._changed()
+
+
+def _group_of(manifest: Mapping[str, Any]) -> str:
+    return text(mapping(mapping(manifest.get("metadata")).get("labels")).get(GROUP_LABEL))
 
 
 def _quiet(report: WorkerReport, health: Health, detail: str) -> WorkerReport:

@@ -16,9 +16,10 @@ from stowplan_scheduler.timestamps import NANOSECONDS, TimestampError, parse_tim
 from .choosing import Running
 from .names import STATUS_MANAGER
 from .observed import Health, Observed, WorkerReport, entries, text
+from .shadow_status import shadow_figures, shadow_summary
 
 PERIOD_SECONDS: Final = 30
-NAMES: Final = ("pending", "utilizationPercent", "shadow")
+NAMES: Final = ("pending", "utilizationPercent", "shadow", "shadowSummary")
 """The figures among the fields of status."""
 
 
@@ -44,7 +45,8 @@ def fresh_figures(running: Running, leader: WorkerReport) -> dict[str, Any]:
         found["utilizationPercent"] = max(leader.utilization.values())
     shadow = leader.shadow.get(running.compiled.scheduler_name)
     if shadow is not None and running.compiled.mode == Mode.SHADOW:
-        found["shadow"] = dict(sorted(shadow.items()))
+        found["shadow"] = shadow_figures(shadow)
+        found["shadowSummary"] = shadow_summary(found["shadow"])
     return found
 
 

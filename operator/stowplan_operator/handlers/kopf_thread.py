@@ -110,15 +110,18 @@ class KopfThread(threading.Thread):
         """Notice a watcher that has failed, even if kopf does not come to its end then.
 
         It cancels the other watchers and waits for them, and one whose connection breaks at that moment takes no notice
-        (1.45.2). The thread is of no use from then on, and says so.
+        (1.45.2). The thread is of no use from then on and says so, and they are cancelled until they do end.
         """
         watchers: set[asyncio.Task[Any]] = set()
-        while not self._stop_flag.is_set():
+        while self.failed is not None or not self._stop_flag.is_set():
             await asyncio.sleep(_LOOK_SECONDS)
             found = {task for task in asyncio.all_tasks() if task.get_name().startswith(_WATCHER)}
             for task in found - watchers:
                 task.add_done_callback(self._watcher_ended)
             watchers |= found
+            if self.failed is not None:
+                for task in found:
+                    task.cancel()
 
     def _watcher_ended(self, task: asyncio.Task[Any]) -> None:
         if self.failed is not None or task.cancelled() or (error := task.exception()) is None:
@@ -177,12 +180,20 @@ async def _session(connection: Connection) -> kopf.AiohttpSession:
     """A session of our own, so that kopf is let in as all else is. kopf closes it, and asks anew when it expires."""
     credential = await asyncio.to_thread(connection.renew, False)
     credential.load_into(connection.ssl_context)
+
+    async def with_server_name(
+        request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType
+    ) -> aiohttp.ClientResponse:
+        request.server_hostname = connection.tls_server_name
+        return await send(request)
+
     session = aiohttp.ClientSession(
         connector=aiohttp.TCPConnector(limit=0, ssl=connection.ssl_context),
         headers={"User-Agent": f"{USER_AGENT} operator/kopf"}
         | ({"Authorization": credential.header} if credential.header else {}),
         cookie_jar=aiohttp.DummyCookieJar(),
         proxy=connection.proxy,
+        middlewares=(with_server_name,),
     )
     renewal = timedelta(seconds=RENEW_SECONDS)
     return kopf.AiohttpSession(

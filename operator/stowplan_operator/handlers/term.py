@@ -14,6 +14,7 @@ import random
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
 from stowplan_operator.api.backoff import Backoff
@@ -53,7 +54,7 @@ STUCK_SECONDS: Final = 120.0
 
 
 class KopfEndedError(Exception):
-    """kopf ended without being asked to."""
+    """kopf cannot go on, because a CRD was deleted."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -96,7 +97,13 @@ class Term:
         self._models = ModelChecking(self._wake.set)
         self._urls = UrlChecking(settings.urls, self._wake.set)
         loop = asyncio.get_running_loop()
-        self._kopf = KopfThread(client.connection, self._queue.offer, lambda: _call_soon(loop, self._wake.set))
+        self._new_kopf = partial(
+            KopfThread, client.connection, self._queue.offer, lambda: _call_soon(loop, self._wake.set)
+        )
+        self._kopf = self._new_kopf()
+        self._kopf_at = 0.0
+        """When kopf is to be started; never while it runs."""
+        self._kopf_backoff = Backoff(random.Random(), first=0.5, most=15.0, quiet=60.0)
         self._backoff = Backoff(random.Random(), first=0.5, most=15.0, quiet=60.0)
         self._is_loaded = False
         self._list_at = 0.0
@@ -154,8 +161,8 @@ class Term:
         self._round_began = time.monotonic()
         self._again_at = math.inf
         try:
+            await self._check_kopf()
             await self._take_in()
-            self._check_kopf()
             desired = self._desired()
             await self._carry_out(desired)
         except KopfEndedError:
@@ -174,7 +181,7 @@ class Term:
         finally:
             self._round_began = None
         self._backoff.reset()
-        due = min(self._list_at, self._again_at)
+        due = min(self._list_at, self._kopf_at, self._again_at)
         if desired.next_at is not None:
             due = min(due, time.monotonic() + (desired.next_at - time.time_ns()) / 1e9)
         return max(due - time.monotonic(), 0.0)
@@ -184,13 +191,16 @@ class Term:
         if not self._is_loaded:
             await self._memory.load()
             await self._runtime.begin()
-        if time.monotonic() >= self._list_at:
+        starts_kopf = time.monotonic() >= self._kopf_at
+        # kopf does not tell what was deleted while it was not running.
+        if starts_kopf or time.monotonic() >= self._list_at:
             for kind in KINDS:
                 values, version = await list_all(self._client, OURS[kind])
                 self._objects.replaced(kind, values, version)
             self._list_at = time.monotonic() + self._settings.list_seconds
-        if not self._is_loaded:
-            self._is_loaded = True
+        self._is_loaded = True
+        if starts_kopf:
+            self._kopf_at = math.inf
             self._kopf.start()
         for each in self._queue.take():
             meta = each.value["metadata"]
@@ -268,12 +278,18 @@ class Term:
 
     # ---- kopf --------------------------------------------------------------------------------
 
-    def _check_kopf(self) -> None:
-        if self._kopf.has_ended and not self._kopf.was_stopped:
-            failed = self._kopf.failed
-            if isinstance(failed, KindGoneError):
-                raise KopfEndedError(str(failed))
-            raise KopfEndedError(f"the watch of stowplan.io ended: {failed or 'without saying why'}")
+    async def _check_kopf(self) -> None:
+        """kopf ends at any error in a watch. Workers do not depend on it, so it is started again after a back-off."""
+        if not self._kopf.has_ended:
+            return
+        failed = self._kopf.failed
+        if isinstance(failed, KindGoneError):
+            raise KopfEndedError(str(failed))
+        await self._end_kopf()
+        delay = self._kopf_backoff.next(time.monotonic())
+        self._kopf, self._kopf_at = self._new_kopf(), time.monotonic() + delay
+        self._metrics.errors.labels("WatchEnded").inc()
+        log.warning("the watch of stowplan.io ended", extra={"error": failed, "again_in": round(delay, 1)})
 
     async def _end_kopf(self) -> None:
         # One that failed may hang, which was to be expected (`KopfThread.failed`).

@@ -85,6 +85,7 @@ class Client:
         session = self._session = requests.Session()
         session.verify, session.cert, session.auth = endpoint.ca or True, endpoint.certificate, endpoint.authenticate
         session.hooks["response"].append(self._check)
+        session.trust_env = endpoint.proxy is None
         proxies = {"https": endpoint.proxy} if endpoint.proxy else {}
         self._api = PrometheusConnect(endpoint.url, headers=dict(endpoint.headers), session=session, proxy=proxies)
         session.mount(endpoint.url, _Adapter(endpoint.tls_server_name))

@@ -83,7 +83,7 @@ def proxy_endpoint(connection: Connection, service: str, headers: Mapping[str, s
         if credential.certificate
         else None,
         tls_server_name=connection.tls_server_name,
-        proxy=connection.proxy,
+        proxy=connection.proxy or "",
     )
 
 

@@ -58,6 +58,7 @@ class Endpoint:
     certificate: tuple[str, str] | None = None
     tls_server_name: str | None = None
     proxy: str | None = None
+    """None: as the environment says. "": a direct connection."""
 
 
 def direct_endpoint(url: str, credentials: Credentials) -> Endpoint:

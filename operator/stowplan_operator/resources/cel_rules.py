@@ -5,6 +5,8 @@
 
 The server estimates the cost of a rule by the longest lists and texts that the schema allows, so a rule may only go
 over lists with maxItems and texts with maxLength.
+
+Kubernetes 1.32 must accept every rule, so macros with two variables, such as all(i, v, ...), cannot be used.
 """
 
 from __future__ import annotations
@@ -109,7 +111,7 @@ _PROFILE: Final = (
     ),
     Rule(
         at="spec.scoringStrategy.requestedToCapacityRatio.shape",
-        rule="self.all(i, p, i == 0 || self[i - 1].utilization < p.utilization)",
+        rule="self.map(p, p.utilization).isSorted() && self.all(p, self.exists_one(q, q.utilization == p.utilization))",
         message="points must stand by rising utilization, each once",
     ),
     *_plugin_rules(),

@@ -87,6 +87,7 @@ KINDS: Final = (
             Column("UTIL%", ".status.utilizationPercent", "integer"),
             _AGE,
             Column("REASON", _condition("Ready", "reason"), wide=True),
+            Column("AGREE%", ".status.shadow.agreementPercent", "integer", wide=True),
             Column("STRATEGY", ".spec.scoringStrategy.type", wide=True),
             Column("GROUP", ".spec.workers.group", wide=True),
             Column("WORKERS", ".spec.workers.replicas", "integer", wide=True),

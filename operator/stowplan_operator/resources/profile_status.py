@@ -54,6 +54,11 @@ class SchedulerProfileStatus(Part):
         ge=0,
     )
     shadow: dict[str, int] = option(
-        {}, "Figures of a shadow by name, such as decided and agreed: pods, or whole percents.", max_length=64
+        {},
+        "Figures of a shadow since its worker started. agreementPercent: the share of compared pods for which it chose "
+        "the same node (agreed) or an equally good one (tied). Names that end in Percent are percentages; the others "
+        "count pods.",
+        max_length=64,
     )
+    shadow_summary: str = option("", "The figures of a shadow in words.", max_length=1024)
     conditions: Conditions = parts("Ready, Accepted, Programmed, Degraded, Paused.", max_length=16)

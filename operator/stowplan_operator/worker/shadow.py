@@ -68,7 +68,7 @@ class ShadowReport(msgspec.Struct, rename="camel"):
     would_fit: int = 0
     """Pods that the other scheduler called unschedulable and the shadow would have placed at that moment."""
     failed: int = 0
-    """No decision: a plugin failed, or the pod uses what is not decided yet."""
+    """No decision: a plugin failed."""
     missed: int = 0
     """Pods that were bound when they were first seen."""
     fullness: int = 0
@@ -79,6 +79,8 @@ class ShadowReport(msgspec.Struct, rename="camel"):
     together: int = 0
     """Pods of the same controller on the chosen nodes."""
     real_together: int = 0
+    unsupported: int = 0
+    """No decision: the pod has resource claims that this worker cannot evaluate."""
 
     @property
     def different(self) -> int:
@@ -117,6 +119,8 @@ class Shadow:
             report.failed += 1
         elif isinstance(result, Decision):
             self._compare(info, result, node_name, start)
+        elif _is_refusal(result):
+            report.unsupported += 1
         else:
             report.would_not_fit += 1
 
@@ -136,7 +140,7 @@ class Shadow:
             )
         except Exception:  # noqa: BLE001 - whatever a plugin of a shadow does, the pods of others must be placed
             return None, None
-        return info, None if isinstance(result, FitFailure) and _is_refusal(result) else result
+        return info, result
 
     def _compare(self, info: PodInfo, decision: Decision, node_name: str, start: int) -> None:
         report, table = self.report, self._scheduler.cluster.table

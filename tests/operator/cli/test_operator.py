@@ -82,16 +82,16 @@ def test_a_context_that_is_not_there_is_named_with_those_that_are(kubeconfig: st
     assert "there is no context 'y'; known are: x" in refused("--kubeconfig", kubeconfig, "--context", "y")
 
 
-def test_a_kubeconfig_that_kopf_cannot_follow_is_refused_at_once(kubeconfig: str) -> None:
+def test_a_socks_proxy_is_refused_by_name(kubeconfig: str) -> None:
+    path = Path(kubeconfig)
+    path.write_text(path.read_text().replace("tls-server-name: other", "proxy-url: 'socks5://127.0.0.1:1'"))
     line = refused("--kubeconfig", kubeconfig)
-    assert line.startswith("tls-server-name of the kubeconfig is not supported by the operator")
+    assert "proxy-url: SOCKS proxies are not supported" in line
     assert "secret-token" not in line
 
 
 @pytest.mark.slow
 def test_a_folder_belongs_to_one_operator_at_a_time(tmp_path: Path, kubeconfig: str) -> None:
-    path = Path(kubeconfig)
-    path.write_text(path.read_text(encoding="utf-8").replace(", tls-server-name: other", ""), encoding="utf-8")
     work = str(tmp_path / "work")
     program = [sys.executable, "-m", "stowplan_operator", "operator", "--kubeconfig", kubeconfig, "--work-dir", work]
     with subprocess.Popen([*program, "--bind", "127.0.0.1:0"], stderr=subprocess.DEVNULL) as first:

@@ -322,7 +322,7 @@ def test_the_published_lists_run_through(shared_data: Callable[[str], Path], rep
 
 def test_the_demo_shows_what_its_readme_promises(repository: Path) -> None:
     """93 nodes with the default profile, about 56 with packing, and room for all five training pods."""
-    profiles = repository / "examples" / "profiles"
+    profiles = repository / "examples" / "scheduler-configs"
     report = json_of(
         repository,
         "{}/examples/demo",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -179,3 +180,9 @@ def test_the_tables_of_the_documentation_are_made_from_the_models(repository: Pa
     text = (repository / "docs/scheduler-profile.md").read_text(encoding="utf-8")
     assert text.endswith(profile_reference())
     assert "`spec.plugins.POINT.enabled[].weight`" in profile_reference()
+
+
+def test_no_rule_uses_a_macro_with_two_variables() -> None:
+    """Kubernetes 1.32 refuses the whole CRD for one; `make test-old-kubernetes` asks the real server."""
+    two = re.compile(r"\.(all|exists|existsOne|exists_one)\(\s*\w+\s*,\s*\w+\s*,|\.transform(List|Map|MapEntry)\(")
+    assert [rule.rule for rules in RULES.values() for rule in rules if two.search(rule.rule)] == []

@@ -125,12 +125,12 @@ def test_a_pod_that_the_real_scheduler_refuses_and_it_would_place_is_counted_onc
     assert figures(desk) == {"wouldFit": 1}
 
 
-def test_what_it_cannot_decide_is_counted_as_failed_and_not_as_pending() -> None:
+def test_what_it_cannot_decide_is_counted_by_cause_and_not_as_pending() -> None:
     desk = Desk(small(), given=packing())
     claims = (PodResourceClaim(name="gpu"),)
     bound_by_it(desk, replace(other("p1"), spec=replace(other("p1").spec, resource_claims=claims)), "n1")
     bound_by_it(desk, other("p2"), "not-known")
-    assert figures(desk) == {"decided": 2, "failed": 2}
+    assert figures(desk) == {"decided": 2, "failed": 1, "unsupported": 1}
 
 
 class BreaksLater(ScorePlugin):
