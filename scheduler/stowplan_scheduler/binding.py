@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from .scheduler import Scheduler
 
 T = TypeVar("T")
+Wakes = Callable[[QueuedPodInfo], bool]
 
 MAX_PERMIT_WAIT = 15 * 60 * 1_000_000_000
 MOST_ATTEMPTS = 15
@@ -158,14 +159,14 @@ class Bindings(FailureHandler):
             self._waited(binding, Code.SUCCESS, now)
             self._pre_bind(binding, now)
 
-    def reject_waiting(self, uid: str, plugin: str, reason: str, now: int) -> bool:
-        """Reject a pod that waits on Permit; False if none does."""
+    def reject_waiting(self, uid: str, plugin: str, reason: str, now: int, wakes: Wakes | None = None) -> bool:
+        """Reject a pod that waits on Permit; False if none does. `wakes`: which pods its freed node may wake."""
         binding = self.waiting.get(uid)
         if binding is None or not binding.waits:
             return False
         status = Status(Code.UNSCHEDULABLE, (reason,), plugin)
         self._waited(binding, status.code, now)
-        self._binding_failed(binding, refusal(status, "Permit"), now)
+        self._binding_failed(binding, refusal(status, "Permit"), now, wakes)
         return True
 
     def _waited(self, binding: Binding, code: Code, now: int) -> None:
@@ -332,7 +333,7 @@ class Bindings(FailureHandler):
         for plugin in binding.profile.post_bind:
             self._call(plugin.post_bind, binding)
 
-    def _binding_failed(self, binding: Binding, failure: Failure, now: int) -> None:
+    def _binding_failed(self, binding: Binding, failure: Failure, now: int, wakes: Wakes | None = None) -> None:
         """Give back and requeue; others may use the room (upstream handleBindingCycleError)."""
         queue, assumed = self._s.queue, binding.assumed
         self._give_back(binding)
@@ -342,7 +343,7 @@ class Bindings(FailureHandler):
         if failure.rejected:
             # Only now, and without the pod itself: its own leaving must not wake it.
             queue.move_all_to_active_or_backoff(
-                ASSIGNED_POD_DELETE, assumed.pod, None, now, lambda waiting: waiting.uid != assumed.uid
+                ASSIGNED_POD_DELETE, assumed.pod, None, now, wakes or (lambda waiting: waiting.uid != assumed.uid)
             )
 
 

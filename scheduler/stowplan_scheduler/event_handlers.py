@@ -20,6 +20,7 @@ from stowplan_scheduler.framework.cluster_event import (
     Resource,
 )
 from stowplan_scheduler.framework.pod_info import PodInfo
+from stowplan_scheduler.gangs import LABEL
 from stowplan_scheduler.kinds import KINDS, kind_of
 from stowplan_scheduler.objects import Node, Pod
 from stowplan_scheduler.queue import QueuedPodInfo, node_update_events, pod_update_events
@@ -55,6 +56,8 @@ class EventHandlers:
             self._pod_gone(old.pod, now)
             old = None
         pods.put(new)
+        if LABEL in pod.metadata.labels or (old is not None and LABEL in old.pod.metadata.labels):
+            self._s.gangs.pod_changed(old, new, now)
         if old is None:
             if pod.spec.node_name:
                 self._assigned_added(new, now)
@@ -83,6 +86,8 @@ class EventHandlers:
             return
         self._pods.remove(old)
         last = old.pod
+        if LABEL in last.metadata.labels:
+            self._s.gangs.pod_changed(old, None, now)
         if last.spec.node_name:
             self._cache.remove_pod(old)
             self._queue.move_all_to_active_or_backoff(ASSIGNED_POD_DELETE, last, None, now)

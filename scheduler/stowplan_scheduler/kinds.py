@@ -32,6 +32,7 @@ ApiObject = (
     | api.PersistentVolumeClaim
     | api.DeviceClass
     | api.ResourceSlice
+    | api.PodGroup
     | api.PriorityClass
 )
 """What a scheduler can be told of. Priority classes are resolved by admission; they are accepted and ignored."""
@@ -91,6 +92,14 @@ KINDS: Final = (
         _DEVICES,
         versions=("v1", "v1beta2", "v1beta1"),
         resource=Resource.RESOURCE_SLICE,
+    ),
+    WatchedKind(
+        api.PodGroup,
+        "podGroups",
+        "scheduling.x-k8s.io",
+        versions=("v1alpha1",),
+        namespaced=True,
+        resource=Resource.POD_GROUP,
     ),
     WatchedKind(api.Node, "nodes"),
     WatchedKind(api.Pod, "pods", namespaced=True),

@@ -51,6 +51,7 @@ from stowplan_scheduler.queue import (
 
 from .attempt import Attempts
 from .event_handlers import EventHandlers
+from .gangs import Gangs
 from .known_pods import KnownPods
 from .measured_attempts import MeasuredAttempts
 
@@ -97,6 +98,7 @@ class Scheduler:
         self.cache = Cache()
         self.pods = KnownPods()
         """The newest of every pod. Not to be changed."""
+        self.gangs = Gangs(self)
         self._third_party = third_party
         self._make_memo: Callable[[], Memo] = lambda: Memo(enabled=memo, max_bytes=max_memo_bytes)
         self._hooks = hooks
@@ -124,7 +126,7 @@ class Scheduler:
 
     def _built(self, config: KubeSchedulerConfiguration, running: Mapping[str, Profile]) -> Mapping[str, Profile]:
         """The profiles of a configuration; see `build_profiles`."""
-        handle = PluginHandle(self.stores)
+        handle = PluginHandle(self.stores, gangs=self.gangs)
         profiles = build_profiles(
             config,
             handle,
@@ -226,6 +228,7 @@ class Scheduler:
             self._timer = None
             self.queue.run_timers(now)
             self.attempts.run_timers(now)
+            self.gangs.run_timers(now)
         else:
             self.attempts.permit_decided(event.uid, event.plugin, event.reason, now)
         return self._taken(now)
@@ -262,7 +265,7 @@ class Scheduler:
 
     def next_timer(self, now: int) -> int | None:
         """When TimerFired is due next; None if nothing waits for time to pass."""
-        return earlier(self.queue.next_timer(now), self.attempts.next_timer())
+        return earlier(earlier(self.queue.next_timer(now), self.attempts.next_timer()), self.gangs.next_timer())
 
     def emit(self, effect: Effect) -> None:
         """Have an effect carried out."""
@@ -287,6 +290,8 @@ class Scheduler:
             self._on_plugin_failure(failure)
 
     def _taken(self, now: int) -> list[Effect]:
+        if self.gangs.due:
+            self.gangs.settle(now)
         if self._plugin_failures:
             raise self._plugin_failures.pop(0)
         # With time going by and pods leaving, what is due next only comes later: the timer that is set will do.
@@ -299,7 +304,8 @@ class Scheduler:
 
     def _plan_timer(self, now: int) -> None:
         self.queue.has_new_deadline = False
-        if self.queue.is_idle() and not self.attempts.waiting and not self.attempts.preparations.by_uid:
+        attempts = self.attempts
+        if self.queue.is_idle() and not (attempts.waiting or attempts.preparations.by_uid or self.gangs.backoffs):
             return
         timer = self.next_timer(now)
         if timer is not None and (self._timer is None or timer < self._timer):

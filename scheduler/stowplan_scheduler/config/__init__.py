@@ -27,7 +27,7 @@ from .plugin_args import (
     VolumeBindingArgs,
     default_args,
 )
-from .profiles import POINTS, REGISTRY, EffectiveProfile, PluginTraits, effective_profiles
+from .profiles import BUNDLED, POINTS, REGISTRY, EffectiveProfile, PluginTraits, effective_profiles
 from .types import (
     DEFAULT_EXTENDER_TIMEOUT,
     ClientConnectionConfiguration,
@@ -45,6 +45,7 @@ from .types import (
 from .validation import validate_configuration
 
 __all__ = [
+    "BUNDLED",
     "DEFAULT_EXTENDER_TIMEOUT",
     "DEFAULT_PLUGINS",
     "DEFAULT_SCHEDULER_NAME",

@@ -66,6 +66,11 @@ REGISTRY: Mapping[str, PluginTraits] = MappingProxyType(
 )
 """Every in-tree plugin of v1.37.2. Those behind gates that are off exist as well and may be enabled by name."""
 
+BUNDLED: Mapping[str, PluginTraits] = MappingProxyType(
+    {"Coscheduling": _of("queueSort", "preFilter", "postFilter", "reserve", "permit")}
+)
+"""Plugins that come with Stowplan and not with kube-scheduler."""
+
 POINTS = (
     "preEnqueue", "queueSort", "preFilter", "filter", "postFilter", "preScore", "score", "reserve", "permit", "preBind",
     "bind", "postBind",
@@ -120,7 +125,7 @@ def _merged_registry(extra: Mapping[str, PluginTraits]) -> Mapping[str, PluginTr
     for name in extra:
         if name in REGISTRY:
             raise _build_error(f"a plugin named {name} already exists")
-    return {**REGISTRY, **extra}
+    return {**REGISTRY, **BUNDLED, **extra}
 
 
 # ---- one profile -----------------------------------------------------------------------------------------------------

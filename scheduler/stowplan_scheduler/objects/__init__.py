@@ -74,6 +74,7 @@ from .pod import (
     VolumeSource,
     WeightedPodAffinityTerm,
 )
+from .pod_group import PodGroup, PodGroupSpec
 from .storage import (
     BIND_COMPLETED,
     BOUND_BY_CONTROLLER,
@@ -165,6 +166,8 @@ __all__ = [
     "PodDisruptionBudget",
     "PodDisruptionBudgetSpec",
     "PodDisruptionBudgetStatus",
+    "PodGroup",
+    "PodGroupSpec",
     "PodResourceClaim",
     "PodResourceClaimStatus",
     "PodSchedulingGate",

@@ -29,6 +29,7 @@ from stowplan_scheduler.framework.interface import (
 )
 
 __all__ = [
+    "BUNDLED",
     "ENTRY_POINT_GROUP",
     "IN_TREE",
     "PluginFactory",
@@ -113,6 +114,11 @@ IN_TREE: Final[Mapping[str, PluginFactory]] = MappingProxyType(
     }
 )
 """Upstream's plugins by name, in the order of the default configuration."""
+
+BUNDLED: Final[Mapping[str, PluginFactory]] = MappingProxyType(
+    {"Coscheduling": _with_handle("plugins.coscheduling", "Coscheduling")}
+)
+"""Plugins that kube-scheduler does not have. A registered plugin of the same name replaces one."""
 
 
 _POINTS: Final[tuple[tuple[type[Plugin], tuple[str, ...]], ...]] = (

@@ -190,6 +190,14 @@ class SchedulingQueue(QueueParts):
             elif info.uid in self._active.in_flight:
                 self._active.in_flight.log(FORCE_ACTIVATE, None, info.pod)
 
+    def reorder(self, infos: Iterable[PodInfo]) -> None:
+        """The sort keys of these pods have changed. Pods that are not in a heap are ignored."""
+        for info in infos:
+            if (pod := self._active.get(info.key)) is not None:
+                self._active.push(pod)
+            elif (pod := self._backoff.get(info.key)) is not None:
+                self._backoff.reorder(pod)
+
     def reconfigure(
         self,
         hints: Mapping[str, HintMap],

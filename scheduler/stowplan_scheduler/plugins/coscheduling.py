@@ -1,0 +1,243 @@
+"""Coscheduling: no pod of a PodGroup is bound until `minMember` of them have a node.
+
+It has the name, args and extension points of the plugin in kubernetes-sigs/scheduler-plugins. docs/gangs.md lists where
+it behaves differently.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable
+from typing import TYPE_CHECKING, Annotated, Final, Literal
+
+import msgspec
+import numpy as np
+
+from stowplan_scheduler.framework.cluster_event import (
+    ASSIGNED_POD_DELETE,
+    Action,
+    ClusterEvent,
+    EventRegistration,
+    Hint,
+    Resource,
+)
+from stowplan_scheduler.framework.interface import (
+    FilterPlugin,
+    Inputs,
+    PermitPlugin,
+    PostFilterPlugin,
+    PostFilterResult,
+    PreFilterResult,
+    QueueSortPlugin,
+    ReasonIds,
+    ReservePlugin,
+)
+from stowplan_scheduler.framework.status import SKIP, SUCCESS, Code, Status, unresolvable
+from stowplan_scheduler.gangs import PLUGIN, Gang, group_key
+from stowplan_scheduler.objects import PodGroup, key_of
+from stowplan_scheduler.quantity import QuantityError, parse_quantity
+from stowplan_scheduler.queue import SECOND
+from stowplan_scheduler.resources import PODS, node_requested, resource_of
+
+if TYPE_CHECKING:
+    from stowplan_scheduler.cache.node_view import NodeView
+    from stowplan_scheduler.framework.cluster import Cluster
+    from stowplan_scheduler.framework.cycle_state import CycleState
+    from stowplan_scheduler.framework.diagnosis import Diagnosis
+    from stowplan_scheduler.framework.handle import PluginHandle
+    from stowplan_scheduler.framework.pod_info import PodInfo
+    from stowplan_scheduler.framework.search import Search
+    from stowplan_scheduler.framework.selection import Rng
+
+_DEFAULT_WAIT: Final = 60
+_NOTHING_TO_CHECK: Final = PreFilterResult(SKIP)
+_NO_OPINION: Final = PostFilterResult(Status(Code.UNSCHEDULABLE))
+
+_Seconds = Annotated[int, msgspec.Meta(ge=0, lt=2**31)]
+
+
+class CoschedulingArgs(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
+    """The plugin's args in a configuration."""
+
+    api_version: Literal["kubescheduler.config.k8s.io/v1"] | None = None
+    kind: Literal["CoschedulingArgs"] | None = None
+    permit_waiting_time_seconds: _Seconds = _DEFAULT_WAIT
+    pod_group_backoff_seconds: _Seconds = 0
+    pod_group_reject_percentage: Annotated[int, msgspec.Meta(ge=0, le=100)] = 10
+
+
+def _read_args(raw: object) -> CoschedulingArgs:
+    given = getattr(raw, "value", None) or {}
+    if isinstance(given, dict):
+        given = {name: value for name, value in given.items() if value is not None}
+    try:
+        return msgspec.convert(given, CoschedulingArgs)
+    except msgspec.ValidationError as failure:
+        allowed = "permitWaitingTimeSeconds and podGroupBackoffSeconds (0 or more), podGroupRejectPercentage (0 to 100)"
+        raise ValueError(f"{failure}; the args are {allowed}") from None
+
+
+class Coscheduling(QueueSortPlugin, FilterPlugin, PostFilterPlugin, ReservePlugin, PermitPlugin):
+    """Without a scheduler around it (`handle.gangs` is None) it treats every pod as a single one."""
+
+    name = PLUGIN
+    filter_inputs = Inputs.NODE
+    filter_reads_requests = False
+
+    def __init__(self, args: object, handle: PluginHandle) -> None:
+        """Raises ValueError for args that it does not take."""
+        super().__init__()
+        self._args = _read_args(args)
+        self._gangs = handle.gangs
+        self._groups = handle.stores.of(PodGroup)
+
+    def _gang(self, pod: PodInfo) -> Gang | None:
+        return None if self._gangs is None else self._gangs.of(pod.pod)
+
+    def _reject(self, gang: Gang, reason: str, *, retry: bool) -> None:
+        assert self._gangs is not None
+        self._gangs.reject(gang, reason, self._args.pod_group_backoff_seconds * SECOND, retry=retry)
+
+    # ---- queue -----------------------------------------------------------------------------------
+
+    def sort_key(self, pod: PodInfo, timestamp: int) -> tuple[int, ...]:
+        """By priority, then gangs with bound members, then by age. The members of a gang stay together."""
+        gang = self._gang(pod)
+        if gang is None or pod.uid not in gang.members:
+            return (-pod.priority, 1, timestamp, 0, 0)
+        return (-pod.priority, 0 if gang.bound else 1, gang.since, gang.number, timestamp)
+
+    def events(self) -> tuple[EventRegistration, ...]:
+        """A new member needs no event: it is tried itself, and brings the others along."""
+        return (
+            EventRegistration(ClusterEvent(Resource.POD_GROUP, Action.ADD | Action.UPDATE), _own_group_changed),
+            EventRegistration(
+                ClusterEvent(Resource.NODE, Action.ADD | Action.UPDATE_NODE_ALLOCATABLE), self._more_room
+            ),
+            EventRegistration(ASSIGNED_POD_DELETE, self._more_room),
+        )
+
+    def _more_room(self, pod: PodInfo, old: object, new: object) -> Hint:
+        gang, group = self._gang(pod), self._groups.get(group_key(pod.pod))
+        if gang is None or group is None or not group.spec.min_resources:
+            return Hint.SKIP
+        return Hint.QUEUE if not gang.misfits or pod.uid in gang.misfits else Hint.SKIP
+
+    # ---- before a node is searched ---------------------------------------------------------------
+
+    def reads_cluster(self, pod: PodInfo) -> bool:
+        return bool(group_key(pod.pod))
+
+    def filter_key(self, pod: PodInfo) -> Hashable:
+        return None
+
+    def pre_filter(self, pod: PodInfo, cluster: Cluster) -> PreFilterResult:
+        """Refuse a member whose gang cannot be complete now. Preemption cannot change that."""
+        gang, group = self._gang(pod), self._groups.get(group_key(pod.pod))
+        if gang is None or group is None:
+            return _NOTHING_TO_CHECK
+        refusal = _backing_off(gang) or _too_few(gang, group) or self._too_large(gang, group, cluster)
+        return PreFilterResult(unresolvable(refusal)) if refusal else _NOTHING_TO_CHECK
+
+    def filter(self, state: object, view: NodeView) -> ReasonIds:
+        return np.zeros(view.size, np.int16)
+
+    def _too_large(self, gang: Gang, group: PodGroup, cluster: Cluster) -> str:
+        """Whether the free resources of all nodes together, with those that the gang holds, are below minResources."""
+        assert self._gangs is not None
+        amounts = group.spec.min_resources
+        if not amounts or self._gangs.waiting(gang):
+            return ""
+        placed = self._gangs.placed(gang)
+        if len(placed) >= group.spec.min_member:
+            return ""
+        try:
+            wanted = resource_of({name: parse_quantity(amount) for name, amount in amounts.items()})
+        except QuantityError as failure:
+            return f"PodGroup {gang.key} has invalid minResources: {failure}"
+        held, nodes = [node_requested(member.pod) for member in placed], cluster.table.infos
+        short = [
+            name
+            for name in sorted(amounts.keys() - {PODS})
+            if wanted.get(name) - sum(each.get(name) for each in held)
+            > sum(max(0, node.allocatable.get(name) - node.requested.get(name)) for node in nodes)
+        ]
+        return f"PodGroup {gang.key} needs more {', '.join(short)} (minResources) than is free" if short else ""
+
+    # ---- a member fits nowhere -------------------------------------------------------------------
+
+    def post_filter(self, pod: PodInfo, search: Search, diagnosis: Diagnosis, rng: Rng) -> PostFilterResult:
+        """Give up the round once the members that are left cannot make up the minimum."""
+        gang, group = self._gang(pod), self._groups.get(group_key(pod.pod))
+        if self._gangs is None or gang is None or group is None or _held_back(gang, pod) or _too_few(gang, group):
+            return _NO_OPINION
+        minimum = group.spec.min_member
+        gang.misfits.add(pod.uid)
+        missing = minimum - len(self._gangs.placed(gang))
+        hopeful = sum(uid not in gang.misfits and not _is_gated(member) for uid, member in gang.members.items())
+        if hopeful >= minimum or 100 * missing <= self._args.pod_group_reject_percentage * minimum:
+            return _NO_OPINION
+        reason = f"PodGroup {gang.key} cannot place its {minimum} members: pod {pod.pod.metadata.name} fits no node"
+        self._reject(gang, reason, retry=False)
+        return PostFilterResult(Status(Code.UNSCHEDULABLE, (reason,)))
+
+    # ---- a member has a node ---------------------------------------------------------------------
+
+    def reserve(self, state: CycleState, pod: PodInfo, node_name: str) -> Status:
+        return SUCCESS
+
+    def unreserve(self, state: CycleState, pod: PodInfo, node_name: str) -> None:
+        """A member that stops waiting (timeout, deletion, preemption) takes the others with it."""
+        gang = self._gang(pod)
+        if self._gangs is not None and gang is not None and self._gangs.is_waiting(pod):
+            self._reject(gang, f"PodGroup {gang.key}: pod {pod.pod.metadata.name} stopped waiting", retry=True)
+
+    def permit(self, state: CycleState, pod: PodInfo, node_name: str) -> tuple[Status, int]:
+        """Wait, unless this member completes the minimum."""
+        gangs, gang = self._gangs, self._gang(pod)
+        if gangs is None or gang is None:
+            return SUCCESS, 0
+        group = self._groups.get(gang.key)
+        if group is None:
+            return Status(Code.UNSCHEDULABLE, (f"PodGroup not found: {gang.key}",)), 0
+        if _held_back(gang, pod):
+            return Status(Code.UNSCHEDULABLE, (_backing_off(gang),)), 0
+        gang.misfits.discard(pod.uid)
+        if len(gangs.placed(gang)) < group.spec.min_member:
+            if not gangs.waiting(gang):
+                gangs.begin_round(gang)
+            seconds = max(group.spec.schedule_timeout_seconds or 0, 0) or self._args.permit_waiting_time_seconds
+            return Status(Code.WAIT), (seconds or _DEFAULT_WAIT) * SECOND
+        if lost := gangs.lost_node(gang):
+            reason = f"PodGroup {gang.key}: node {lost} was deleted while a member waited on it"
+            self._reject(gang, reason, retry=True)
+            return Status(Code.UNSCHEDULABLE, (reason,)), 0
+        gangs.allow(gang, group.spec.min_member)
+        return SUCCESS, 0
+
+
+def _backing_off(gang: Gang) -> str:
+    return f"PodGroup {gang.key} failed recently" if gang.backing_off else ""
+
+
+def _held_back(gang: Gang, pod: PodInfo) -> bool:
+    """Whether the gang backs off. A misfit is only tried after a change that may help it, so that earns a retry."""
+    gang.retry = gang.retry or (gang.backing_off and pod.uid in gang.misfits)
+    return gang.backing_off
+
+
+def _is_gated(member: PodInfo) -> bool:
+    return bool(member.pod.spec.scheduling_gates)
+
+
+def _too_few(gang: Gang, group: PodGroup) -> str:
+    there, minimum = sum(not _is_gated(member) for member in gang.members.values()), group.spec.min_member
+    if there >= minimum:
+        return ""
+    gated = " without scheduling gates" if there < len(gang.members) else ""
+    return f"PodGroup {gang.key} has fewer pods{gated} than its minMember, {minimum}"
+
+
+def _own_group_changed(pod: PodInfo, old: object, new: object) -> Hint:
+    own = isinstance(new, PodGroup) and key_of(new.metadata) == group_key(pod.pod)
+    same = isinstance(old, PodGroup) and isinstance(new, PodGroup) and old.spec == new.spec
+    return Hint.QUEUE if own and not same else Hint.SKIP
