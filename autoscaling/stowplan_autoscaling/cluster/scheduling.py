@@ -201,8 +201,10 @@ class SchedulerProcess:
             self._server.patch(replace(pod, status=status, unschedulable=unschedulable))
 
     def _delete(self, effect: DeleteVictim) -> Outcome:
-        """First the condition, then the deletion, each on the victim of that UID only."""
+        """First the condition, then the deletion, each on the victim of that UID only. One in Permit is requeued."""
         key, uid = effect.victim.key, effect.victim.metadata.uid
+        if self._scheduler.attempts.reject_waiting(uid, "DefaultPreemption", "preempted", self._kernel.now):
+            return Outcome(in_memory=True)
         pod: ClusterPod | None = self._server.find("Pod", key)
         if pod is None or pod.metadata.uid != uid:
             return Outcome(missing=True)

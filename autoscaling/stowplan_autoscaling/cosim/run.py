@@ -11,6 +11,7 @@ from stowplan_autoscaling.results import INTERRUPTED, Recorder, ResultSink, RunH
 
 from .assembly import Assembly
 from .diagnosis.diagnosis import Diagnosis
+from .gangs import GangWaits
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -49,6 +50,7 @@ class Run:
         self.recorder = Recorder(RunHeader.of(simulation, loop_reports(simulation)), sink)
         self.assembly = Assembly(simulation, self.recorder, self._sampled)
         self._diagnosis = Diagnosis(self.assembly)
+        self._gangs = GangWaits(self.assembly.world)
 
     def go(self) -> RunReport:
         """All of it."""
@@ -83,7 +85,7 @@ class Run:
         self.recorder.reached(seconds)
         self.assembly.availability.finish()
         self.assembly.observations.rest()
-        return self.recorder.finish(seconds, stopped=stopped, diagnose=self._diagnosis.findings)
+        return self.recorder.finish(seconds, stopped=stopped, diagnose=self._diagnosis.findings, gangs=self._gangs.report())
 
     def _unfinished(self, stopped: str, message: str) -> UnfinishedError:
         return UnfinishedError(message, self._finish(stopped))

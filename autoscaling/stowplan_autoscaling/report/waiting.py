@@ -21,6 +21,7 @@ SLOWEST: Final = 0.05
 """The share of pods that the second bar of each candidate is about."""
 
 _NEVER: Final = "never ready"
+_MOST_GANGS: Final = 10
 
 WORDS: Final = {
     "metric": "until a metric showed the demand",
@@ -56,7 +57,7 @@ def build(runs: Sequence[CandidateRuns], pods: Mapping[str, Sequence[Pods]]) -> 
         "end or that of the run (not to scale where it is full)."
     )
     if not rows:
-        return section("waiting", "Why pods waited", lead, tag("p", "No new pod became ready.", class_="empty"))
+        return section("waiting", "Why pods waited", lead, tag("p", "No new pod became ready.", class_="empty"), _gangs(runs))
     # One pod that waits all day would leave nothing to see of the others.
     longest = max((float(split.sum()) for _, title, split, _ in rows if title != _NEVER), default=0.0)
     entries = legend(*(key(palette.WAITING[part], f"{part}: {WORDS[part]}") for part in PARTS))
@@ -78,7 +79,30 @@ def build(runs: Sequence[CandidateRuns], pods: Mapping[str, Sequence[Pods]]) -> 
         entries,
         tag("div", bars, class_="bars"),
         tag("details", tag("summary", "The numbers"), table(head, cells, label="Parts of waiting")),
+        _gangs(runs),
     )
+
+
+def _gangs(runs: Sequence[CandidateRuns]) -> Child:
+    """The gangs that waited longest in the run that the page shows of each candidate."""
+    cells: list[list[Child]] = [
+        [
+            f"{one.name}, {gang.gang}",
+            f"{gang.min_member:,}" if gang.min_member else "no PodGroup",
+            f"{gang.starts:,}",
+            seconds(gang.longest) + (", still waiting" if gang.is_waiting else ""),
+            seconds(gang.waited),
+            seconds(gang.partial) if gang.partial else NOTHING,
+        ]
+        for one in runs
+        if one.shown is not None
+        for gang in sorted(one.shown.summary.gangs, key=lambda gang: -gang.waited)[:_MOST_GANGS]
+    ]
+    if not cells:
+        return None
+    head = ["gang", "minMember", "starts", "longest wait", "total wait", "partly bound"]
+    lead = f"Time with Pending pods and fewer than minMember bound ones: one seed, up to {_MOST_GANGS} gangs each."
+    return tag("div", tag("h3", "Gangs"), tag("p", lead), table(head, cells, label="Gang waiting"))
 
 
 def _bar(name: str, title: str, split: Floats, count: int, longest: float) -> Markup:

@@ -47,6 +47,7 @@ from .report import (
     SCHEMA,
     ContentionReport,
     Finding,
+    GangReport,
     InputsReport,
     LoopReport,
     ObjectiveReport,
@@ -319,13 +320,18 @@ class Recorder:
             self._sink.checkpoint(self.report(seconds))
 
     def finish(
-        self, seconds: float, *, stopped: str = "", diagnose: Callable[[RunReport], Iterable[Finding]] | None = None
+        self,
+        seconds: float,
+        *,
+        stopped: str = "",
+        diagnose: Callable[[RunReport], Iterable[Finding]] | None = None,
+        gangs: tuple[GangReport, ...] = (),
     ) -> RunReport:
         """The end of the run, complete unless something stopped it. Tells the sink.
 
         `diagnose` is given the report and returns all its findings, with those that need a look at the cluster.
         """
-        report = self.report(seconds, complete=not stopped, stopped=stopped)
+        report = replace(self.report(seconds, complete=not stopped, stopped=stopped), gangs=gangs)
         if diagnose is not None:
             report = _with_findings(report, diagnose(report))
         self._sink.finish(report)

@@ -154,6 +154,22 @@ class SchedulingReport(ReportPart, frozen=True, kw_only=True):
     feasible: WorkCounts = WorkCounts()
 
 
+class GangReport(ReportPart, frozen=True, kw_only=True):
+    """One PodGroup. It waits while it has Pending pods and fewer than `min_member` bound ones; times are seconds.
+
+    `min_member`: 0 if the PodGroup is missing. `starts`: waits that ended with the minimum bound. `partial`: the part
+    of `waited` in which some members were bound. `is_waiting`: at the end of the run.
+    """
+
+    gang: str
+    min_member: int
+    starts: int
+    waited: float
+    longest: float
+    partial: float
+    is_waiting: bool
+
+
 class NodeReport(ReportPart, frozen=True, kw_only=True):
     """One node: how full it was by requests, as shares of what is allocatable, while it was there."""
 
@@ -310,6 +326,7 @@ class RunReport(ReportPart, frozen=True, kw_only=True):
     loops: tuple[LoopReport, ...] = ()
     findings: tuple[str, ...] = ()
     finding_details: tuple[Finding, ...] = ()
+    gangs: tuple[GangReport, ...] = ()
     frozen: Frozen | None = None
     """The part of a dump that could not be modelled, and its share of the requests."""
     events: dict[str, int]

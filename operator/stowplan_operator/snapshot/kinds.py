@@ -57,6 +57,7 @@ KINDS: Final = (
     ListedKind("CronJob", "cronjobs", "batch"),
     ListedKind("ScaledJob", "scaledjobs", "keda.sh", _ALPHA),
     ListedKind("PodDisruptionBudget", "poddisruptionbudgets", "policy"),
+    ListedKind("PodGroup", "podgroups", "scheduling.x-k8s.io", _ALPHA),
     ListedKind("Service", "services"),
     ListedKind("ResourceQuota", "resourcequotas"),
     ListedKind("LimitRange", "limitranges"),

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.cosim.gangs import gang_findings
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.results.findings import finding, merged
 from stowplan_autoscaling.results.findings.wording import USAGE_UNIT
@@ -67,7 +68,7 @@ class Diagnosis:
             found += concentrations(self._check())
         cost = report.cost
         prices = FindingCost() if cost is None else FindingCost(currency=cost.currency, is_estimate=cost.estimated)
-        found += [*self._kept.findings(prices), *self._losses, *self._of_hpas(report)]
+        found += [*self._kept.findings(prices), *self._losses, *self._of_hpas(report), *gang_findings(report.gangs)]
         recorded = {str(entry.target) for entry in self._world.spec.demand if entry.usage is not None}
         return [
             merged([replace(each, evidence={**each.evidence, "unit": USAGE_UNIT})])

@@ -172,6 +172,18 @@ CODES: Final[Mapping[str, Code]] = {
         message="{object} has {pods:pod} still Pending at the end, for up to {longest:duration}{detail: (%)}",
         fix=_ADD_ROOM,
     ),
+    "gang-waited": Code(
+        when="A PodGroup had Pending pods and fewer than minMember bound ones for five minutes or more at a stretch.",
+        message="{object} waited up to {longest:duration} for its minMember pods: {cause}",
+        causes={
+            "no-room": Cause("they were not all there, or did not all fit", "add capacity, or lower minMember"),
+            "partial": Cause(
+                "some of them held nodes meanwhile",
+                "enable the Coscheduling plugin in their profile; if it is on, add capacity",
+            ),
+            "no-pod-group": Cause("the PodGroup does not exist", "add the PodGroup, or remove the label from its pods"),
+        },
+    ),
     "replicas-not-created": Code(
         when="Replicas have been without a pod for ten minutes or more at the end of the run.",
         message="{object} has {replicas:replica} without a pod at the end{detail: (%)}",

@@ -1,0 +1,78 @@
+"""Gangs in whole runs: what Coscheduling changes, and what the results say about waiting."""
+
+from __future__ import annotations
+
+import pytest
+
+from autoscaling.cosim.scenes import play, scene
+from autoscaling.cosim.test_supply import ENGINES, pooled
+from stowplan_scheduler.gangs import LABEL
+
+ON = {"enabled": [{"name": "Coscheduling"}]}
+COSCHEDULING = {
+    "configuration": {
+        "apiVersion": "kubescheduler.config.k8s.io/v1",
+        "kind": "KubeSchedulerConfiguration",
+        "profiles": [{"plugins": {"multiPoint": ON, "queueSort": {**ON, "disabled": [{"name": "*"}]}}}],
+    }
+}
+
+
+def training(name, size, cpu="3"):
+    """A Job and its PodGroup."""
+    container = {"name": "train", "image": "train", "resources": {"requests": {"cpu": cpu}}}
+    template = {"metadata": {"labels": {LABEL: name}}, "spec": {"restartPolicy": "Never", "containers": [container]}}
+    job = {"parallelism": size, "completions": size, "template": template}
+    return [
+        {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": name}, "spec": job},
+        {
+            "apiVersion": "scheduling.x-k8s.io/v1alpha1",
+            "kind": "PodGroup",
+            "metadata": {"name": name},
+            "spec": {"minMember": size},
+        },
+    ]
+
+
+def running(document):
+    """Each pod of a Job runs for six minutes."""
+    workloads = document["spec"]["workloads"]
+    jobs = [each["metadata"]["name"] for each in workloads["objects"] if each["kind"] == "Job"]
+    workloads["tasks"] = [{"target": {"kind": "Job", "name": name}, "runTime": {"median": "6m"}} for name in jobs]
+    return document
+
+
+def two_gangs(folder, **spec):
+    objects = [*training("a", 3), *training("b", 3)]
+    return play(folder, running(scene(*objects, nodes=4, cpu="4", duration="15m", settle="0s", **spec)))
+
+
+def test_with_coscheduling_the_second_gang_holds_nothing_while_it_waits(tmp_path):
+    played = two_gangs(tmp_path, schedulerProfiles=COSCHEDULING)
+    first, second = sorted(played.report.gangs, key=lambda gang: gang.waited)
+    assert (first.starts, second.starts, second.is_waiting) == (1, 1, False)
+    assert first.waited < 2
+    assert 360 < second.longest < 380
+    assert second.partial == 0
+    assert [(each.objects, each.cause) for each in played.found("gang-waited")] == [((second.gang,), "no-room")]
+    assert played.report.contention.jobs_completed == 2
+
+
+def test_without_it_a_part_of_a_gang_holds_nodes(tmp_path):
+    played = two_gangs(tmp_path)
+    assert max(gang.partial for gang in played.report.gangs) > 350
+    assert {each.cause for each in played.found("gang-waited")} == {"partial"}
+
+
+def test_a_missing_pod_group_is_a_finding(tmp_path):
+    job, _ = training("a", 2)
+    played = play(tmp_path, running(scene(job, schedulerProfiles=COSCHEDULING)))
+    assert [each.cause for each in played.found("gang-waited")] == ["no-pod-group"]
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_a_node_autoscaler_adds_nodes_for_the_whole_gang(tmp_path, engine):
+    document = pooled(*training("a", 4), engine=engine, settle="0s", schedulerProfiles=COSCHEDULING)
+    (gang,) = play(tmp_path, running(document)).report.gangs
+    assert (gang.starts, gang.partial) == (1, 0)
+    assert 24 < gang.longest < 90
