@@ -48,7 +48,12 @@ class TwoGangs:
     def __init__(self, simulation, scale_up):
         self._sim, self._scale_up = simulation, scale_up
 
+    def _saw(self, kind, happened):
+        for process in self._sim.processes:
+            process.watches[kind].poke()
+
     def begin(self):
+        self._sim.world.listeners.append(self._saw)
         self._nodes(range(SIZE - 1))
         self._sim.kernel.after(WARM_UP, self._gangs)
         self._sim.kernel.after(WARM_UP + self._scale_up * SECOND, lambda: self._nodes(range(SIZE - 1, SIZE + 3)))
