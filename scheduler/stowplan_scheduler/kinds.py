@@ -43,7 +43,7 @@ class WatchedKind:
     """One kind. `plural` is in camel case, as scenarios name their lists; the API server has it in lower case.
 
     `versions`: those whose fields are the same, the one to watch first. `resource`: under which name plugins hear of
-    its changes; None if no change of it wakes a pod.
+    its changes; None if no change of it wakes a pod. `optional`: a cluster may not serve it.
     """
 
     type: type[ApiObject]
@@ -53,6 +53,7 @@ class WatchedKind:
     versions: tuple[str, ...] = ("v1",)
     namespaced: bool = False
     resource: Resource | None = None
+    optional: bool = False
 
     @property
     def name(self) -> str:
@@ -100,6 +101,7 @@ KINDS: Final = (
         versions=("v1alpha1",),
         namespaced=True,
         resource=Resource.POD_GROUP,
+        optional=True,
     ),
     WatchedKind(api.Node, "nodes"),
     WatchedKind(api.Pod, "pods", namespaced=True),

@@ -16,8 +16,8 @@
 | I11 | at most one worker leads; no write leaves behind the fence; each bind has the lease's epoch | at each step |
 | I15, I16 | the same configuration twice changes nothing; a refused one leaves the old one running | at each edit |
 
-I14 (same seed, same log) is a test of its own. I9, on gangs, is in test_gang_crashes.py. I12 and I13 are about node supply
-and HPA: no worker has any.
+I14 (same seed, same log) is a test of its own. I9, on gangs, is in test_gang_crashes.py. I12 and I13 are about
+node supply and HPA: no worker has any.
 """
 
 from __future__ import annotations

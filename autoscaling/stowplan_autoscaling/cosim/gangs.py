@@ -107,6 +107,8 @@ def gang_findings(gangs: tuple[GangReport, ...]) -> Iterator[Finding]:
     """The gangs that waited long."""
     for gang in gangs:
         if gang.longest >= _WORTH_A_FINDING:
-            cause = "no-pod-group" if not gang.min_member else "partial" if gang.partial > gang.waited / 2 else "no-room"
+            cause = (
+                "no-pod-group" if not gang.min_member else "partial" if gang.partial > gang.waited / 2 else "no-room"
+            )
             cost = FindingCost(waiting_seconds=gang.waited)
             yield finding("gang-waited", [gang.gang], cost, cause=cause, longest=gang.longest)

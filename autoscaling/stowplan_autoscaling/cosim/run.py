@@ -85,7 +85,9 @@ class Run:
         self.recorder.reached(seconds)
         self.assembly.availability.finish()
         self.assembly.observations.rest()
-        return self.recorder.finish(seconds, stopped=stopped, diagnose=self._diagnosis.findings, gangs=self._gangs.report())
+        return self.recorder.finish(
+            seconds, stopped=stopped, diagnose=self._diagnosis.findings, gangs=self._gangs.report()
+        )
 
     def _unfinished(self, stopped: str, message: str) -> UnfinishedError:
         return UnfinishedError(message, self._finish(stopped))

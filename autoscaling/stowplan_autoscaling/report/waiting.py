@@ -57,7 +57,9 @@ def build(runs: Sequence[CandidateRuns], pods: Mapping[str, Sequence[Pods]]) -> 
         "end or that of the run (not to scale where it is full)."
     )
     if not rows:
-        return section("waiting", "Why pods waited", lead, tag("p", "No new pod became ready.", class_="empty"), _gangs(runs))
+        return section(
+            "waiting", "Why pods waited", lead, tag("p", "No new pod became ready.", class_="empty"), _gangs(runs)
+        )
     # One pod that waits all day would leave nothing to see of the others.
     longest = max((float(split.sum()) for _, title, split, _ in rows if title != _NEVER), default=0.0)
     entries = legend(*(key(palette.WAITING[part], f"{part}: {WORDS[part]}") for part in PARTS))

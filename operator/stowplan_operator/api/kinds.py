@@ -13,7 +13,8 @@ from stowplan_scheduler.kinds import BY_NAME, KINDS, WatchedKind
 class Resource(msgspec.Struct, frozen=True, kw_only=True):
     """One kind. `type`: a struct with `metadata`, or dict for objects that are passed on as they are.
 
-    `field_selector`: which objects a reflector asks for; "" asks for all.
+    `field_selector`: which objects a reflector asks for; "" asks for all. `optional`: while the server does not serve
+    the kind, a reflector reports no objects and no error.
     """
 
     kind: str
@@ -23,6 +24,7 @@ class Resource(msgspec.Struct, frozen=True, kw_only=True):
     version: str = "v1"
     namespaced: bool = True
     field_selector: str = ""
+    optional: bool = False
 
     @property
     def api_version(self) -> str:
@@ -52,6 +54,7 @@ def _watched(kind: WatchedKind, field_selector: str = "") -> Resource:
         version=kind.versions[0],
         namespaced=kind.namespaced,
         field_selector=field_selector,
+        optional=kind.optional,
     )
 
 

@@ -40,6 +40,9 @@ _SHORTEST_WATCH: Final = 1.0
 _LONG_ENOUGH: Final = 10.0
 """Seconds; an attempt that lasted longer had worked, and the next failure is a first one."""
 
+_UNSERVED_SECONDS: Final = 10.0
+"""Between two requests for an optional kind that is not served."""
+
 _PAGE: Final = "500"
 _LIST_TIMEOUT: Final = 60.0
 _WATCH_SECONDS: Final = (300, 600)
@@ -167,9 +170,22 @@ class Reflector:
             try:
                 await self._interruptible(self._attempt())
             except ApiError as error:
-                await self._pause(error, began)
+                if error.status == 404 and self._resource.optional:
+                    await self._wait_until_served()
+                else:
+                    await self._pause(error, began)
             except UndecodableError as error:
                 await self._pause(ApiError(200, "", str(error)), began)
+
+    async def _wait_until_served(self) -> None:
+        """The kind's CRD is not installed, or was removed with all its objects."""
+        if not self.synced or self._version:
+            self._handler.replaced(self._resource.kind, [], "")
+        self._version, self._must_list = "", True
+        self.last_heard = self._clock()
+        self._works()
+        self._synced.set()
+        await self._sleep(_UNSERVED_SECONDS)
 
     async def _interruptible(self, attempt: Any) -> None:
         """Run it so that `refresh` can end it."""

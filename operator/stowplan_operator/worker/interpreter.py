@@ -110,8 +110,10 @@ class Interpreter:
             self.finished(bind, now)
         for eviction in self.writes.follow():
             self._evicted(eviction, now)
-        # By the time their claims are bound, another leader may have given their room away.
-        if self._scheduler.attempts.cancel_preparations(NOT_LEADING, now):
+        # By the time their claims are bound or their gang is complete, another leader may have given their room away.
+        attempts = self._scheduler.attempts
+        rejected = [attempts.reject_waiting(uid, "", NOT_LEADING, now) for uid in list(attempts.waiting)]
+        if attempts.cancel_preparations(NOT_LEADING, now) or rejected:
             self.carry_out(self._scheduler.receive(TimerFired(), now), now)
 
     def seen(self, pod: Pod, now: int) -> None:
