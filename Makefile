@@ -101,6 +101,20 @@ build/lower-bounds/.installed: pyproject.toml | venv
 test-lower-bounds: build/lower-bounds/.installed ## the quick tests with the oldest dependencies that pyproject.toml allows
 	@PYTHONPATH=$(CURDIR)/$(<D) $(PYTEST) $(QUICK) -k "not pinned_client and not image_has_every_package" -W ignore::DeprecationWarning $(PYTEST_ARGS)
 
+# The oldest and the newest control plane that conda-forge has, and the tests to run on them.
+KUBERNETES ?= 1.32 1.34
+TESTS ?= tests/integration
+
+.PHONY: test-old-kubernetes
+test-old-kubernetes: venv ## the integration tests on Kubernetes 1.32 and 1.34 (needs micromamba and openssl; not part of CI)
+	@failed=; for version in $(KUBERNETES); do \
+	  echo "Kubernetes $$version"; \
+	  bin=$$(tests/install-programs.sh control-plane-$$version); \
+	  STOWPLAN_CONTROL_PLANE=$$bin STOWPLAN_RIG=$(CURDIR)/tests/integration/packaged_rig.sh \
+	    $(PYTEST) $(TESTS) $(PYTEST_ARGS) || failed="$$failed $$version"; \
+	done; \
+	[ -z "$$failed" ] || { echo "make: tests failed on Kubernetes$$failed" >&2; exit 1; }
+
 .PHONY: coverage
 coverage: venv ## all tests, with a coverage report
 	@$(PYTEST) --cov --cov-report=term $(PYTEST_ARGS)

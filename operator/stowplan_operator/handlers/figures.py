@@ -15,7 +15,7 @@ from stowplan_scheduler.timestamps import NANOSECONDS, TimestampError, parse_tim
 
 from .choosing import Running
 from .names import STATUS_MANAGER
-from .observed import Health, Observed, WorkerReport, entries, text
+from .observed import Health, Observed, WorkerReport, entries, mapping, text
 from .shadow_status import shadow_figures, shadow_summary
 
 PERIOD_SECONDS: Final = 30
@@ -32,7 +32,8 @@ def figures_of(profile: Observed, running: Running, reports: Sequence[WorkerRepo
     fresh = fresh_figures(running, leader)
     due = figures_due_at(profile)
     # A figure that is not there at all is not waited for.
-    return fresh if due is None or now >= due or fresh.keys() - held.keys() else held
+    is_new = fresh.keys() - held.keys() or mapping(fresh.get("shadow")).keys() - mapping(held.get("shadow")).keys()
+    return fresh if due is None or now >= due or is_new else held
 
 
 def fresh_figures(running: Running, leader: WorkerReport) -> dict[str, Any]:
