@@ -71,6 +71,10 @@ spec:
       type: string
       jsonPath: .status.appliedHash
       priority: 1
+    - name: GATE
+      type: string
+      jsonPath: .status.gate.verdict
+      priority: 1
     selectableFields:
     - jsonPath: .spec.schedulerName
     - jsonPath: .spec.workers.group
@@ -1295,6 +1299,34 @@ spec:
                     minLength: 1
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     default: default-scheduler
+                  gate:
+                    description: Until a new generation has passed it, the last good one runs.
+                    type: object
+                    required:
+                    - simulation
+                    properties:
+                      simulation:
+                        description: Name of the Simulation that is the scenario. It is run with the Active profile and with
+                          this one.
+                        type: string
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      require:
+                        description: 'NoWorse: it keeps the limits of the Simulation''s goals, and no goal gets worse by more
+                          than its tolerance. WithinLimits: it keeps the limits.'
+                        type: string
+                        enum:
+                        - NoWorse
+                        - WithinLimits
+                        default: NoWorse
+                      maxBacktestErrorPercent:
+                        description: A live simulation whose backtest is off by more passes nothing.
+                        type: integer
+                        maximum: 1000
+                        minimum: 0
+                        default: 25
+                        format: int32
                 default: {}
               workers:
                 description: The workers that run it.
@@ -1428,6 +1460,157 @@ spec:
                 description: The figures of a shadow in words.
                 type: string
                 maxLength: 1024
+              gate:
+                description: The simulation of the newest generation, with rollout.gate.
+                type: object
+                required:
+                - reason
+                - generation
+                - simulation
+                properties:
+                  reason:
+                    description: Queued, Running, Completed, or why it could not run.
+                    type: string
+                    maxLength: 64
+                  message:
+                    description: The verdict in words, or what went wrong.
+                    type: string
+                    maxLength: 4096
+                  verdict:
+                    description: Passed, Failed, or NoLimits for a Simulation whose goals have none.
+                    type: string
+                    maxLength: 64
+                  recommended:
+                    description: The candidate that the comparison recommends.
+                    type: string
+                    maxLength: 63
+                  backtestErrorPercent:
+                    description: 'Largest error of the backtest''s totals (replica-hours, node-hours, cost). Absent: no backtest.'
+                    type: integer
+                    minimum: 0
+                    format: int64
+                  report:
+                    description: Path of the HTML report on the operator's HTTP port.
+                    type: string
+                    maxLength: 256
+                  warnings:
+                    description: The first warnings; the report has all of them.
+                    type: array
+                    items:
+                      type: string
+                      maxLength: 4096
+                    maxItems: 10
+                    x-kubernetes-list-type: atomic
+                  startTime:
+                    description: When the run started.
+                    type: string
+                    format: date-time
+                  completionTime:
+                    description: When it ended.
+                    type: string
+                    format: date-time
+                  generation:
+                    description: The profile's metadata.generation that is judged.
+                    type: integer
+                    minimum: 0
+                    format: int64
+                  simulation:
+                    description: Name of the Simulation.
+                    type: string
+                    maxLength: 253
+                  simulationVersion:
+                    description: Its UID and generation.
+                    type: string
+                    maxLength: 128
+                  durationSeconds:
+                    description: The simulated time.
+                    type: integer
+                    minimum: 0
+                    format: int64
+                  predicted:
+                    description: The figures of the run with this generation.
+                    type: object
+                    properties:
+                      nodes:
+                        description: Mean number of nodes.
+                        type: string
+                        maxLength: 32
+                      pendingSeconds:
+                        description: 95% of the new pods had a node within this time.
+                        type: string
+                        maxLength: 32
+                      costPerHour:
+                        description: Mean cost of the nodes per hour.
+                        type: string
+                        maxLength: 32
+              prediction:
+                description: Predicted and observed figures of the last gated rollout.
+                type: object
+                required:
+                - generation
+                - hash
+                - since
+                - durationSeconds
+                properties:
+                  generation:
+                    description: The generation that was rolled out.
+                    type: integer
+                    minimum: 0
+                    format: int64
+                  hash:
+                    description: Its hash.
+                    type: string
+                    maxLength: 64
+                  since:
+                    description: When it was rolled out.
+                    type: string
+                    format: date-time
+                  durationSeconds:
+                    description: The simulated time. The cluster is observed for as long.
+                    type: integer
+                    minimum: 0
+                    format: int64
+                  predicted:
+                    description: From the gate's simulation.
+                    type: object
+                    properties:
+                      nodes:
+                        description: Mean number of nodes.
+                        type: string
+                        maxLength: 32
+                      pendingSeconds:
+                        description: 95% of the new pods had a node within this time.
+                        type: string
+                        maxLength: 32
+                      costPerHour:
+                        description: Mean cost of the nodes per hour.
+                        type: string
+                        maxLength: 32
+                  observed:
+                    description: From the cluster.
+                    type: object
+                    properties:
+                      nodes:
+                        description: Mean number of nodes.
+                        type: string
+                        maxLength: 32
+                      pendingSeconds:
+                        description: 95% of the new pods had a node within this time.
+                        type: string
+                        maxLength: 32
+                      costPerHour:
+                        description: Mean cost of the nodes per hour.
+                        type: string
+                        maxLength: 32
+                  samples:
+                    description: How often the cluster was read.
+                    type: integer
+                    minimum: 0
+                    format: int64
+                  observedAt:
+                    description: When it was read last.
+                    type: string
+                    format: date-time
               conditions:
                 description: Ready, Accepted, Programmed, Degraded, Paused.
                 type: array

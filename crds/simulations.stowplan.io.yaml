@@ -31,12 +31,22 @@ spec:
     - name: READY
       type: string
       jsonPath: .status.conditions[?(@.type=="Ready")].status
-    - name: AGE
-      type: date
-      jsonPath: .metadata.creationTimestamp
     - name: REASON
       type: string
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
+    - name: VERDICT
+      type: string
+      jsonPath: .status.result.verdict
+    - name: AGE
+      type: date
+      jsonPath: .metadata.creationTimestamp
+    - name: RECOMMENDED
+      type: string
+      jsonPath: .status.result.recommended
+      priority: 1
+    - name: BACKTEST-ERROR%
+      type: integer
+      jsonPath: .status.result.backtestErrorPercent
       priority: 1
     - name: BASELINE
       type: string
@@ -3767,17 +3777,68 @@ spec:
                     maximum: 10000000
                     minimum: 1
                     format: int32
+              run:
+                description: 'Has the operator run it, once for each generation; {} takes the defaults. Absent: the operator
+                  only checks it. The command line ignores it (docs/gate.md).'
+                type: object
+                properties:
+                  executor:
+                    description: 'Child: a process in the operator''s pod. Job: a pod of its own. Dask: the cluster at daskAddress.
+                      Default: Child.'
+                    type: string
+                    enum:
+                    - Child
+                    - Job
+                    - Dask
+                  daskAddress:
+                    description: 'For Dask: one of the addresses that the operator was given with --simulation-dask.'
+                    type: string
+                    maxLength: 512
+                  timeout:
+                    description: 'Wall-clock limit. Absent: the operator''s --simulation-max-time, which is also the maximum.'
+                    type: string
+                    maxLength: 64
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                  memory:
+                    description: 'Memory limit, at least 256Mi. Absent: 1Gi, or the operator''s maximum if that is less.'
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                    x-kubernetes-int-or-string: true
+                    maxLength: 64
+                  live:
+                    description: 'Run on this cluster and its history. Absent: on the objects in spec.'
+                    type: object
+                    properties:
+                      prometheusURL:
+                        description: 'One of the URLs that the operator was given with --simulation-prometheus. Empty: the
+                          first of them.'
+                        type: string
+                        maxLength: 2048
+                      clusterLabels:
+                        description: Selects this cluster's series in a store that several clusters share.
+                        type: object
+                        additionalProperties:
+                          type: string
+                        maxProperties: 16
+              ttlSecondsAfterFinished:
+                description: 'The operator deletes it so long after its run, unless a gate names it. Absent: never.'
+                type: integer
+                maximum: 2147483647
+                minimum: 0
+                format: int32
             x-kubernetes-validations:
             - rule: '!has(self.baseline) || self.baseline == '''' || (has(self.candidates) && self.candidates.exists(c, c.name
                 == self.baseline))'
               message: baseline must be the name of a candidate
               fieldPath: .baseline
             - rule: (has(self.cluster.objects) && size(self.cluster.objects) > 0) || (has(self.cluster.nodeGroups) && size(self.cluster.nodeGroups)
-                > 0) || (has(self.nodePools) && size(self.nodePools) > 0)
+                > 0) || (has(self.nodePools) && size(self.nodePools) > 0) || has(self.run.live)
               message: 'has no nodes: give nodeGroups, or Nodes as objects; or spec.nodePools'
               fieldPath: .cluster
           status:
-            description: Whether it could be simulated.
+            description: Whether it is valid, and how its run went.
             type: object
             properties:
               observedGeneration:
@@ -3786,7 +3847,7 @@ spec:
                 minimum: 0
                 format: int64
               conditions:
-                description: 'Ready and Accepted: it can be simulated.'
+                description: 'Accepted; Ready: it runs, or ran; Succeeded, with spec.run.'
                 type: array
                 items:
                   description: One thing that is so, is not so, or is not known (metav1.Condition).
@@ -3831,3 +3892,50 @@ spec:
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
+              result:
+                description: The run of this generation. Absent without spec.run.
+                type: object
+                required:
+                - reason
+                properties:
+                  reason:
+                    description: Queued, Running, Completed, or why it could not run.
+                    type: string
+                    maxLength: 64
+                  message:
+                    description: The verdict in words, or what went wrong.
+                    type: string
+                    maxLength: 4096
+                  verdict:
+                    description: Passed, Failed, or NoLimits for a Simulation whose goals have none.
+                    type: string
+                    maxLength: 64
+                  recommended:
+                    description: The candidate that the comparison recommends.
+                    type: string
+                    maxLength: 63
+                  backtestErrorPercent:
+                    description: 'Largest error of the backtest''s totals (replica-hours, node-hours, cost). Absent: no backtest.'
+                    type: integer
+                    minimum: 0
+                    format: int64
+                  report:
+                    description: Path of the HTML report on the operator's HTTP port.
+                    type: string
+                    maxLength: 256
+                  warnings:
+                    description: The first warnings; the report has all of them.
+                    type: array
+                    items:
+                      type: string
+                      maxLength: 4096
+                    maxItems: 10
+                    x-kubernetes-list-type: atomic
+                  startTime:
+                    description: When the run started.
+                    type: string
+                    format: date-time
+                  completionTime:
+                    description: When it ended.
+                    type: string
+                    format: date-time

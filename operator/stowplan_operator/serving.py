@@ -9,7 +9,7 @@ failure; a loop that runs while the program's work stands still is what the chec
 from __future__ import annotations
 
 import socket
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -40,6 +40,8 @@ class Pages:
     status: Callable[[], Mapping[str, Any]]
     worker_metrics: Callable[[str, str], Awaitable[bytes | None]] | None = None
     all_worker_metrics: Callable[[], Awaitable[bytes]] | None = None
+    routes: Sequence[web.RouteDef] = ()
+    """Further routes, with their own handlers."""
 
 
 class PageServer:
@@ -69,6 +71,7 @@ class PageServer:
                 application.router.add_get(f"/workers/{{group}}{path}", _of_workers(pages.worker_metrics, path))
         application.router.add_get("/configz", _document(pages.configz))
         application.router.add_get("/status", _document(pages.status))
+        application.add_routes(pages.routes)
         # Scrapes are many and say nothing: no access log.
         self._runner = web.AppRunner(application, access_log=None, handle_signals=False, shutdown_timeout=1)
         await self._runner.setup()

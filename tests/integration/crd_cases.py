@@ -349,9 +349,10 @@ _SIMULATIONS: Final = (
         field="spec.cluster",
         accepts=(
             {"cluster": {}, "nodePools": [{"name": "p", "instanceTypes": ["general-8"]}]},
+            {"cluster": {}, "run": {"live": {}}},
             {"cluster": {"objects": [{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node-1"}}]}},
         ),
-        refuses=({"cluster": {}}, {"cluster": {"nodeGroups": []}, "nodePools": []}),
+        refuses=({"cluster": {}}, {"cluster": {}, "run": {}}, {"cluster": {"nodeGroups": []}, "nodePools": []}),
     ),
 )
 

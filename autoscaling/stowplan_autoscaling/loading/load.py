@@ -32,6 +32,7 @@ from stowplan_autoscaling.spec.candidates import (
 )
 from stowplan_autoscaling.spec.errors import field_error, near
 from stowplan_autoscaling.spec.merging import check_removals, merged
+from stowplan_autoscaling.spec.run import OF_OPERATOR
 from stowplan_autoscaling.spec.simulation import API_VERSION, KIND, Simulation, SimulationSpec
 from stowplan_autoscaling.spec.values import format_duration
 from stowplan_autoscaling.streams import Streams
@@ -266,6 +267,10 @@ def _loaded(
 ) -> LoadedSimulation:
     """`length`: before when everything must happen that is planned. `base`: spec without the candidate's changes."""
     spec = simulation.spec
+    if spec.run is not None and spec.run.live is not None:
+        raise FieldError(
+            "spec.run.live", "only the operator reads the live cluster for a Simulation: use stowplan plan"
+        )
     manifests = Manifests(files, source)
     totals.check_nodes(spec)
     add_objects(manifests, spec)
@@ -396,7 +401,7 @@ def _scheduler(
 def _digest(simulation: Simulation, files: Files, candidate: Candidate | None) -> str:
     """SHA-256 of the specification as it counts, and of the contents of all files, wherever they are."""
     value = simulation.model_dump(mode="json", by_alias=True)
-    spec = {name: entry for name, entry in value["spec"].items() if name not in BY_CANDIDATES}
+    spec = {name: entry for name, entry in value["spec"].items() if name not in (*BY_CANDIDATES, *OF_OPERATOR)}
     changes = {} if candidate is None else own_changes(candidate)
     # Objects are patched after they were read: the patches count beside the specification.
     whole = {**value, "spec": spec, **({"changes": changes} if changes else {})}

@@ -12,6 +12,7 @@ from .faults import Faults, Objectives
 from .metrics import MetricsSpec
 from .node_pools import InstanceType, NodePool, ProviderSpec, StockOut
 from .recording import RecordingSpec
+from .run import RunSpec
 from .settings import ControllersSpec, KubeletSpec
 from .supply import SupplySpec
 from .values import Duration, PositiveDuration, Time
@@ -48,7 +49,7 @@ class Bounds(Part):
 class SimulationSpec(GrownPart):
     """What is simulated."""
 
-    LATER = ("recording", "volumes")
+    LATER = ("recording", "volumes", "run", "ttl_seconds_after_finished")
 
     duration: PositiveDuration = needed("How much virtual time passes.")
     seed: int = option(
@@ -107,6 +108,17 @@ class SimulationSpec(GrownPart):
     recording: RecordingSpec | None = option(None, "What the real cluster did in this time, for the backtest.")
     sampling: Sampling = option({}, "Rows of the results.")
     bounds: Bounds = option({}, "Where a run that never settles is stopped.")
+    run: RunSpec | None = option(
+        None,
+        "Has the operator run it, once for each generation; {} takes the defaults. Absent: the operator only checks "
+        "it. The command line ignores it (docs/gate.md).",
+    )
+    ttl_seconds_after_finished: int | None = option(
+        None,
+        "The operator deletes it so long after its run, unless a gate names it. Absent: never.",
+        ge=0,
+        le=2**31 - 1,
+    )
 
     @property
     def lost_zones(self) -> tuple[StockOut, ...]:

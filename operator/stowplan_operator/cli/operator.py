@@ -8,6 +8,7 @@ import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
@@ -16,7 +17,11 @@ from stowplan_operator.net import UrlRules
 from .application import BadInput, Failure
 from .live_options import bind_option, cluster_options, connection_of, log_options
 from .options import duration, host_and_port
+from .simulation_options import simulation_options
 from .url_options import url_options
+
+if TYPE_CHECKING:
+    from stowplan_operator.handlers.simulations.settings import SimulationSettings
 
 
 class ClusterFailure(Failure):
@@ -58,6 +63,7 @@ class ClusterFailure(Failure):
     help="Folder for the files of child workers, for this operator alone. Default: a new one, removed at the end.",
 )  # fmt: skip
 @url_options
+@simulation_options
 @bind_option("127.0.0.1:10271")
 @click.option(
     "--no-leader-election", is_flag=True, help="Act without a Lease. No other operator may run in this cluster then."
@@ -93,6 +99,7 @@ def operator(
     urls: UrlRules,
     worker_pod: str = "",
     pod_name: str = "",
+    simulations: SimulationSettings | None = None,
 ) -> None:
     """Watch SchedulerProfiles, NodePools and Simulations, and keep a worker running for each group of profiles.
 
@@ -122,6 +129,7 @@ def operator(
     from stowplan_operator.handlers.groups import CHILD, DEPLOYMENT, LeaseTimes
     from stowplan_operator.handlers.operator_process import Operator, OperatorOptions, run_operator
     from stowplan_operator.handlers.self_check import NotReadyError
+    from stowplan_operator.handlers.simulations.settings import SimulationSettings
     from stowplan_operator.handlers.term import KopfEndedError
     from stowplan_operator.handlers.worker_pod import read_worker_pod
     from stowplan_operator.resources.names import DNS_LABEL, DNS_SUBDOMAIN
@@ -173,6 +181,7 @@ def operator(
             pod_name=pod_name,
             worker_arguments=tuple(arguments),
             urls=urls,
+            simulations=simulations or SimulationSettings(),
         )
         await run_operator(Operator(connection, options, third_party), (signal.SIGTERM, signal.SIGINT))
 

@@ -84,6 +84,18 @@ class Refusal:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Hold:
+    """Why a gate keeps a good specification from running. `is_refusal`: it has decided, and is not just waited for."""
+
+    reason: str
+    message: str
+    is_refusal: bool = False
+
+
+_NO_HOLDS: Final[Mapping[str, Hold]] = {}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Running:
     """A specification that runs. `mode`: how, which a refused edit may say as well."""
 
@@ -99,12 +111,20 @@ class Verdict:
     profile: Observed
     refusal: Refusal | None
     running: Running | None
+    hold: Hold | None = None
 
 
 def choose(
-    profiles: Iterable[Observed], memory: Memory, compiler: Compiler, urls: UrlVerdicts = _NO_URLS
+    profiles: Iterable[Observed],
+    memory: Memory,
+    compiler: Compiler,
+    urls: UrlVerdicts = _NO_URLS,
+    holds: Mapping[str, Hold] = _NO_HOLDS,
 ) -> list[Verdict]:
-    """A verdict for each profile that is not being deleted, the oldest first. `urls`: where their URLs lead."""
+    """A verdict for each profile that is not being deleted, the oldest first.
+
+    `urls`: where their URLs lead. `holds`: by UID, the profiles whose gates hold their newest specification back.
+    """
     living = sorted((profile for profile in profiles if not profile.is_deleting), key=lambda profile: profile.age)
     chooser = _Chooser(compiler, urls)
     owners: dict[str, Observed] = {}
@@ -114,7 +134,7 @@ def choose(
             message = f'"{profile.scheduler_name}" belongs to SchedulerProfile {owner.name}, which is older'
             chooser.refusals[profile.uid] = Refusal(reason=CONFLICT, field="spec.schedulerName", message=message)
             continue
-        chooser.add(profile, memory.get(profile.uid))
+        chooser.add(profile, memory.get(profile.uid), holds.get(profile.uid))
     chooser.settle()
     return [chooser.verdict(profile) for profile in living]
 
@@ -136,9 +156,10 @@ class _Chooser:
         self._newest: dict[str, _Version] = {}
         self._last: dict[str, _Version] = {}
         self._chosen: dict[str, _Version] = {}
+        self._holds: dict[str, Hold] = {}
         self.refusals: dict[str, Refusal] = {}
 
-    def add(self, profile: Observed, past: Accepted | None) -> None:
+    def add(self, profile: Observed, past: Accepted | None, hold: Hold | None) -> None:
         newest: _Version | None = None
         problem: ProblemError | None = None
         try:
@@ -148,6 +169,10 @@ class _Chooser:
         refusal = _refusal(problem, refused_urls(profile.spec, self._urls))
         if refusal is not None:
             self.refusals[profile.uid] = refusal
+        elif hold is not None:
+            self._holds[profile.uid] = hold
+            if hold.is_refusal:
+                self.refusals[profile.uid] = Refusal(reason=hold.reason, field="", message=hold.message)
         elif newest is not None:
             self._newest[profile.uid] = newest
         if past is not None:
@@ -176,14 +201,15 @@ class _Chooser:
 
     def verdict(self, profile: Observed) -> Verdict:
         version, refusal = self._chosen.get(profile.uid), self.refusals.get(profile.uid)
+        hold = self._holds.get(profile.uid)
         if version is None:
-            return Verdict(profile=profile, refusal=refusal, running=None)
+            return Verdict(profile=profile, refusal=refusal, running=None, hold=hold)
         mode = version.compiled.mode
-        if refusal is not None and mapping(profile.spec.get("rollout")).get("mode") == Mode.PAUSED:
+        if (refusal or hold) and mapping(profile.spec.get("rollout")).get("mode") == Mode.PAUSED:
             # A pause counts even if the rest of the specification is refused: it is a brake.
             mode = Mode.PAUSED
         running = Running(accepted=version.accepted, compiled=version.compiled, mode=mode)
-        return Verdict(profile=profile, refusal=refusal, running=running)
+        return Verdict(profile=profile, refusal=refusal, running=running, hold=hold)
 
     def _version(self, name: str, uid: str, generation: int, spec: Mapping[str, Any]) -> _Version:
         compiled = self._compiler.compile(spec)

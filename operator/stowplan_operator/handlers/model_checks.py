@@ -13,20 +13,19 @@ from __future__ import annotations
 import json
 import resource
 import sys
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Mapping
 from typing import Any, Final
 
 from pydantic import ValidationError
 
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
-from stowplan_autoscaling.inputs.sources import Format
 from stowplan_autoscaling.loading.load import check_simulation, parse_simulation
-from stowplan_autoscaling.loading.manifests import Files
 from stowplan_autoscaling.loading.pool_loading import pools_of
 from stowplan_autoscaling.loading.pool_types import Catalog, InstanceTypes
 from stowplan_autoscaling.prices import NO_PRICES
 from stowplan_autoscaling.spec.errors import field_error
 from stowplan_operator.resources.node_pool import NodePool, as_simulated
+from stowplan_operator.simulations.files import OwnFiles
 
 from .choosing import ProblemError
 from .names import API_VERSION, NODE_POOL, SIMULATION
@@ -38,28 +37,8 @@ _POOL: Final = "spec.nodePools[0]"
 _MACHINES: Final = "spec.instanceTypes"
 
 
-class NoFiles(Files):
+class NoFiles(OwnFiles):
     """A custom resource has no files beside it, and those of the operator are none of its business."""
-
-    def __init__(self) -> None:
-        super().__init__("")
-
-    def read(self, path: str) -> tuple[bytes, Format]:
-        """Refuses."""
-        raise InputError("", "", "", "a Simulation in a cluster has no files: put the objects themselves into it")
-
-    def note(self, path: str) -> None:
-        """Refuses."""
-        self.read(path)
-
-    def expand(self, names: Iterable[str], field: str, source: str) -> Iterator[str]:
-        """Refuses the first name."""
-        for index, name in enumerate(names):
-            try:
-                self.read(name)
-            except InputError as error:
-                raise InputError("", "", f"{field}[{index}]", error.message) from None
-            yield name
 
 
 def check_model(kind: str, name: str, spec: Mapping[str, Any]) -> None:

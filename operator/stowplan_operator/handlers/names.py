@@ -23,6 +23,8 @@ ACCEPTED: Final = "Accepted"
 PROGRAMMED: Final = "Programmed"
 DEGRADED: Final = "Degraded"
 PAUSED: Final = "Paused"
+SUCCEEDED: Final = "Succeeded"
+"""Of a Simulation that runs."""
 
 PROFILE_CONDITIONS: Final = (READY, ACCEPTED, PROGRAMMED, DEGRADED, PAUSED)
 """In the order in which they are written. Degraded and Paused are good when False, the others when True."""

@@ -39,6 +39,9 @@ from .names import COMPONENT, KINDS, LEASE
 from .objects import Objects
 from .runtimes import Runtime, Runtimes
 from .self_check import check_cluster
+from .simulations.metrics import SimulationMetrics
+from .simulations.service import SimulationService
+from .simulations.settings import SimulationSettings
 from .term import Term, TermSettings
 
 log = logging.getLogger("stowplan.operator")
@@ -68,6 +71,7 @@ class OperatorOptions:
     worker_arguments: tuple[str, ...] = ()
     urls: UrlRules = DEFAULT_RULES
     """Which URLs profiles may have."""
+    simulations: SimulationSettings = field(default_factory=SimulationSettings)
     listening: Callable[[int], None] | None = None
     """Told the port once the server listens."""
 
@@ -83,6 +87,9 @@ class Operator:
         self._compiler = ProfileCompiler(third_party, options.urls)
         self._objects = Objects()
         self._metrics = OperatorMetrics(self._objects)
+        self._simulations = SimulationService(
+            self._client, options.simulations, self._pods(), SimulationMetrics(self._metrics.registry, self._objects)
+        )
         self._identity = new_identity()
         self._events = EventWriter(self._client, COMPONENT, f"{COMPONENT}-{socket.gethostname()}")
         self._lease: LeaseRunner | None = None
@@ -108,6 +115,7 @@ class Operator:
         options = self._options
         server = PageServer(self._pages(), options.host, options.port)
         port = await server.start()
+        self._simulations.listening(port)
         log.info("serving", extra={"host": options.host, "port": port})
         if options.listening is not None:
             options.listening(port)
@@ -195,19 +203,23 @@ class Operator:
                 urls=options.urls,
             ),
             self._runtime,
+            simulations=self._simulations,
         )
 
     def _runtime(self, changed: Callable[[], None]) -> Runtime:
         options = self._options
         children = ChildSettings(folder=options.work_dir, arguments=options.worker_arguments)
-        deployed = DeploymentSettings(
+        return Runtimes(ChildWorkers(children, changed), DeployedWorkers(self._client, self._pods(), changed))
+
+    def _pods(self) -> DeploymentSettings:
+        options = self._options
+        return DeploymentSettings(
             namespace=options.namespace,
             image=options.worker_image,
             scheduler_name=options.worker_scheduler_name,
             pod=options.worker_pod,
             operator_pod=options.pod_name,
         )
-        return Runtimes(ChildWorkers(children, changed), DeployedWorkers(self._client, deployed, changed))
 
     async def _keep_beating(self) -> None:
         """The Lease is renewed only while this loop turns, and no round is stuck."""
@@ -229,6 +241,7 @@ class Operator:
             all_worker_metrics=self._all_worker_metrics,
             configz=self._configz,
             status=self._status,
+            routes=self._simulations.routes,
         )
 
     def _not_ready(self) -> str:

@@ -102,17 +102,20 @@ def _workers(accepted: Accepted, reports: Sequence[WorkerReport]) -> list[dict[s
 def _conditions(verdict: Verdict, around: Surroundings, kept: Mapping[str, Condition]) -> tuple[Condition, ...]:
     generation = verdict.profile.generation
     accepted = _accepted(verdict)
+    # While a gate has not decided, the specification is good and still does not run.
+    hold = verdict.hold
+    allowed = accepted if hold is None else condition(READY, False, hold.reason, hold.message, generation)
     if verdict.running is None:
-        message = f"nothing runs: {accepted.message}"
+        message = f"nothing runs: {allowed.message}"
         nothing = condition(PROGRAMMED, False, NOTHING_RUNS, message, generation)
         degraded = condition(DEGRADED, False, NOTHING_RUNS, "nothing runs", generation)
         paused = condition(PAUSED, False, NOTHING_RUNS, "nothing runs", generation)
-        ready = condition(READY, False, accepted.reason, accepted.message, generation)
+        ready = condition(READY, False, allowed.reason, allowed.message, generation)
         return ready, accepted, nothing, degraded, paused
     programmed = kept.get(PROGRAMMED) or _programmed(verdict.running, around)
-    degraded = kept.get(DEGRADED) or _degraded(verdict, verdict.running.accepted, around)
+    degraded = (None if hold else kept.get(DEGRADED)) or _degraded(verdict, verdict.running.accepted, around)
     paused = _paused(verdict.running, generation)
-    ready = kept.get(READY) or _ready(verdict.running, accepted, programmed, around)
+    ready = (None if hold else kept.get(READY)) or _ready(verdict.running, allowed, programmed, around)
     return ready, accepted, programmed, degraded, paused
 
 

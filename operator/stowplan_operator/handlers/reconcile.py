@@ -22,13 +22,25 @@ from .choosing import Compiler, Verdict, choose
 from .figures import NAMES, figures_due_at
 from .groups import GroupPlan, GroupSettings, plan_groups
 from .model_status import ModelVerdict, VerdictKey, model_status, verdict_key
-from .names import NODE_POOL, PROFILE, PROFILE_CONDITIONS, SIMULATION
+from .names import NODE_POOL, PROFILE, PROFILE_CONDITIONS, SIMULATION, SUCCEEDED
 from .observed import Observed, WorkerReport, entries
 from .profile_status import Surroundings, profile_status
+from .simulations.planning import SimulationPlan, Work
+from .simulations.runs import Known
 from .transitions import Happening, happenings
 from .url_verdicts import UrlVerdicts, is_looked_up
 
-_OWN_FIELDS: Final = ("observedGeneration", "appliedHash", "hashVersion", "lastGood", "workers", *NAMES)
+_OWN_FIELDS: Final = (
+    "observedGeneration",
+    "appliedHash",
+    "hashVersion",
+    "lastGood",
+    "workers",
+    "gate",
+    "prediction",
+    "result",
+    *NAMES,
+)
 """Of status, beside the conditions."""
 
 
@@ -45,6 +57,8 @@ class Situation:
     """On node pools and simulations; those without one are waited for."""
     urls: UrlVerdicts = field(default_factory=dict)
     """On URLs in profiles; those that are being looked up are waited for, which takes seconds."""
+    runs: Known = field(default_factory=Known)
+    """Of Simulations and gates."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -69,11 +83,13 @@ class Desired:
     groups: Mapping[str, GroupPlan]
     statuses: tuple[StatusWrite, ...]
     next_at: int | None
+    simulations: Work = field(default_factory=Work)
 
 
 def reconcile(situation: Situation, compiler: Compiler, settings: GroupSettings, now: int) -> Desired:
     """What should be at `now`, in nanoseconds since the epoch. Never raises for anything that an object may hold."""
-    verdicts = choose(situation.profiles, situation.memory, compiler, situation.urls)
+    simulating = SimulationPlan(situation.profiles, situation.simulations, situation.memory, situation.runs, now)
+    verdicts = choose(situation.profiles, situation.memory, compiler, situation.urls, simulating.holds)
     groups = plan_groups(verdicts, situation.reports, compiler, settings)
     statuses: list[StatusWrite] = []
     due: list[int] = []
@@ -82,24 +98,28 @@ def reconcile(situation: Situation, compiler: Compiler, settings: GroupSettings,
         if not is_looked_up(profile.spec, situation.urls):
             continue
         status = profile_status(verdict, _around(verdict, groups, situation.reports), now)
+        status |= simulating.profile_fields(verdict)
         if differs(status, profile.status):
             statuses.append(_write(PROFILE, profile, status))
         later = figures_due_at(profile)
         if later is not None and later > now and verdict.running is not None:
             due.append(later)
-    for kind, objects in ((NODE_POOL, situation.node_pools), (SIMULATION, situation.simulations)):
-        for each in objects:
-            found = situation.verdicts.get(verdict_key(kind, each))
-            if found is None or each.is_deleting:
-                continue
-            status = model_status(each, found, now)
-            if differs(status, each.status):
-                statuses.append(_write(kind, each, status))
+    for each in situation.node_pools:
+        found = situation.verdicts.get(verdict_key(NODE_POOL, each))
+        if found is None or each.is_deleting:
+            continue
+        status = model_status(each, found, now)
+        if differs(status, each.status):
+            statuses.append(_write(NODE_POOL, each, status))
+    for each, status in simulating.statuses(situation.verdicts):
+        if differs(status, each.status):
+            statuses.append(_write(SIMULATION, each, status))
     return Desired(
         memory=_remembered(verdicts, situation.memory),
         groups=groups,
         statuses=tuple(statuses),
-        next_at=min(due, default=None),
+        next_at=min((*due, *simulating.due), default=None),
+        simulations=simulating.work,
     )
 
 
@@ -132,7 +152,9 @@ def differs(status: Mapping[str, Any], before: Mapping[str, Any]) -> bool:
     """Whether a status says anything else than what stands there; what others wrote there does not count."""
     if any(_filled(status.get(name)) != _filled(before.get(name)) for name in _OWN_FIELDS):
         return True
-    own = [entry for entry in entries(before.get("conditions")) if entry.get("type") in PROFILE_CONDITIONS]
+    own = [
+        entry for entry in entries(before.get("conditions")) if entry.get("type") in (*PROFILE_CONDITIONS, SUCCEEDED)
+    ]
     return _by_type(entries(status.get("conditions"))) != _by_type(own)
 
 

@@ -37,6 +37,9 @@ from .objects import Objects
 from .observed import text
 from .reconcile import Desired, Situation, reconcile
 from .runtimes import Runtime
+from .simulations.runs import Known
+from .simulations.service import SimulationService
+from .simulations.status import asks_to_run
 from .url_checking import UrlChecking
 from .work_queue import WorkQueue
 from .writing import StatusWriter
@@ -80,6 +83,7 @@ class Term:
         compiler: Compiler,
         settings: TermSettings,
         runtime: Callable[[Callable[[], None]], Runtime],
+        simulations: SimulationService | None = None,
     ) -> None:
         """`runtime` makes what runs the workers, given whom to tell of new reports."""
         self._client = client
@@ -95,6 +99,9 @@ class Term:
         self._writer = StatusWriter(client, events, objects)
         self._leases = GroupLeases(client, settings.namespace)
         self._models = ModelChecking(self._wake.set)
+        self._simulations = simulations
+        if simulations is not None:
+            simulations.changed = self._wake.set
         self._urls = UrlChecking(settings.urls, self._wake.set)
         loop = asyncio.get_running_loop()
         self._new_kopf = partial(
@@ -149,6 +156,8 @@ class Term:
             for task in beside:
                 task.cancel()
             await asyncio.gather(*beside, self._urls.close(), return_exceptions=True)
+            if self._simulations is not None:
+                await self._simulations.stop()
             try:
                 await self._end_kopf()
             finally:
@@ -211,7 +220,8 @@ class Term:
 
     def _desired(self) -> Desired:
         models = [(kind, each) for kind in (NODE_POOL, SIMULATION) for each in self._objects.of(kind)]
-        self._models.want(models)
+        # A Simulation that runs is checked by its run.
+        self._models.want((kind, each) for kind, each in models if kind != SIMULATION or not asks_to_run(each))
         profiles = self._objects.of(PROFILE)
         self._urls.want(url for each in profiles if not each.is_deleting for _, url in urls_in(each.spec))
         situation = Situation(
@@ -222,6 +232,7 @@ class Term:
             reports=self._runtime.reports(),
             verdicts=self._models.verdicts,
             urls=self._urls.verdicts,
+            runs=Known() if self._simulations is None else self._simulations.known,
         )
         self._metrics.reconciliations.inc()
         with self._metrics.seconds.time():
@@ -231,6 +242,8 @@ class Term:
         """Write what differs, in the order that lets a crash at any moment be made up for. Raises ApiError, OSError."""
         if not self._may_go_on():
             return
+        if self._simulations is not None:
+            self._simulations.carry_out(desired.simulations)
         self._wait_for(await self._memory.save(desired.memory))
         if not self._may_go_on():
             return

@@ -10,14 +10,14 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from .conditions import TRUE, conditions_of
-from .names import ACCEPTED, DEGRADED, PAUSED, PROGRAMMED, READY
+from .names import ACCEPTED, DEGRADED, PAUSED, PROGRAMMED, READY, SUCCEEDED
 from .observed import text
 
 NORMAL: Final = "Normal"
 WARNING: Final = "Warning"
 
 _BAD_WHEN_TRUE: Final = frozenset({DEGRADED})
-_WORTH_TELLING: Final = (ACCEPTED, PROGRAMMED, PAUSED, DEGRADED, READY)
+_WORTH_TELLING: Final = (ACCEPTED, PROGRAMMED, PAUSED, DEGRADED, SUCCEEDED, READY)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,7 +52,7 @@ def happenings(
             continue
         told.add(note)
         holds = found.get("status") == TRUE
-        is_bad = holds if type in _BAD_WHEN_TRUE else (not holds and type == ACCEPTED)
+        is_bad = holds if type in _BAD_WHEN_TRUE else (not holds and type in {ACCEPTED, SUCCEEDED})
         yield Happening(
             kind=kind,
             name=name,
@@ -65,6 +65,8 @@ def happenings(
 
 
 def _is_news(type: str, old: Mapping[str, Any] | None, new: Mapping[str, Any]) -> bool:
+    if type == SUCCEEDED:
+        return new.get("status") != "Unknown" and (old or {}).get("reason") != new.get("reason")
     if old is None:
         # The first status: what is as it should be, or not there yet, goes without saying.
         return new.get("status") == TRUE if type in {READY, PAUSED} else type == ACCEPTED and new.get("status") != TRUE

@@ -93,6 +93,7 @@ KINDS: Final = (
             Column("WORKERS", ".spec.workers.replicas", "integer", wide=True),
             Column("LEADER", ".status.workers[?(@.leading==true)].name", wide=True),
             Column("HASH", ".status.appliedHash", wide=True),
+            Column("GATE", ".status.gate.verdict", wide=True),
         ),
     ),
     CustomKind(
@@ -122,8 +123,11 @@ KINDS: Final = (
         columns=(
             Column("DURATION", ".spec.duration"),
             Column("READY", _condition("Ready")),
+            Column("REASON", _condition("Ready", "reason")),
+            Column("VERDICT", ".status.result.verdict"),
             _AGE,
-            Column("REASON", _condition("Ready", "reason"), wide=True),
+            Column("RECOMMENDED", ".status.result.recommended", wide=True),
+            Column("BACKTEST-ERROR%", ".status.result.backtestErrorPercent", "integer", wide=True),
             Column("BASELINE", ".spec.baseline", wide=True),
             Column("SEEDS", ".spec.seeds", "integer", wide=True),
         ),

@@ -11,6 +11,7 @@ from typing import Annotated, Final
 from stowplan_autoscaling.spec.base import FromList, Part, needed, option, parts
 
 from .envelope import MAX_NAME, Conditions, observed_generation
+from .run_status import GateStatus, Prediction
 
 CONDITIONS: Final = ("Ready", "Accepted", "Programmed", "Degraded", "Paused")
 """Ready sums up the others. Degraded and Paused are bad news when True, the others when False."""
@@ -61,4 +62,6 @@ class SchedulerProfileStatus(Part):
         max_length=64,
     )
     shadow_summary: str = option("", "The figures of a shadow in words.", max_length=1024)
+    gate: GateStatus | None = option(None, "The simulation of the newest generation, with rollout.gate.")
+    prediction: Prediction | None = option(None, "Predicted and observed figures of the last gated rollout.")
     conditions: Conditions = parts("Ready, Accepted, Programmed, Degraded, Paused.", max_length=16)

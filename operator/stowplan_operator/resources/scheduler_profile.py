@@ -16,7 +16,7 @@ from pydantic import AfterValidator, Field, WithJsonSchema
 
 from stowplan_autoscaling.spec.base import FreeForm, FromList, Part, needed, option, parts
 
-from .envelope import ObjectMeta
+from .envelope import MAX_NAME, ObjectMeta
 from .names import DNS_LABEL, DNS_SUBDOMAIN, check_label, check_subdomain
 from .profile_status import SchedulerProfileStatus
 
@@ -28,6 +28,7 @@ ALL: Final = "*"
 
 MAX_INT32: Final = 2**31 - 1
 MAX_PLUGINS: Final = 64
+MAX_BACKTEST_ERROR: Final = 25
 MAX_GROUP: Final = 40
 """Longest name of a group of workers: their Deployment is called stowplan-worker-<group>."""
 
@@ -209,6 +210,25 @@ class Extender(Part):
 # ---- how it is run ---------------------------------------------------------------------------------------------------
 
 
+class Gate(Part):
+    """A simulation that each generation must pass before it becomes Active."""
+
+    simulation: str = needed(
+        "Name of the Simulation that is the scenario. It is run with the Active profile and with this one.",
+        min_length=1,
+        max_length=MAX_NAME,
+        pattern=DNS_SUBDOMAIN,
+    )
+    require: Literal["NoWorse", "WithinLimits"] = option(
+        "NoWorse",
+        "NoWorse: it keeps the limits of the Simulation's goals, and no goal gets worse by more than its tolerance. "
+        "WithinLimits: it keeps the limits.",
+    )
+    max_backtest_error_percent: int = option(
+        MAX_BACKTEST_ERROR, "A live simulation whose backtest is off by more passes nothing.", ge=0, le=1000
+    )
+
+
 class Rollout(Part):
     """What is done with the profile's decisions."""
 
@@ -218,6 +238,7 @@ class Rollout(Part):
         "any, and reports how often it agrees with what happened. Paused does nothing; pods wait.",
     )
     shadow_of: SchedulerName = option(DEFAULT_SCHEDULER, "The scheduler whose pods a shadow decides about.")
+    gate: Gate | None = option(None, "Until a new generation has passed it, the last good one runs.")
 
 
 class Workers(Part):

@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from typing import Final, Literal
 
-from stowplan_autoscaling.spec.base import Part, needed, option
+from stowplan_autoscaling.spec.base import Part, needed, option, parts
 from stowplan_autoscaling.spec.simulation import KIND, SimulationSpec
 
-from .envelope import ModelStatus, ObjectMeta
+from .envelope import Conditions, ModelStatus, ObjectMeta
+from .run_status import RunResult
 
-__all__ = ["FILE_CHOICES", "FILE_FIELDS", "KIND", "Simulation"]
+__all__ = ["FILE_CHOICES", "FILE_FIELDS", "KIND", "Simulation", "SimulationStatus"]
 
 FILE_FIELDS: Final = (
     "spec.instanceTypesFile",
@@ -28,6 +29,13 @@ FILE_CHOICES: Final = (("spec.demand[].series", "csv"), ("spec.demand[]", "trace
 """Mappings of which one choice is made, and the choice that needs a file."""
 
 
+class SimulationStatus(ModelStatus):
+    """Whether it is valid, and how its run went."""
+
+    conditions: Conditions = parts("Accepted; Ready: it runs, or ran; Succeeded, with spec.run.", max_length=16)
+    result: RunResult | None = option(None, "The run of this generation. Absent without spec.run.")
+
+
 class Simulation(Part):
     """One cluster in virtual time: what happens to these workloads on these nodes under this demand."""
 
@@ -35,4 +43,4 @@ class Simulation(Part):
     kind: Literal["Simulation"] = needed("Simulation.")
     metadata: ObjectMeta = needed("Name and other metadata of Kubernetes.")
     spec: SimulationSpec = needed("What is simulated.")
-    status: ModelStatus = option({}, "Whether it could be simulated.")
+    status: SimulationStatus = option({}, "Whether it is valid, and how its run went.")

@@ -26,6 +26,10 @@ MAY = {
     "prometheus/client.py": "the Prometheus that the user of stowplan plan names, or the API server's proxy",
     "prometheus/discovery.py": "the API server's proxy",
     "prometheus/endpoint.py": "the same two: it makes their sessions",
+    "handlers/simulations/jobs.py": "receives the results of Jobs, asks nobody",
+    "handlers/simulations/reports.py": "serves reports, asks nobody",
+    "handlers/simulations/service.py": "the routes of these two",
+    "simulations/__main__.py": "the operator that made the Job",
     "serving.py": "serves, asks nobody",
 }
 """What they talk to."""
@@ -66,7 +70,9 @@ def test_the_only_urls_in_custom_resources_are_those_of_extenders(repository: Pa
         schema = definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
         kind = definition["spec"]["names"]["kind"]
         found |= {f"{kind} {field}" for field in fields(schema, "") if SMELLS_OF_A_URL.search(field.rpartition(".")[2])}
-    assert found == {"SchedulerProfile spec.extenders[].urlPrefix"}
+    # Those of a Simulation must equal one that the administrator listed (handlers/simulations/settings.py).
+    listed = {"Simulation spec.run.daskAddress", "Simulation spec.run.live.prometheusURL"}
+    assert found == {"SchedulerProfile spec.extenders[].urlPrefix", *listed}
 
 
 SMELLS_OF_A_URL = re.compile(r"ur[il]|endpoint|address|webhook|^host$", re.IGNORECASE)

@@ -1,0 +1,43 @@
+"""spec.run: how the operator runs a Simulation resource. It changes no result, so it is no part of the digest."""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+from .base import Labels, Part, option
+from .values import Bytes, PositiveDuration
+
+OF_OPERATOR: Final = ("run", "ttlSecondsAfterFinished")
+"""The fields of spec that only the operator reads."""
+
+
+class LiveSpec(Part):
+    """Replays this cluster's recorded load, as `stowplan plan` does. spec.duration is the length of the history."""
+
+    prometheus_url: str = option(
+        "",
+        "One of the URLs that the operator was given with --simulation-prometheus. Empty: the first of them.",
+        max_length=2048,
+        alias="prometheusURL",
+    )
+    cluster_labels: Labels = option(
+        {}, "Selects this cluster's series in a store that several clusters share.", max_length=16
+    )
+
+
+class RunSpec(Part):
+    """Where the operator runs the Simulation, and within which limits."""
+
+    executor: Literal["Child", "Job", "Dask"] = option(
+        "Child", "Child: a process in the operator's pod. Job: a pod of its own. Dask: the cluster at daskAddress."
+    )
+    dask_address: str = option(
+        "", "For Dask: one of the addresses that the operator was given with --simulation-dask.", max_length=512
+    )
+    timeout: PositiveDuration | None = option(
+        None, "Wall-clock limit. Absent: the operator's --simulation-max-time, which is also the maximum."
+    )
+    memory: Bytes | None = option(
+        None, "Memory limit, at least 256Mi. Absent: 1Gi, or the operator's maximum if that is less."
+    )
+    live: LiveSpec | None = option(None, "Run on this cluster and its history. Absent: on the objects in spec.")

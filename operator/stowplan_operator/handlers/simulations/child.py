@@ -1,0 +1,93 @@
+"""Runs a request in a child process. The child limits itself; this module is the backstop, and watches the disk."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import os
+import signal
+import sys
+import time
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Final
+
+import msgspec
+
+from stowplan_operator.simulations.messages import (
+    EXECUTOR_UNAVAILABLE,
+    LIMIT_EXCEEDED,
+    MAX_DISK_BYTES,
+    RUN_FAILED,
+    Outcome,
+    Request,
+    RunError,
+    encode_request,
+    out_of_memory,
+    out_of_time,
+)
+
+log = logging.getLogger("stowplan.operator.simulations")
+
+MODULE: Final = "stowplan_operator.simulations"
+ONE_THREAD: Final = {"OPENBLAS_NUM_THREADS": "1", "OMP_NUM_THREADS": "1"}
+"""numpy's library sets memory aside for each thread, which would count against the limit."""
+
+_GRACE: Final = 30.0
+"""Seconds beyond the time limit, for the interpreter to start and to end."""
+_LOOK: Final = 1.0
+_STOP: Final = 3.0
+_OUT_OF_MEMORY: Final = (-signal.SIGKILL, -signal.SIGABRT, -signal.SIGSEGV)
+"""How a process ends when the OOM killer takes it, or when native code gets no memory."""
+
+
+async def run_child(request: Request, max_disk: int = MAX_DISK_BYTES) -> Outcome:
+    """Raises RunError. However this ends, the process has ended and its files are gone."""
+    try:
+        with TemporaryDirectory(prefix="stowplan-run-", ignore_cleanup_errors=True) as folder:
+            return await _run(request, folder, max_disk)
+    except OSError as error:
+        raise RunError(EXECUTOR_UNAVAILABLE, f"no process could be started: {error.strerror or error}") from None
+
+
+async def _run(request: Request, folder: str, max_disk: int) -> Outcome:
+    process = await asyncio.create_subprocess_exec(
+        *(sys.executable, "-m", MODULE, "--parent", str(os.getpid())),
+        stdin=asyncio.subprocess.PIPE,
+        stdout=asyncio.subprocess.PIPE,
+        stderr=asyncio.subprocess.PIPE,
+        env={**os.environ, **ONE_THREAD, "TMPDIR": folder},
+    )
+    talking = asyncio.create_task(process.communicate(encode_request(request)))
+    deadline = time.monotonic() + request.seconds + _GRACE
+    try:
+        while not (await asyncio.wait({talking}, timeout=_LOOK))[0]:
+            if time.monotonic() > deadline:
+                raise out_of_time(request.seconds)
+            # The kubelet evicts a pod whose emptyDir is over its limit, with the schedulers in it.
+            if await asyncio.to_thread(_size, folder) > max_disk:
+                advice = "simulate less, or lengthen spec.sampling.period"
+                raise RunError(LIMIT_EXCEEDED, f"it wrote more than {max_disk >> 20}Mi of results: {advice}")
+    finally:
+        for stop in (process.terminate, process.kill):
+            if not talking.done():
+                with contextlib.suppress(ProcessLookupError):
+                    stop()
+                await asyncio.wait({talking}, timeout=_STOP)
+    answer, errors = talking.result()
+    with contextlib.suppress(msgspec.DecodeError):
+        return msgspec.msgpack.decode(answer, type=Outcome)
+    log.warning("a simulation crashed", extra={"code": process.returncode, "stderr": errors[-4000:].decode("latin-1")})
+    if process.returncode in _OUT_OF_MEMORY or b"MemoryError" in errors:
+        raise out_of_memory(request.memory)
+    raise RunError(RUN_FAILED, f"its process ended with code {process.returncode}; the operator's log has the details")
+
+
+def _size(folder: str) -> int:
+    total = 0
+    for directory, _, names in os.walk(folder):
+        for name in names:
+            with contextlib.suppress(OSError):
+                total += Path(directory, name).stat().st_size
+    return total

@@ -1,0 +1,195 @@
+"""Runs a request as a Job. A Secret takes the request to the pod, which sends the outcome back to a one-time URL."""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import secrets
+import time
+from collections.abc import Mapping
+from typing import Any, Final
+
+import msgspec
+from aiohttp import web
+
+from stowplan_operator.api.call import Call, encode
+from stowplan_operator.api.client import ApiClient
+from stowplan_operator.api.errors import ApiError
+from stowplan_operator.api.kinds import Resource
+from stowplan_operator.handlers.deployments import DeploymentSettings, trouble_of
+from stowplan_operator.handlers.listing import OWN_PODS, list_all
+from stowplan_operator.handlers.observed import entries, mapping, text
+from stowplan_operator.handlers.worker_pod import inherited_from, with_settings
+from stowplan_operator.simulations.messages import (
+    EXECUTOR_UNAVAILABLE,
+    MAX_REPORT_BYTES,
+    Outcome,
+    Request,
+    RunError,
+    encode_request,
+    out_of_memory,
+)
+
+from .child import MODULE, ONE_THREAD
+from .reports import owner_references
+from .runs import Run
+
+ROUTE: Final = "/simulation-results/{key}"
+ACCOUNT: Final = "stowplan-simulation"
+
+_JOBS: Final = Resource(kind="Job", plural="jobs", group="batch")
+_SECRETS: Final = Resource(kind="Secret", plural="secrets")
+_NAME_LABEL: Final = "app.kubernetes.io/name"
+_MOUNT: Final = "/var/run/stowplan"
+_START_SECONDS: Final = 300
+"""Beyond the time limit: for a node to come up, and for the image."""
+_LOOK: Final = 2.0
+_HEADROOM: Final = 128 << 20
+"""For the program's code and the page cache, so that the run's own limit is reached before the container's."""
+_PLACEMENT: Final = ("nodeSelector", "tolerations", "affinity", "imagePullSecrets", "imagePullPolicy", "env", "envFrom")
+"""What a Job shares with worker pods. Not their priority: a Simulation must not preempt anything."""
+
+
+class Jobs:
+    """`origin` is this operator's own http://IP:PORT; it is set once the server listens."""
+
+    def __init__(self, client: ApiClient, settings: DeploymentSettings) -> None:
+        self._client = client
+        self._settings = settings
+        self._awaited: dict[str, asyncio.Future[Outcome]] = {}
+        self._names: set[str] = set()
+        self.origin = ""
+
+    async def receive(self, request: web.Request) -> web.Response:
+        """Answers PUT on ROUTE."""
+        future = self._awaited.get(request.match_info["key"])
+        if future is None:
+            return web.Response(status=404, text="no such run\n")
+        body = await request.clone(client_max_size=2 * MAX_REPORT_BYTES).read()
+        try:
+            outcome = msgspec.msgpack.decode(body, type=Outcome)
+        except msgspec.DecodeError:
+            return web.Response(status=400, text="not the outcome of a run\n")
+        if not future.done():
+            future.set_result(outcome)
+        return web.Response(status=204)
+
+    async def run(self, run: Run, request: Request) -> Outcome:
+        """Raises RunError. However this ends, the Job is deleted."""
+        key, name = secrets.token_hex(16), f"{ACCOUNT}-{secrets.token_hex(5)}"
+        future = self._awaited[key] = asyncio.get_running_loop().create_future()
+        request = msgspec.structs.replace(request, callback=self.origin + ROUTE.format(key=key))
+        self._names.add(name)
+        try:
+            await self._prune()
+            spec = _job_spec(name, request, self._settings, await self._placement())
+            metadata = {"name": name, "labels": {_NAME_LABEL: ACCOUNT}, "ownerReferences": owner_references(run)}
+            job = await self._create(_JOBS, {"metadata": metadata, "spec": spec})
+            owner = {"apiVersion": _JOBS.api_version, "kind": _JOBS.kind, "name": name, "uid": job["metadata"]["uid"]}
+            data = {"request": base64.b64encode(encode_request(request)).decode()}
+            await self._create(_SECRETS, {"metadata": {"name": name, "ownerReferences": [owner]}, "data": data})
+            return await self._outcome(name, request, future)
+        except ApiError as error:
+            raise RunError(EXECUTOR_UNAVAILABLE, f"the Job could not be created: {error}") from None
+        finally:
+            del self._awaited[key]
+            self._names.discard(name)
+            await self._delete(name)
+
+    async def _outcome(self, name: str, request: Request, future: asyncio.Future[Outcome]) -> Outcome:
+        namespace, trouble = self._settings.namespace, ""
+        deadline = time.monotonic() + request.seconds + _START_SECONDS
+        while not (await asyncio.wait({future}, timeout=_LOOK))[0]:
+            reply = await self._client.call(Call("GET", _JOBS.path(name, namespace)))
+            try:
+                pods, _ = await list_all(
+                    self._client, OWN_PODS, namespace, labels=f"batch.kubernetes.io/job-name={name}"
+                )
+            except ApiError:
+                pods = []
+            trouble = next(filter(None, map(trouble_of, pods)), trouble)
+            ended = _failure(reply.json()) if reply.is_success else "it was deleted" if reply.status == 404 else ""
+            if future.done():
+                break
+            if "OOMKilled" in trouble:
+                raise out_of_memory(request.memory)
+            if ended or time.monotonic() > deadline:
+                why = (
+                    trouble or ended or ("it sent no result" if pods else "it has no pod: check quotas and its account")
+                )
+                raise RunError(EXECUTOR_UNAVAILABLE, f"Job {name} did not finish: {why}")
+        return future.result()
+
+    async def _prune(self) -> None:
+        """Deletes the Jobs of an earlier leader, whose outcomes nobody waits for."""
+        found, _ = await list_all(self._client, _JOBS, self._settings.namespace, labels=f"{_NAME_LABEL}={ACCOUNT}")
+        for name in {each["metadata"]["name"] for each in found} - self._names:
+            await self._delete(name)
+
+    async def _placement(self) -> dict[str, Any]:
+        settings = self._settings
+        pods = (await list_all(self._client, OWN_PODS, settings.namespace))[0] if settings.operator_pod else []
+        own = [inherited_from(pod) for pod in pods if pod["metadata"]["name"] == settings.operator_pod]
+        found = {**(own[0] if own else {}), **settings.pod}
+        placement = {key: found[key] for key in _PLACEMENT if key in found}
+        others = [each for each in placement.get("env", ()) if each.get("name") not in ONE_THREAD]
+        return {**placement, "env": [*others, *({"name": name, "value": value} for name, value in ONE_THREAD.items())]}
+
+    async def _create(self, resource: Resource, body: Mapping[str, Any]) -> Any:
+        whole = encode({"apiVersion": resource.api_version, "kind": resource.kind, **body})
+        reply = await self._client.call(Call("POST", resource.path(namespace=self._settings.namespace), body=whole))
+        return reply.sure().json()
+
+    async def _delete(self, name: str) -> None:
+        """If this fails, the Job's deadline and TTL remove it."""
+        path = _JOBS.path(name, self._settings.namespace)
+        await self._client.call(Call("DELETE", path, (("propagationPolicy", "Background"),), timeout=5.0))
+
+
+def _failure(job: Mapping[str, Any]) -> str:
+    for each in entries(mapping(job.get("status")).get("conditions")):
+        if each.get("type") == "Failed" and each.get("status") == "True":
+            return text(each.get("message")) or "it failed"
+    return ""
+
+
+def _job_spec(
+    name: str, request: Request, settings: DeploymentSettings, placement: Mapping[str, Any]
+) -> dict[str, Any]:
+    memory = str(request.memory + _HEADROOM)
+    container = {
+        "name": "simulation",
+        "image": settings.image,
+        "imagePullPolicy": "IfNotPresent",
+        "command": ["python", "-m", MODULE, f"--request={_MOUNT}/request"],
+        "resources": {"requests": {"cpu": "500m", "memory": memory}, "limits": {"memory": memory}},
+        "securityContext": {
+            "allowPrivilegeEscalation": False,
+            "readOnlyRootFilesystem": True,
+            "capabilities": {"drop": ["ALL"]},
+        },
+        "volumeMounts": [
+            {"name": "request", "mountPath": _MOUNT, "readOnly": True},
+            {"name": "tmp", "mountPath": "/tmp"},  # noqa: S108 - the container's own
+        ],
+    }
+    pod = {
+        "restartPolicy": "Never",
+        "serviceAccountName": ACCOUNT,
+        "automountServiceAccountToken": request.live is not None,
+        "enableServiceLinks": False,
+        "schedulerName": settings.scheduler_name,
+        "securityContext": {"runAsNonRoot": True, "runAsUser": 65532, "seccompProfile": {"type": "RuntimeDefault"}},
+        "containers": [container],
+        "volumes": [
+            {"name": "request", "secret": {"secretName": name}},
+            {"name": "tmp", "emptyDir": {"sizeLimit": "8Gi"}},
+        ],
+    }
+    labels = {_NAME_LABEL: ACCOUNT, "app.kubernetes.io/part-of": "stowplan"}
+    return {
+        "backoffLimit": 0,
+        "activeDeadlineSeconds": int(request.seconds) + 2 * _START_SECONDS,
+        "ttlSecondsAfterFinished": 600,
+        "template": with_settings({"metadata": {"labels": labels}, "spec": pod}, placement),
+    }

@@ -1,0 +1,131 @@
+"""Keeps reports in ConfigMaps, so that every replica serves them and a restart loses none.
+
+A report's path holds a random key, which only the status of its owner shows. The report of a live run describes the
+whole cluster, so it also needs a token that may list all pods. Kubernetes deletes the ConfigMaps with their owner.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import gzip
+import re
+import secrets
+from hashlib import sha256
+from typing import Any, Final
+
+from aiohttp import web
+
+from stowplan_operator.api.apply import apply_object
+from stowplan_operator.api.call import Call, encode
+from stowplan_operator.api.client import ApiClient
+from stowplan_operator.api.errors import ApiError, NotFoundError
+from stowplan_operator.handlers.listing import CONFIG_MAPS, list_all
+from stowplan_operator.handlers.names import API_VERSION, OPERATOR_MANAGER
+
+from .runs import Run
+
+ROUTE: Final = "/reports/{key}"
+_KEY: Final = re.compile(r"[0-9a-f]{32}")
+_OWNER_LABEL: Final = "stowplan.io/report-of"
+_PART_BYTES: Final = 900 << 10
+_HEADERS: Final = {
+    "Content-Type": "text/html; charset=utf-8",
+    # The page shows users' text: it gets no origin, and so no access to other pages of this port.
+    "Content-Security-Policy": "sandbox allow-scripts allow-downloads",
+    "Cache-Control": "no-store",
+    "Referrer-Policy": "no-referrer",
+    "X-Content-Type-Options": "nosniff",
+}
+
+
+def owner_references(run: Run) -> list[dict[str, str]]:
+    """Without blockOwnerDeletion: nothing that a run leaves behind delays the deletion of its owner."""
+    return [{"apiVersion": API_VERSION, "kind": run.kind, "name": run.owner.name, "uid": run.owner.uid}]
+
+
+def _name(key: str, part: int) -> str:
+    return f"stowplan-report-{sha256(key.encode()).hexdigest()[:24]}-{part}"
+
+
+class Reports:
+    """The reports in one namespace."""
+
+    def __init__(self, client: ApiClient, namespace: str) -> None:
+        self._client = client
+        self._namespace = namespace
+        self._slots = asyncio.Semaphore(2)
+
+    async def replace(self, run: Run, page: bytes) -> str:
+        """Keeps a gzipped page instead of the owner's earlier one. Returns its path, "" for none. Raises ApiError."""
+        old, _ = await list_all(self._client, CONFIG_MAPS, self._namespace, labels=f"{_OWNER_LABEL}={run.owner.uid}")
+        for each in old:
+            await self._client.call(Call("DELETE", CONFIG_MAPS.path(each["metadata"]["name"], self._namespace)))
+        key = secrets.token_hex(16)
+        parts = [page[start : start + _PART_BYTES] for start in range(0, len(page), _PART_BYTES)]
+        for number, part in enumerate(parts):
+            body = {
+                "metadata": {"labels": {_OWNER_LABEL: run.owner.uid}, "ownerReferences": owner_references(run)},
+                "data": {"parts": str(len(parts)), "source": "inline" if run.allowance.live is None else "live"},
+                "binaryData": {"page": base64.b64encode(part).decode()},
+            }
+            name = _name(key, number)
+            await apply_object(self._client, CONFIG_MAPS, name, OPERATOR_MANAGER, body, namespace=self._namespace)
+        return ROUTE.format(key=key) if parts else ""
+
+    async def serve(self, request: web.Request) -> web.Response:
+        """Answers GET on ROUTE."""
+        key = request.match_info["key"]
+        missing = web.Response(status=404, text="no such report: its path is in the status of its owner\n")
+        if not _KEY.fullmatch(key):
+            return missing
+        try:
+            async with self._slots:
+                first = await self._part(key, 0)
+                if first["data"]["source"] != "inline" and (refusal := await self._refusal(request)) is not None:
+                    return refusal
+                parts = [first, *[await self._part(key, number) for number in range(1, int(first["data"]["parts"]))]]
+                packed = b"".join(base64.b64decode(each["binaryData"]["page"]) for each in parts)
+                return web.Response(body=await asyncio.to_thread(gzip.decompress, packed), headers=_HEADERS)
+        except NotFoundError:
+            return missing
+        except ApiError:
+            return web.Response(status=503, text="the API server did not hand out the report, or review the token\n")
+
+    async def _part(self, key: str, number: int) -> Any:
+        return (
+            (await self._client.call(Call("GET", CONFIG_MAPS.path(_name(key, number), self._namespace)))).sure().json()
+        )
+
+    async def _refusal(self, request: web.Request) -> web.Response | None:
+        """None if the caller may list the pods of all namespaces."""
+        token = _token(request.headers.get("Authorization", ""))
+        review = await self._review("authentication", "TokenReview", {"token": token}) if token else {}
+        if review.get("authenticated") is not True:
+            text = "this report shows the live cluster: send a Kubernetes token, as bearer token or as the password\n"
+            return web.Response(status=401, text=text, headers={"WWW-Authenticate": 'Basic realm="stowplan"'})
+        user = review["user"]
+        question = {
+            "user": user.get("username"),
+            **{name: user[name] for name in ("uid", "groups", "extra") if name in user},
+            "resourceAttributes": {"verb": "list", "resource": "pods"},
+        }
+        if (await self._review("authorization", "SubjectAccessReview", question)).get("allowed") is not True:
+            return web.Response(status=403, text="this report needs the permission to list pods in all namespaces\n")
+        return None
+
+    async def _review(self, group: str, kind: str, spec: dict[str, Any]) -> Any:
+        body = {"apiVersion": f"{group}.k8s.io/v1", "kind": kind, "spec": spec}
+        reply = await self._client.call(Call("POST", f"/apis/{group}.k8s.io/v1/{kind.lower()}s", body=encode(body)))
+        return reply.sure().json()["status"]
+
+
+def _token(header: str) -> str:
+    """Browsers cannot send a bearer token, but ask for a password."""
+    scheme, _, value = header.partition(" ")
+    if not value.isascii():
+        return ""
+    try:
+        return value if scheme.lower() == "bearer" else base64.b64decode(value).decode().partition(":")[2]
+    except ValueError:
+        return ""

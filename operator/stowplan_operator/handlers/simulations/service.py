@@ -1,0 +1,201 @@
+"""Carries out the work that `reconcile` wants: starts and stops runs, samples the cluster, deletes what expired."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable, Coroutine
+from pathlib import Path
+from typing import Any, Final
+
+import msgspec
+from aiohttp import web
+
+from stowplan_operator.api.call import Call, encode
+from stowplan_operator.api.client import ApiClient
+from stowplan_operator.api.errors import ApiError
+from stowplan_operator.handlers.deployments import DeploymentSettings
+from stowplan_operator.handlers.listing import OURS
+from stowplan_operator.handlers.names import SIMULATION
+from stowplan_operator.handlers.observed import Observed
+from stowplan_operator.simulations.messages import (
+    PASSED,
+    PROMETHEUS_UNAVAILABLE,
+    RUN_FAILED,
+    Live,
+    Outcome,
+    Request,
+    RunError,
+)
+
+from . import jobs, reports
+from .child import run_child
+from .metrics import SimulationMetrics
+from .observing import Observer
+from .planning import Work
+from .prediction import Watch
+from .runs import RUNNING, Known, Result, Run, result_of, timestamp
+from .settings import SimulationSettings
+
+log = logging.getLogger("stowplan.operator.simulations")
+
+_AGAIN_SECONDS: Final = 60.0
+
+
+class SimulationService:
+    """One for the process. Every replica serves `routes`; only the leader calls `carry_out`, and `stop` at the end."""
+
+    def __init__(
+        self, client: ApiClient, settings: SimulationSettings, pods: DeploymentSettings, metrics: SimulationMetrics
+    ) -> None:
+        self._client = client
+        self._settings = settings
+        self._metrics = metrics
+        self._reports = reports.Reports(client, pods.namespace)
+        self._observer = Observer(client, pods.namespace)
+        self._jobs = jobs.Jobs(client, pods)
+        self._slots = asyncio.Semaphore(settings.concurrency)
+        self._tasks: dict[str, asyncio.Task[None]] = {}
+        self._ending: set[asyncio.Task[None]] = set()
+        self._results: dict[str, Result] = {}
+        self._samples: dict[str, dict[str, float]] = {}
+        self.changed: Callable[[], None] = lambda: None
+        """Told when `known` is another."""
+
+    @property
+    def routes(self) -> list[web.RouteDef]:
+        """For the operator's HTTP server."""
+        return [web.get(reports.ROUTE, self._reports.serve), web.put(jobs.ROUTE, self._jobs.receive)]
+
+    def listening(self, port: int) -> None:
+        """The port on which `routes` are served."""
+        ip = self._settings.pod_ip
+        self._jobs.origin = f"http://[{ip}]:{port}" if ":" in ip else f"http://{ip}:{port}"
+
+    @property
+    def known(self) -> Known:
+        """For `reconcile`."""
+        return Known(settings=self._settings, results=self._results, samples=self._samples)
+
+    def carry_out(self, work: Work) -> None:
+        """Exactly this is wanted; other tasks are cancelled, and other results forgotten. It waits for nothing."""
+        unfinished = [run for run in work.runs if "completionTime" not in self._results.get(run.key, {})]
+        # A gate takes the slot of a plain run, which starts again later: nobody's Simulation can stall a rollout.
+        unfinished.sort(key=lambda run: (run.trial is None, run.key not in self._tasks, run.owner.age))
+        started, queued = unfinished[: self._settings.concurrency], unfinished[self._settings.concurrency :]
+        wanted = {run.key for run in work.runs} - {run.key for run in queued}
+        wanted |= {watch.key for watch in work.watches} | {each.uid for each in work.expired}
+        self._keep_only(wanted)
+        for run in started:
+            if run.key not in self._tasks:
+                self._results[run.key] = {
+                    "reason": RUNNING,
+                    "message": "it runs",
+                    "startTime": timestamp(time.time_ns()),
+                }
+                self._start(run.key, self._run(run, work.active))
+                self.changed()
+        for watch in work.watches:
+            if watch.key not in self._tasks:
+                self._start(watch.key, self._sample(watch))
+        for each in work.expired:
+            if each.uid not in self._tasks:
+                self._start(each.uid, self._delete(each))
+        self._metrics.running.set(len(started))
+        self._metrics.queued.set(len(queued))
+
+    async def stop(self) -> None:
+        """Ends all runs; the next leader starts them again."""
+        self.carry_out(Work())
+        await asyncio.gather(*self._ending, return_exceptions=True)
+
+    def _start(self, key: str, work: Coroutine[Any, Any, None]) -> None:
+        self._tasks[key] = asyncio.create_task(work, name=f"simulation {key}")
+
+    def _keep_only(self, keys: set[str]) -> None:
+        for key in self._tasks.keys() - keys:
+            task = self._tasks.pop(key)
+            self._results.pop(key, None)
+            self._samples.pop(key, None)
+            if task.cancel():
+                self._ending.add(task)
+                task.add_done_callback(self._ending.discard)
+                self.changed()
+
+    async def _run(self, run: Run, active: list[dict[str, Any]]) -> None:
+        about = {"object": f"{run.kind} {run.owner.name}"}
+        # A run that was cancelled holds its slot, and its memory, until its process has ended.
+        async with self._slots:
+            log.info("simulating", extra=about)
+            try:
+                outcome = await self._execute(run, active)
+            except RunError as error:
+                outcome = error.outcome
+            except Exception:
+                log.exception("a simulation could not be run", extra=about)
+                outcome = Outcome(reason=RUN_FAILED, message="an internal error; the operator's log has the details")
+        report = ""
+        try:
+            if run.trial is not None and outcome.verdict == PASSED:
+                await self._observer.keep_prices(run, outcome.prices)
+            report = await self._reports.replace(run, outcome.report)
+        except ApiError as error:
+            outcome = msgspec.structs.replace(outcome, warnings=[f"the report is not kept: {error}", *outcome.warnings])
+        times = {"startTime": self._results[run.key]["startTime"], "completionTime": timestamp(time.time_ns())}
+        self._results[run.key] = {**result_of(outcome), **times, **({"report": report} if report else {})}
+        self._metrics.runs.labels(run.kind, outcome.reason).inc()
+        log.info("simulated", extra={**about, "reason": outcome.reason, "verdict": outcome.verdict})
+        self.changed()
+
+    async def _execute(self, run: Run, active: list[dict[str, Any]]) -> Outcome:
+        allowance = run.allowance
+        request = Request(
+            name=run.simulation.name,
+            spec=dict(run.simulation.spec),
+            seconds=allowance.seconds,
+            memory=allowance.memory,
+            dask_address=allowance.dask_address,
+            live=None if allowance.live is None else self._live(allowance.live, active),
+            trial=run.trial,
+        )
+        if not allowance.is_job:
+            return await run_child(request)
+        return await self._jobs.run(run, request)
+
+    def _live(self, live: Live, active: list[dict[str, Any]]) -> Live:
+        """The files are read for each run, since they rotate."""
+        settings = self._settings
+        is_first = live.prometheus_url in settings.prometheus[:1]
+        try:
+            token, ca = (
+                Path(path).read_text(encoding="utf-8-sig", errors="replace").strip() if path and is_first else ""
+                for path in (settings.prometheus_token_file, settings.prometheus_ca_file)
+            )
+        except OSError as error:
+            message = f"the operator's token or CA file for Prometheus cannot be read: {error.strerror}"
+            raise RunError(PROMETHEUS_UNAVAILABLE, message) from None
+        return msgspec.structs.replace(live, token=token, ca=ca, profiles=active)
+
+    async def _sample(self, watch: Watch) -> None:
+        try:
+            self._samples[watch.key] = await self._observer.sample(watch)
+        except ApiError as error:
+            log.warning("the cluster could not be observed after a rollout", extra={"error": error})
+            await self._again(watch.key)
+        self.changed()
+
+    async def _delete(self, simulation: Observed) -> None:
+        body = encode({"preconditions": {"uid": simulation.uid}})
+        reply = await self._client.call(Call("DELETE", OURS[SIMULATION].path(simulation.name), body=body))
+        if not reply.is_success and reply.status not in {404, 409}:
+            log.warning(
+                "an expired Simulation was not deleted", extra={"object": simulation.name, "why": reply.message}
+            )
+            await self._again(simulation.uid)
+
+    async def _again(self, key: str) -> None:
+        """After a pause, lets the next round start this task again."""
+        await asyncio.sleep(_AGAIN_SECONDS)
+        del self._tasks[key]
+        self.changed()

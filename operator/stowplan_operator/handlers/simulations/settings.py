@@ -1,0 +1,95 @@
+"""What the administrator allows a Simulation. Its author chooses among that, and can add nothing to it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+from pydantic import ValidationError
+
+from stowplan_autoscaling.spec.errors import field_error
+from stowplan_autoscaling.spec.run import LiveSpec, RunSpec
+from stowplan_operator.simulations.messages import INVALID, LIMIT_EXCEEDED, NOT_ALLOWED, URL_REFUSED, Live, RunError
+
+MIN_MEMORY: Final = 256 << 20
+_DEFAULT_MEMORY: Final = 1 << 30
+_LABEL_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class SimulationSettings:
+    """The operator's --simulation-* flags. The token and the CA belong to the first of `prometheus`."""
+
+    max_seconds: float = 1800.0
+    max_memory: int = 1 << 30
+    concurrency: int = 1
+    retry_seconds: float = 120.0
+    live: bool = False
+    prometheus: tuple[str, ...] = ()
+    prometheus_token_file: str | None = None
+    prometheus_ca_file: str | None = None
+    dask: tuple[str, ...] = ()
+    jobs: bool = False
+    job_max_memory: int = 8 << 30
+    pod_ip: str = ""
+    kubeconfig: str | None = None
+    context: str | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Allowance:
+    """A spec.run that is allowed, with its defaults filled in."""
+
+    is_job: bool
+    seconds: float
+    memory: int
+    dask_address: str
+    live: Live | None
+
+
+def allowance_of(run: Mapping[str, Any], settings: SimulationSettings) -> Allowance:
+    """Raises RunError that names the field, and the flag that would allow it."""
+    try:
+        spec = RunSpec.model_validate(run)
+    except ValidationError as error:
+        found = field_error(error, RunSpec)
+        raise RunError(INVALID, f"spec.run.{found.field}: {found.message}") from None
+    is_job = spec.executor == "Job"
+    if is_job and not settings.jobs:
+        raise RunError(NOT_ALLOWED, "spec.run.executor: Job needs the operator's flag --simulation-jobs")
+    if (spec.executor == "Dask") != bool(spec.dask_address):
+        raise RunError(INVALID, "spec.run.daskAddress: must be set for the executor Dask, and only for it")
+    if spec.dask_address and spec.dask_address not in settings.dask:
+        raise RunError(URL_REFUSED, "spec.run.daskAddress: is not among the operator's --simulation-dask addresses")
+    seconds = settings.max_seconds if spec.timeout is None else spec.timeout / 1e9
+    if seconds > settings.max_seconds:
+        most = f"{settings.max_seconds:g}s"
+        raise RunError(LIMIT_EXCEEDED, f"spec.run.timeout: must be at most {most} (--simulation-max-time)")
+    ceiling, flag = (settings.job_max_memory, "job-max-memory") if is_job else (settings.max_memory, "max-memory")
+    memory = min(_DEFAULT_MEMORY, ceiling) if spec.memory is None else spec.memory
+    if memory > ceiling:
+        raise RunError(LIMIT_EXCEEDED, f"spec.run.memory: must be at most {ceiling >> 20}Mi (--simulation-{flag})")
+    if memory < MIN_MEMORY:
+        raise RunError(INVALID, f"spec.run.memory: must be at least {MIN_MEMORY >> 20}Mi")
+    live = None if spec.live is None else _live(spec.live, settings, is_job=is_job)
+    return Allowance(is_job=is_job, seconds=seconds, memory=memory, dask_address=spec.dask_address, live=live)
+
+
+def _live(spec: LiveSpec, settings: SimulationSettings, *, is_job: bool) -> Live:
+    if not settings.live:
+        raise RunError(NOT_ALLOWED, "spec.run.live: needs the operator's flag --simulation-live")
+    allowed = [url for url in settings.prometheus if spec.prometheus_url.rstrip("/") in {"", url.rstrip("/")}]
+    if spec.prometheus_url and (not allowed or not spec.prometheus_url.rstrip("/")):
+        message = "spec.run.live.prometheusURL: is not among the operator's --simulation-prometheus URLs"
+        raise RunError(URL_REFUSED, message)
+    if not all(_LABEL_NAME.fullmatch(name) for name in spec.cluster_labels):
+        raise RunError(INVALID, "spec.run.live.clusterLabels: a name must be a Prometheus label name, such as cluster")
+    return Live(
+        # A Job has the credentials of its own pod.
+        kubeconfig=None if is_job else settings.kubeconfig,
+        context=None if is_job else settings.context,
+        prometheus_url=next(iter(allowed), ""),
+        labels=dict(spec.cluster_labels),
+    )

@@ -1,0 +1,65 @@
+"""Status of a run: of a Simulation, or of the simulation behind a profile's gate. Figures are decimal strings."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+from pydantic import Field
+
+from stowplan_autoscaling.spec.base import FromList, Part, needed, option, parts
+
+from .envelope import MAX_NAME
+
+MAX_WARNINGS: Final = 10
+
+Timestamp = Annotated[str, Field(json_schema_extra={"format": "date-time"})]
+_Warning = Annotated[str, Field(max_length=4096)]
+
+
+class RunResult(Part):
+    """How far a run is, and what it found."""
+
+    reason: str = needed("Queued, Running, Completed, or why it could not run.", max_length=64)
+    message: str = option("", "The verdict in words, or what went wrong.", max_length=4096)
+    verdict: str = option("", "Passed, Failed, or NoLimits for a Simulation whose goals have none.", max_length=64)
+    recommended: str = option("", "The candidate that the comparison recommends.", max_length=63)
+    backtest_error_percent: int | None = option(
+        None, "Largest error of the backtest's totals (replica-hours, node-hours, cost). Absent: no backtest.", ge=0
+    )
+    report: str = option("", "Path of the HTML report on the operator's HTTP port.", max_length=256)
+    warnings: Annotated[tuple[_Warning, ...], FromList] = parts(
+        "The first warnings; the report has all of them.", max_length=MAX_WARNINGS
+    )
+    start_time: Timestamp | None = option(None, "When the run started.")
+    completion_time: Timestamp | None = option(None, "When it ended.")
+
+
+class Figures(Part):
+    """A figure that is not known is absent."""
+
+    nodes: str = option("", "Mean number of nodes.", max_length=32)
+    pending_seconds: str = option("", "95% of the new pods had a node within this time.", max_length=32)
+    cost_per_hour: str = option("", "Mean cost of the nodes per hour.", max_length=32)
+
+
+class GateStatus(RunResult):
+    """The simulation of one generation of a profile."""
+
+    generation: int = needed("The profile's metadata.generation that is judged.", ge=0)
+    simulation: str = needed("Name of the Simulation.", max_length=MAX_NAME)
+    simulation_version: str = option("", "Its UID and generation.", max_length=128)
+    duration_seconds: int = option(0, "The simulated time.", ge=0)
+    predicted: Figures | None = option(None, "The figures of the run with this generation.")
+
+
+class Prediction(Part):
+    """What the gate predicted for the running configuration, and what the cluster did since the rollout."""
+
+    generation: int = needed("The generation that was rolled out.", ge=0)
+    hash: str = needed("Its hash.", max_length=64)
+    since: Timestamp = needed("When it was rolled out.")
+    duration_seconds: int = needed("The simulated time. The cluster is observed for as long.", ge=0)
+    predicted: Figures = option({}, "From the gate's simulation.")
+    observed: Figures = option({}, "From the cluster.")
+    samples: int = option(0, "How often the cluster was read.", ge=0)
+    observed_at: Timestamp | None = option(None, "When it was read last.")

@@ -1,0 +1,91 @@
+"""From a comparison to the outcome of a run: the verdict, and for a gate the prediction."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+
+from stowplan_autoscaling.experiment import ComparisonReport, Plan
+from stowplan_autoscaling.experiment.answer import warnings
+from stowplan_autoscaling.experiment.judging import meets_limits
+from stowplan_autoscaling.fitting.simulation import PROPOSED
+from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.load import LoadedSimulation
+from stowplan_autoscaling.loading.pool_members import offering_of
+
+from .messages import COMPLETED, FAILED, NO_LIMITS, PASSED, Outcome, Trial, price_key
+
+_NO_WORSE: Final = ("recommended", "better", "no difference", "inconclusive")
+
+
+def outcome_of(plan: Plan, report: ComparisonReport, trial: Trial | None) -> Outcome:
+    """Without the report's page."""
+    verdict = report.verdict
+    errors = [abs(each.error) for each in (report.backtest.totals if report.backtest else ()) if each.error is not None]
+    outcome = Outcome(
+        reason=COMPLETED,
+        message=verdict.summary,
+        verdict={None: NO_LIMITS, True: PASSED, False: FAILED}[verdict.passes],
+        recommended=verdict.recommended,
+        backtest_error_percent=round(100 * max(errors)) if errors else None,
+        warnings=warnings(report),
+    )
+    if trial is None:
+        return outcome
+    objection = _objection(report, trial, outcome.backtest_error_percent)
+    return msgspec.structs.replace(
+        outcome,
+        verdict=FAILED if objection else PASSED,
+        message=objection or _evidence(report),
+        duration=report.duration,
+        predicted=_predicted(report),
+        prices=_prices(plan.loaded[PROPOSED]),
+    )
+
+
+def _objection(report: ComparisonReport, trial: Trial, backtest_error: int | None) -> str:
+    """Why the proposed profile does not pass; "" if it does."""
+    if backtest_error is not None and backtest_error > trial.max_backtest_error_percent:
+        return (
+            f"the backtest is off by {backtest_error}%, more than maxBacktestErrorPercent "
+            f"({trial.max_backtest_error_percent}): the simulation does not reproduce this cluster well enough"
+        )
+    status = next((each.status for each in report.verdict.ranking if each.candidate == PROPOSED), None)
+    if status is None:
+        return report.verdict.summary
+    if trial.require == "WithinLimits":
+        passes = status != "pods missing" and meets_limits(PROPOSED, report.goals)
+    else:
+        passes = status in _NO_WORSE
+    if passes:
+        return ""
+    return report.verdict.summary if status == "pods missing" else _evidence(report)
+
+
+def _evidence(report: ComparisonReport) -> str:
+    return " ".join(report.verdict.lines) or report.verdict.summary
+
+
+def _predicted(report: ComparisonReport) -> dict[str, float]:
+    metrics = next(each.metrics for each in report.candidates if each.name == PROPOSED)
+    wanted = (("nodes", "nodes.mean", 1.0), ("pendingSeconds", "pending.p95", 1.0))
+    wanted_cost = ("costPerHour", "cost", 3600 / report.duration)
+    return {name: metrics[metric].median * scale for name, metric, scale in (*wanted, wanted_cost) if metric in metrics}
+
+
+def _prices(loaded: LoadedSimulation) -> dict[str, float]:
+    """So that the observed cost is counted at the prices of the prediction."""
+    prices = {
+        (machine.name, offer.zone, offer.capacity_type): offer.price
+        for pool in loaded.pools
+        for machine in pool.all_types
+        for offer in machine.offers
+    }
+    for node in loaded.of("Node"):
+        offering, offer = offering_of(labels_of_node(node)), loaded.node_offers.get(node.name)
+        if offer is not None and offering.instance_type:
+            prices[offering] = offer.price
+    # The cluster may have zones that the scenario does not name.
+    anywhere = {price_key(name, "", terms): price for (name, _, terms), price in prices.items()}
+    return anywhere | {price_key(*offering): price for offering, price in prices.items()}

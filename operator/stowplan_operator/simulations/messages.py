@@ -1,0 +1,123 @@
+"""What the operator hands to a run, and what it gets back."""
+
+from __future__ import annotations
+
+import zlib
+from typing import Any, Final
+
+import msgspec
+
+COMPLETED: Final = "Completed"
+INVALID: Final = "Invalid"
+NOT_ALLOWED: Final = "NotAllowed"
+URL_REFUSED: Final = "UrlRefused"
+LIMIT_EXCEEDED: Final = "LimitExceeded"
+PROMETHEUS_UNAVAILABLE: Final = "PrometheusUnavailable"
+CLUSTER_UNAVAILABLE: Final = "ClusterUnavailable"
+EXECUTOR_UNAVAILABLE: Final = "ExecutorUnavailable"
+RUN_FAILED: Final = "RunFailed"
+
+TRANSIENT: Final = (PROMETHEUS_UNAVAILABLE, CLUSTER_UNAVAILABLE, EXECUTOR_UNAVAILABLE)
+"""Causes outside the Simulation: the run is tried again."""
+REASONS: Final = (COMPLETED, INVALID, NOT_ALLOWED, URL_REFUSED, LIMIT_EXCEEDED, RUN_FAILED, *TRANSIENT)
+
+PASSED: Final = "Passed"
+FAILED: Final = "Failed"
+NO_LIMITS: Final = "NoLimits"
+
+MAX_REPORT_BYTES: Final = 8 << 20
+"""Compressed. A larger report is left out."""
+MAX_DISK_BYTES: Final = 512 << 20
+
+
+class Live(msgspec.Struct, frozen=True, kw_only=True):
+    """Where the cluster and its history are. `ca` is PEM. `profiles`: specs of the Active SchedulerProfiles."""
+
+    kubeconfig: str | None = None
+    context: str | None = None
+    prometheus_url: str = ""
+    token: str = ""
+    ca: str = ""
+    labels: dict[str, str] = {}
+    profiles: list[dict[str, Any]] = []
+
+
+class Trial(msgspec.Struct, frozen=True, kw_only=True):
+    """What a gate compares: two SchedulerProfile specs. `current` is None if nothing is Active yet."""
+
+    current: dict[str, Any] | None
+    proposed: dict[str, Any]
+    require: str
+    max_backtest_error_percent: int
+
+
+class Request(msgspec.Struct, frozen=True, kw_only=True):
+    """One run. `callback`: the URL to which a Job sends its outcome."""
+
+    name: str
+    spec: dict[str, Any]
+    seconds: float
+    memory: int
+    dask_address: str = ""
+    live: Live | None = None
+    trial: Trial | None = None
+    callback: str = ""
+
+
+class Outcome(msgspec.Struct, frozen=True, kw_only=True):
+    """How a run ended. `report`: the page, gzipped.
+
+    For a gate, `predicted` has nodes, pendingSeconds and costPerHour over `duration` seconds, and `prices` has the
+    hourly prices by `price_key`.
+    """
+
+    reason: str
+    message: str
+    verdict: str = ""
+    recommended: str = ""
+    backtest_error_percent: int | None = None
+    warnings: list[str] = []
+    duration: float = 0.0
+    predicted: dict[str, float] = {}
+    prices: dict[str, float] = {}
+    report: bytes = b""
+
+
+class RunError(Exception):
+    """A run cannot start or finish. `reason` is one of REASONS."""
+
+    def __init__(self, reason: str, message: str) -> None:
+        super().__init__(message)
+        self.reason = reason
+
+    @property
+    def outcome(self) -> Outcome:
+        """As the run's outcome."""
+        return Outcome(reason=self.reason, message=str(self))
+
+
+def price_key(instance_type: str, zone: str, capacity_type: str) -> str:
+    """The key of a price; an empty zone stands for any."""
+    return f"{instance_type}/{zone}/{capacity_type}"
+
+
+def out_of_time(seconds: float) -> RunError:
+    """The error of a run that took too long."""
+    advice = "simulate less (duration, seeds, candidates), or raise spec.run.timeout"
+    return RunError(LIMIT_EXCEEDED, f"it ran over its time limit of {seconds:g}s: {advice}")
+
+
+def out_of_memory(size: int) -> RunError:
+    """The error of a run that took too much memory."""
+    advice = "simulate a smaller cluster, or raise spec.run.memory"
+    return RunError(LIMIT_EXCEEDED, f"it ran over its memory limit of {size >> 20}Mi: {advice}")
+
+
+def encode_request(request: Request) -> bytes:
+    """Compressed, so that the largest Simulation fits into a Secret."""
+    return zlib.compress(msgspec.json.encode(request))
+
+
+def decode_request(data: bytes) -> Request:
+    """The inverse of `encode_request`."""
+    return msgspec.json.decode(zlib.decompress(data), type=Request)

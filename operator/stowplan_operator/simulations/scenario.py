@@ -1,0 +1,110 @@
+"""Writes the Simulation directory of a run. For a gate it has the candidates `current` and `proposed`."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any, Final
+
+from stowplan_autoscaling.fitting.directory import SIMULATION_FILE, write_files
+from stowplan_autoscaling.fitting.simulation import CURRENT, PROPOSED
+from stowplan_autoscaling.inputs.errors import FieldError
+from stowplan_autoscaling.loading.load import check_simulation, load_simulation, parse_simulation
+from stowplan_autoscaling.loading.schedulers import users_of
+from stowplan_autoscaling.spec.run import OF_OPERATOR
+from stowplan_autoscaling.spec.simulation import API_VERSION, KIND
+from stowplan_operator.resources import compile_profile, configuration_of, read_profile
+from stowplan_operator.resources.scheduler_profile import DEFAULT_SCHEDULER
+from stowplan_operator.resources.scheduler_profile import KIND as PROFILE_KIND
+from stowplan_scheduler.framework.handle import PluginFactory
+
+from .files import OwnFiles
+from .messages import INVALID, Request, RunError, Trial
+
+Document = dict[str, Any]
+
+_NOT_FOR_GATES: Final = ("candidates", "baseline")
+
+
+class Scenario:
+    """The directory of one request."""
+
+    def __init__(self, request: Request, folder: Path, third_party: Mapping[str, PluginFactory]) -> None:
+        self._request = request
+        self._folder = folder
+        self._third_party = third_party
+        self.source = str(folder / SIMULATION_FILE)
+
+    def write(self) -> None:
+        """Writes it, once it is known to name no file but its own. Raises RunError, InputError, FieldError."""
+        request = self._request
+        left_out = (*OF_OPERATOR, *(_NOT_FOR_GATES if request.trial else ()))
+        spec = {name: value for name, value in request.spec.items() if name not in left_out}
+        parse_simulation(self._document(spec))
+        files: dict[str, bytes] = {}
+        if request.live is not None:
+            from .live import fitted
+
+            spec, files = fitted(request, request.live, spec, self._folder, self._third_party)
+            if request.live.profiles and not spec.get("schedulerProfiles"):
+                # The snapshot has each profile's newest spec, which may be one that was refused.
+                running = _with_profiles(None, map(self._profile, request.live.profiles))
+                spec["schedulerProfiles"] = {"configuration": running}
+        write_files(self._folder, files)
+        if request.trial is not None:
+            self._write_trial(spec, request.trial, files)
+            return
+        spec["candidates"] = spec.get("candidates") or [{"name": CURRENT}]
+        self._check(spec, files)
+        self._save(spec)
+
+    def _write_trial(self, spec: Document, trial: Trial, files: Iterable[str]) -> None:
+        """Each side has a configuration file of its own: a candidate's patch would merge the two profiles."""
+        own = spec.get("schedulerProfiles") or {}
+        if own.get("file"):
+            raise FieldError("spec.schedulerProfiles.file", "a Simulation in a cluster has no files")
+        spec.pop("candidates", None)
+        self._check(spec, files)
+        name = trial.proposed["schedulerName"]
+        current = self._profile(trial.current) if trial.current else {"schedulerName": name}
+        candidates: list[Document] = []
+        for side, profile in ((CURRENT, current), (PROPOSED, self._profile(trial.proposed))):
+            configuration = _with_profiles(own.get("configuration"), [profile])
+            write_files(self._folder, {f"{side}.json": json.dumps(configuration).encode()})
+            candidates.append({"name": side, "spec": {"schedulerProfiles": {"file": f"{side}.json"}}})
+        spec["schedulerProfiles"] = candidates[0].pop("spec")["schedulerProfiles"]
+        self._save(spec)
+        loaded = load_simulation(self.source, third_party=self._third_party)
+        users = users_of(loaded.objects, loaded.spec)
+        if name not in users.values():
+            # A profile that takes no pod would pass any gate. As in `stowplan plan`, it gets the workloads.
+            candidates = [{**each, "schedulerName": name} for each in candidates]
+        self._save({**spec, "candidates": candidates})
+
+    def _profile(self, spec: Mapping[str, Any]) -> Document:
+        value = {"apiVersion": API_VERSION, "kind": PROFILE_KIND, "metadata": {"name": "profile"}, "spec": spec}
+        profile = read_profile(value)
+        if profile.spec.extenders:
+            raise RunError(
+                INVALID, f"the profile {profile.spec.scheduler_name} has extenders, which a run does not call"
+            )
+        return compile_profile(profile, self._third_party, None)
+
+    def _document(self, spec: Document) -> Document:
+        return {"apiVersion": API_VERSION, "kind": KIND, "metadata": {"name": self._request.name}, "spec": spec}
+
+    def _check(self, spec: Document, files: Iterable[str]) -> None:
+        check_simulation(self._document(spec), OwnFiles(self.source, list(files)), third_party=self._third_party)
+
+    def _save(self, spec: Document) -> None:
+        Path(self.source).write_text(json.dumps(self._document(spec), ensure_ascii=False), encoding="utf-8")
+
+
+def _with_profiles(configuration: Document | None, profiles: Iterable[Document]) -> Document:
+    """A KubeSchedulerConfiguration in which these profiles replace those of the same schedulerName."""
+    base = configuration or configuration_of(())
+    named = {
+        each.get("schedulerName") or DEFAULT_SCHEDULER: each for each in (*(base.get("profiles") or [{}]), *profiles)
+    }
+    return {**base, "profiles": [{**each, "schedulerName": name} for name, each in named.items()]}

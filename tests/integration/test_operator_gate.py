@@ -1,0 +1,76 @@
+"""A profile's gate on a real control plane, with the files of examples/gate and the shipped roles."""
+
+from contextlib import closing
+
+import pytest
+
+from integration.kube_api import sure
+from integration.operator_bench import operator_bench
+from integration.simulation_bench import conditions, example, settled, status_of
+
+pytestmark = [pytest.mark.rig, pytest.mark.slow]
+
+
+def test_a_gate_passes_a_good_profile_and_keeps_it_running_when_it_refuses_the_next(rig, repository, tmp_path):
+    good, bad = (example(repository, name)["spec"] for name in ("profile.yaml", "refused/profile.yaml"))
+    with operator_bench(rig, repository, tmp_path) as bench, closing(bench.api) as api:
+        profiles = bench.profiles
+        for each in bench.kubectl.get("nodes")["items"]:
+            sure(api.patch(each, {"metadata": {"labels": {"node.kubernetes.io/instance-type": "general-4"}}}))
+
+        def status():
+            return profiles.read("packer")["status"]
+
+        with bench.operator(tmp_path) as operator:
+            operator.wait_acting()
+            profiles.create("packer", **good)
+            bench.wait(operator, "packer", Accepted="True", Ready="False SimulationNotFound", Degraded="False")
+            assert operator.status()["workers"] == []
+
+            sure(api.create(example(repository, "scenario.yaml")))
+            bench.wait(operator, "packer", Ready="True")
+            assert (status()["gate"]["generation"], status()["gate"]["verdict"]) == (1, "Passed")
+            assert conditions(settled(api, operator, "packing"))["Ready"] == "False NotRequested"
+            assert "result" not in status_of(api, "packing")
+
+            bench.wait_bound_once(operator, bench.create_pods("packer", "first", 3))
+            operator.until(lambda: "pendingSeconds" in status()["prediction"].get("observed", {}), "pods are observed")
+            page = operator.get("/metrics").text
+            for line in (
+                'stowplan_gate_state{profile="packer",state="Passed"} 1.0',
+                'stowplan_rollout_nodes{profile="packer",source="observed"} 10.0',
+                'stowplan_rollout_cost_per_hour{profile="packer",source="observed"} 2.0',
+                'stowplan_rollout_pending_seconds{profile="packer",source="observed"}',
+                'stowplan_rollout_pending_seconds{profile="packer",source="predicted"}',
+            ):
+                assert line in page
+            predicted = status()["prediction"]["predicted"]
+            assert 2 <= float(predicted["nodes"]) < 3
+            assert float(predicted["costPerHour"]) == pytest.approx(0.2 * float(predicted["nodes"]), rel=0.25)
+
+            # Killed in the middle of the next generation's simulation.
+            profiles.edit("packer", **bad)
+            bench.wait(operator, "packer", Ready="False GatePending", Accepted="True", Degraded="False")
+            operator.kill()
+            operator.start()
+            bench.wait(operator, "packer", Accepted="False GateFailed", Degraded="True OlderConfigurationRuns")
+            bench.wait_bound_once(operator, bench.create_pods("packer", "second", 3))
+            refused = status()
+            assert refused["lastGood"]["generation"] == 1
+            assert [each["generation"] for each in refused["workers"]] == [1]
+            described = bench.kubectl("describe", "sprof", "packer")
+            assert "generation 2 failed Simulation packing: proposed: cost +" in described
+            assert "proposed" in operator.get(refused["gate"]["report"]).text
+
+            operator.stop()
+            operator.start()
+            operator.wait_acting()
+            bench.wait_bound_once(operator, bench.create_pods("packer", "third", 3))
+            assert status()["gate"] == refused["gate"]
+            assert operator.get(refused["gate"]["report"]).code == 200
+
+            profiles.edit("packer", **good)
+            bench.wait(operator, "packer", Ready="True", Degraded="False")
+            assert operator.metric("stowplan_simulation_runs_total") == 0
+            assert profiles.read("packer")["spec"]["rollout"]["gate"]["simulation"] == "packing"
+            assert "finalizers" not in profiles.read("packer")["metadata"]
