@@ -98,6 +98,12 @@ class Attempts(Bindings):
 
     def _resume(self, cycle: OpenCycle, now: int) -> None:
         """All calls of the open cycle are answered."""
+        newest = self._s.pods.of_uid(cycle.pod.uid)
+        if newest is None or newest.spec.node_name:
+            # Deleted, or bound by somebody else, during the call.
+            self.open_cycle = None
+            self._s.queue.done(cycle.pod.uid)
+            return
         try:
             self._decided(cycle.pod, cycle.profile, self._advance(cycle), now)
         except SchedulingError as failure:

@@ -7,7 +7,7 @@ from typing import Any
 
 from reference.profile import Profile, profiles_of
 from stowplan_operator.worker.settings import MachineSettings, Mode, ProfileSettings
-from stowplan_scheduler.config import load_configuration
+from stowplan_scheduler.config import PluginTraits, load_configuration
 from stowplan_scheduler.profiles import plugin_traits
 
 from .breaking import NAME as BREAKING
@@ -76,14 +76,12 @@ def settings(
 
 @lru_cache(maxsize=8)
 def refused(binds: int) -> MachineSettings:
-    """What no worker takes: extenders are not asked yet."""
-    given = {
-        **CONFIG,
-        "profiles": [{"schedulerName": name} for name in OURS],
-        "extenders": [{"urlPrefix": "http://extender", "filterVerb": "filter"}],
-    }
+    """What no worker takes: a plugin that it does not have."""
+    plugins = {"filter": {"enabled": [{"name": "Elsewhere"}]}}
+    given = {**CONFIG, "profiles": [{"schedulerName": name, "plugins": plugins} for name in OURS]}
+    configuration = load_configuration(given, extra_plugins={"Elsewhere": PluginTraits.of("filter")})
     profiles = tuple(ProfileSettings(scheduler_name=name) for name in OURS)
-    return MachineSettings(configuration=load_configuration(given), profiles=profiles, max_binds_in_flight=binds)
+    return MachineSettings(configuration=configuration, profiles=profiles, max_binds_in_flight=binds)
 
 
 @lru_cache(maxsize=8)

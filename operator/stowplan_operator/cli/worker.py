@@ -8,10 +8,12 @@ from pathlib import Path
 import click
 
 from stowplan_operator.garbage import THRESHOLDS
+from stowplan_operator.net import UrlRules
 
 from .application import BadInput, Failure
 from .live_options import bind_option, cluster_options, connection_of, log_options
 from .options import host_and_port
+from .url_options import url_options
 
 
 @click.command(short_help="run scheduler profiles on a cluster")
@@ -32,6 +34,7 @@ from .options import host_and_port
     help="End when this process ends, which must be the one that started this worker.",
 )  # fmt: skip
 @click.option("--seed", type=click.IntRange(0), metavar="NUMBER", help="For what is random. Default: a new one.")
+@url_options
 def worker(
     config: str,
     kubeconfig: str | None,
@@ -42,6 +45,7 @@ def worker(
     log_level: str,
     parent: int | None,
     seed: int | None,
+    urls: UrlRules,
 ) -> None:
     """Watch a cluster and place the pods whose schedulerName is a profile of the configuration.
 
@@ -93,6 +97,7 @@ def worker(
         ready_file=None if ready_file is None else Path(ready_file),
         log_format=log_format,
         seed=seed,
+        urls=urls,
     )
 
     async def main() -> None:

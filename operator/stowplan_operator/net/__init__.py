@@ -5,8 +5,8 @@ the API server in their place. So an address is checked three times: as a text (
 to (`resolving`), and once more when a socket is made for it (`fetch.GuardedClient`). docs/security.md says what is
 refused; `UrlRules` is what a program may loosen or tighten.
 
-The operator checks the URLs of every profile's extenders in this way (`handlers.url_checking`). Nothing asks one yet:
-profiles with extenders are not accepted. Whatever will must come through here.
+The operator checks the URLs of every profile's extenders in this way (`handlers.url_checking`). Workers and
+simulations call extenders with `extenders.ExtenderClient`, which checks again.
 
 Only what does no IO is imported here: a check of a text needs no HTTP client.
 """

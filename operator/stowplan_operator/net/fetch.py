@@ -95,10 +95,13 @@ class GuardedClient:
         headers: Mapping[str, str] | None = None,
         timeout: float = DEFAULT_TIMEOUT,  # noqa: ASYNC109  it bounds more than the request: see LONGEST_TIMEOUT
         limit: int = MEBIBYTE,
+        context: ssl.SSLContext | None = None,
+        server_name: str = "",
     ) -> GuardedReply:
         """One request and its whole answer. Raises UrlRefusedError, whose text is fit for a condition.
 
-        `timeout`: seconds, at most LONGEST_TIMEOUT. `limit`: bytes of the answer's body.
+        `timeout`: seconds, at most LONGEST_TIMEOUT. `limit`: bytes of the answer's body. `context` replaces the
+        client's own for this request. `server_name`: the name to verify, if it is not the URL's host.
         """
         if self._session is None:
             raise RuntimeError("the client is used outside of its context")
@@ -114,6 +117,8 @@ class GuardedClient:
                     data=body,
                     headers={**(headers or {}), "Accept-Encoding": "identity"},
                     allow_redirects=False,
+                    ssl=True if context is None else context,
+                    server_hostname=server_name or None,
                 ) as response,
             ):
                 return await self._read(response, limit)

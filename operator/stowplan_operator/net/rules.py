@@ -49,6 +49,16 @@ class UrlRules:
     allowed: tuple[Network, ...] = ()
     refused: tuple[Network, ...] = ()
 
+    def as_arguments(self) -> tuple[str, ...]:
+        """The command-line options that give these rules; none for the default ones."""
+        return (
+            *(["--allow-url-http"] if self.http else []),
+            *(f"--allow-url-host={host}" for host in sorted(self.hosts)),
+            *(f"--allow-url-port={port}" for port in sorted(self.ports - PORTS)),
+            *(f"--allow-url-network={network}" for network in self.allowed),
+            *(f"--deny-url-network={network}" for network in self.refused),
+        )
+
 
 DEFAULT_RULES: Final = UrlRules()
 

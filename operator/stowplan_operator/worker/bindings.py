@@ -5,6 +5,9 @@
                | 409, or no answer: reading -> done | failed | waiting, then ready again
                                       | no answer: waiting, then reading again, as long as this worker leads
 
+A bind that an extender carries out is never repeated, and is read back whatever the extender says. If it reported
+success, or nothing, the pod keeps its room for a few more reads: the binding may still arrive.
+
 At most `limit` binds are sent and unanswered. A bind whose outcome is not known holds its room on the node until it is:
 either a read says so, or the watch shows the pod. Only a worker that no longer leads gives such a pod up: it must not
 ask any more, and whatever it does next begins with a fresh view of the cluster.
@@ -24,7 +27,7 @@ import msgspec
 from stowplan_scheduler.effects import DONE, Bind, Outcome, Result
 from stowplan_scheduler.objects import Pod
 
-from .requests import UNKNOWN, Answer, BindPod, ReadPod, Request
+from .requests import UNKNOWN, Answer, BindPod, CallExtender, ReadPod, Request
 from .retries import MAX_TRIES, delay
 
 NOT_LEADING: Final = "this worker does not lead any more"
@@ -56,6 +59,8 @@ class UnderWay(msgspec.Struct, eq=False):
     """End of the wait."""
     reads_next: bool = False
     """Whether a read comes after the wait."""
+    reply: Answer | None = None
+    """The extender's, if one was asked to bind."""
 
     @property
     def pod(self) -> Pod:
@@ -66,6 +71,13 @@ class UnderWay(msgspec.Struct, eq=False):
     def uid(self) -> str:
         """Of the pod."""
         return self.effect.pod.metadata.uid
+
+    def request(self, request_id: int) -> Request:
+        """What asks the API server, or the extender, to bind."""
+        effect = self.effect
+        if effect.call is not None:
+            return CallExtender(id=request_id, uid=self.uid, call=effect.call)
+        return BindPod(id=request_id, key=self.pod.key, uid=self.uid, node=effect.node_name, epoch=self.epoch)
 
 
 class Finished(msgspec.Struct, frozen=True):
@@ -131,13 +143,19 @@ class Bindings:
         bind = self._by_request.pop(answer.id)
         if bind.stage is Stage.READING:
             return self._read(bind, answer, now, leading=leading)
-        if answer.is_success:
+        if answer.is_success and bind.effect.call is None:
             return self._finish(bind, DONE)
         # The watch may have told the end of it while the answer was on its way.
         newest = self._newest(bind.uid)
         known = self._lost(bind) if newest is None else self._settle(bind, newest)
         if known is not None:
             return known
+        if bind.effect.call is not None:
+            if answer.outcome is None or not leading:
+                return self._failed(bind, NOT_LEADING)
+            bind.reply = answer
+            self._ask(bind)
+            return None
         if answer.status in {UNKNOWN, 409}:
             if not leading:
                 return self._failed(bind, answer.message or NOT_LEADING)
@@ -152,6 +170,8 @@ class Bindings:
             return self._failed(bind, answer.message or f'pods "{bind.pod.metadata.name}" not found')
         if answer.is_success and answer.pod is not None:
             settled = self._settle(bind, answer.pod)
+            if settled is None and leading and bind.reply is not None:
+                return self._not_bound_by_extender(bind, bind.reply, now)
             if settled is None:
                 return self._again(bind, answer, now) if leading else self._failed(bind, NOT_LEADING)
             taken = answer.pod.spec.node_name and answer.pod.metadata.uid == bind.uid and not settled.outcome.is_done
@@ -161,6 +181,22 @@ class Bindings:
         bind.reads += 1
         self._wait(bind, now + delay(bind.reads, answer.retry_after), reads_next=True)
         return None
+
+    def _not_bound_by_extender(self, bind: UnderWay, reply: Answer, now: int) -> Finished | None:
+        call, outcome = bind.effect.call, reply.outcome
+        assert call is not None
+        assert outcome is not None
+        bind.refusals += 1
+        bind.reads = 0
+        # After an ignorable extender the pod is bound to the same node anyway.
+        may_come = outcome.is_done or (reply.status == UNKNOWN and not call.extender.ignorable)
+        if may_come and bind.refusals < MAX_TRIES:
+            self._wait(bind, now + delay(bind.refusals), reads_next=True)
+            return None
+        if outcome.is_done:
+            text = f"extender {call.extender.url_prefix} reported success but did not bind the pod"
+            outcome = Outcome(Result.FAILED, text, from_extender=True)
+        return self._finish(bind, outcome)
 
     def _settle(self, bind: UnderWay, pod: Pod) -> Finished | None:
         """What a consistent view of the pod says; None if it is still to be bound."""
@@ -213,6 +249,8 @@ class Bindings:
         self._waiting[bind.uid] = bind
 
     def _failed(self, bind: UnderWay, message: str) -> Finished:
+        if bind.effect.call is not None:
+            return self._finish(bind, Outcome(Result.FAILED, message))
         # Upstream's text around the answer of the API server.
         return self._finish(bind, Outcome(Result.FAILED, f'running Bind plugin "DefaultBinder": {message}'))
 
@@ -257,9 +295,7 @@ class Bindings:
                 continue
             request_id = self._next_id()
             self._by_request[request_id] = bind
-            self._send(
-                BindPod(id=request_id, key=bind.pod.key, uid=bind.uid, node=bind.effect.node_name, epoch=bind.epoch)
-            )
+            self._send(bind.request(request_id))
         self._ready.extendleft(reversed(blocked))
         return gone
 

@@ -21,8 +21,21 @@ from stowplan_scheduler.objects import PodCondition
 from stowplan_scheduler.timestamps import NANOSECONDS, format_time
 
 from . import requests
+from .extender_calls import ExtenderCalls
 from .metrics import WorkerMetrics
-from .requests import NOT_SENT, UNKNOWN, Answer, BindPod, DeletePod, EmitEvent, PatchPod, PatchStorage, ReadPod, Request
+from .requests import (
+    NOT_SENT,
+    UNKNOWN,
+    Answer,
+    BindPod,
+    CallExtender,
+    DeletePod,
+    EmitEvent,
+    PatchPod,
+    PatchStorage,
+    ReadPod,
+    Request,
+)
 
 Answered = Callable[[Answer], None]
 
@@ -53,6 +66,7 @@ class Carrier:
         *,
         may_write: Callable[[], bool],
         metrics: WorkerMetrics,
+        extenders: ExtenderCalls | None = None,
         clock: Callable[[], int] = time.monotonic_ns,
         wall: Callable[[], int] = time.time_ns,
     ) -> None:
@@ -61,6 +75,7 @@ class Carrier:
         self._answered = answered
         self._may_write = may_write
         self._metrics = metrics
+        self._extenders = extenders
         self._clock = clock
         self._wall = wall
         self._host = client.connection.server.partition("://")[2].partition("/")[0]
@@ -85,6 +100,8 @@ class Carrier:
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
+        if self._extenders is not None:
+            await self._extenders.close()
 
     def _ended(self, task: asyncio.Task[None]) -> None:
         self._tasks.discard(task)
@@ -94,6 +111,9 @@ class Carrier:
     async def _carry(self, request: Request) -> None:
         if not isinstance(request, ReadPod) and not self._may_write():
             self._answered(Answer(id=request.id, status=NOT_SENT, message="this worker does not lead any more"))
+            return
+        if isinstance(request, CallExtender) and self._extenders is not None:
+            self._answered(await self._extenders.carry(request, self._may_write))
             return
         kind = type(request)
         call_type = _CALL_TYPES[kind]

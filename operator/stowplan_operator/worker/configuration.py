@@ -213,7 +213,6 @@ def _loaded(
         scheduler = load_configuration(given.configuration, extra_plugins=plugins)
     except ConfigurationError as error:
         raise FieldError("configuration", str(error)) from None
-    _refuse_extenders(scheduler, "configuration.extenders")
     election = given.leader_election
     return LoadedConfiguration(
         source=source,
@@ -257,11 +256,6 @@ def _profiles(given: WorkerConfiguration, scheduler: KubeSchedulerConfiguration)
     return tuple(given.profiles[listed.index(name)] for name in names)
 
 
-def _refuse_extenders(scheduler: KubeSchedulerConfiguration, field: str) -> None:
-    if scheduler.extenders:
-        raise FieldError(field, "are not asked yet, and decisions without them would be others: take them out")
-
-
 def _checked_times(lease: LeaseSettings) -> LeaseSettings:
     """Upstream's conditions (leaderelection.go, NewLeaderElector). Raises FieldError."""
     if lease.renew_deadline >= lease.duration:
@@ -281,7 +275,6 @@ def _plain(text: str, source: str, digest: str, plugins: Mapping[str, PluginTrai
         scheduler = load_configuration_text(text, extra_plugins=plugins)
     except ConfigurationError as error:
         raise FieldError("", str(error)) from None
-    _refuse_extenders(scheduler, "extenders")
     return LoadedConfiguration(
         source=source,
         name="default",

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from stowplan_scheduler.effects import (
     DONE,
+    AskExtender,
     AttemptFailed,
     Bind,
     DeleteVictim,
@@ -30,7 +31,18 @@ from stowplan_scheduler.events import EffectDone, TimerFired
 from stowplan_scheduler.objects import Pod
 
 from .bindings import NOT_LEADING, Bindings, Finished
-from .requests import Answer, BindPod, DeletePod, EmitEvent, PatchPod, PatchStorage, ReadPod, Request, reference
+from .requests import (
+    Answer,
+    BindPod,
+    CallExtender,
+    DeletePod,
+    EmitEvent,
+    PatchPod,
+    PatchStorage,
+    ReadPod,
+    Request,
+    reference,
+)
 from .story import Moment, Teller
 from .writes import NOT_WANTED, EvictionDone, PodWrites
 
@@ -59,6 +71,8 @@ class Interpreter:
         self._out: list[Request] = []
         self.bindings = Bindings(limit, self._next_id, self._send, scheduler.pods.of_uid)
         self.writes = PodWrites(limit, self._next_id, self._send)
+        self._asking: dict[int, int] = {}
+        """Calls to extenders for a scheduling cycle: the effect's id by the request's."""
         self.leading = False
         self.epoch = 0
         """Of the Lease that this worker leads by, or led by last."""
@@ -102,6 +116,21 @@ class Interpreter:
             done = self.writes.answered(answer, now, leading=self.leading)
             if done is not None:
                 self._evicted(done, now)
+        elif answer.id in self._asking:
+            self._extender_answered(self._asking.pop(answer.id), answer, now)
+
+    def _extender_answered(self, effect_id: int, answer: Answer, now: int) -> None:
+        cycle = self._scheduler.attempts.open_cycle
+        if answer.outcome is not None:
+            self.carry_out(self._scheduler.receive(EffectDone(effect_id, answer.outcome), now), now)
+        elif cycle is not None and cycle.awaits(effect_id):
+            # Held back by the fence. That is no failure of the extender, so `ignorable` must not skip it.
+            self.cancel_cycle(NOT_LEADING, now)
+
+    def cancel_cycle(self, reason: str, now: int) -> None:
+        """Send the pod that waits for an extender, if one does, back to the queue."""
+        if self._scheduler.attempts.cancel_cycle(reason, now):
+            self.carry_out(self._scheduler.receive(TimerFired(), now), now)
 
     def follow(self, now: int) -> None:
         """This worker leads no more."""
@@ -110,6 +139,7 @@ class Interpreter:
             self.finished(bind, now)
         for eviction in self.writes.follow():
             self._evicted(eviction, now)
+        self.cancel_cycle(NOT_LEADING, now)
         # By the time their claims are bound or their gang is complete, another leader may have given their room away.
         attempts = self._scheduler.attempts
         rejected = [attempts.reject_waiting(uid, "", NOT_LEADING, now) for uid in list(attempts.waiting)]
@@ -147,6 +177,10 @@ class Interpreter:
                 self.timer = effect.at
             case Bind():
                 return self._bind(effect, now)
+            case AskExtender():
+                request = CallExtender(id=self._next_id(), uid=effect.call.pod.metadata.uid, call=effect.call)
+                self._asking[request.id] = effect.id
+                self._send(request)
             case RecordEvent():
                 self._record(effect, now)
             case PatchPodStatus():
@@ -295,7 +329,7 @@ class Interpreter:
     def _tell_asked(self, request: Request, now: int) -> None:
         if isinstance(request, EmitEvent):
             return
-        assert isinstance(request, BindPod | ReadPod | PatchPod | DeletePod | PatchStorage)
+        assert isinstance(request, BindPod | CallExtender | ReadPod | PatchPod | DeletePod | PatchStorage)
         scheduler = self._scheduler
         known = (
             scheduler.pods.of_key(request.key) if isinstance(request, ReadPod) else scheduler.pods.of_uid(request.uid)

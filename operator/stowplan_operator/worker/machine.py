@@ -284,6 +284,9 @@ class WorkerMachine:
         self._interpreter.carry_out(effects, now)
         self._others.reconfigure(_names(settings), self._pending, now)
         self._plan_timer(now)
+        if not self._active:
+            # The core has kept its profiles then, and would finish a cycle that waits for an extender.
+            self._interpreter.cancel_cycle("its profile is not active", now)
         return self._flush(now)
 
     # ---- pods ------------------------------------------------------------------------------------

@@ -320,6 +320,21 @@ OWN: Final[tuple[Metric, ...]] = (
         ("code",),
     ),
     Metric(
+        "stowplan_extender_calls_total",
+        "counter",
+        "",
+        "Calls to extenders. result: success (status 200), error (another status, or a refused bind) or no_reply.",
+        ("verb", "result"),
+    ),
+    Metric(
+        "stowplan_extender_call_duration_seconds",
+        "histogram",
+        "",
+        "How long calls to extenders take.",
+        ("verb",),
+        _REST_SECONDS,
+    ),
+    Metric(
         "stowplan_queueing_hint_errors_total",
         "counter",
         "",

@@ -11,6 +11,8 @@ from typing import Any, Final, Protocol
 
 import msgspec
 
+from stowplan_scheduler.effects import Outcome
+from stowplan_scheduler.extender import ExtenderCall
 from stowplan_scheduler.objects import PersistentVolume, PersistentVolumeClaim, Pod, PodCondition
 
 UNKNOWN: Final = 0
@@ -60,6 +62,13 @@ class BindPod(Request, frozen=True, kw_only=True):
     uid: str
     node: str
     epoch: int
+
+
+class CallExtender(Request, frozen=True, kw_only=True):
+    """POST to an extender, about the pod of this UID. The answer has an `outcome` unless it is NOT_SENT."""
+
+    uid: str
+    call: ExtenderCall
 
 
 class ReadPod(Request, frozen=True, kw_only=True):
@@ -124,6 +133,8 @@ class Answer(msgspec.Struct, frozen=True, kw_only=True):
     message: str = ""
     pod: Pod | None = None
     retry_after: int = 0
+    outcome: Outcome | None = None
+    """Of a call to an extender."""
 
     @property
     def is_success(self) -> bool:

@@ -34,6 +34,7 @@ from stowplan_operator.api.events import EventWriter
 from stowplan_operator.api.lease_runner import Leadership, LeaseRunner, new_identity
 from stowplan_operator.api.store import Change, number_of
 from stowplan_operator.garbage import relax_collector
+from stowplan_operator.net import DEFAULT_RULES, UrlRules
 from stowplan_operator.serving import Pages, PageServer
 from stowplan_scheduler.config import ConfigurationError
 from stowplan_scheduler.framework.handle import PluginFactory
@@ -41,6 +42,7 @@ from stowplan_scheduler.profiles import plugin_traits
 
 from .carrier import Carrier
 from .configuration import LoadedConfiguration
+from .extender_calls import ExtenderCalls
 from .informers import Informers
 from .logs import StoryLog
 from .machine import WorkerMachine
@@ -89,6 +91,8 @@ class WorkerOptions:
     log_format: str = "json"
     seed: int | None = None
     """Of what is random in decisions; None for a new one."""
+    urls: UrlRules = DEFAULT_RULES
+    """Which URLs extenders may have."""
 
 
 class Worker:
@@ -129,8 +133,15 @@ class Worker:
             self._client, "stowplan-worker", instance, writers=EVENT_WRITERS, queued=EVENTS_QUEUED
         )
         self._informers = Informers(self._client, self)
+        self._extenders = ExtenderCalls(self._client, options.urls, self._metrics)
+        self._extenders.configure(loaded.scheduler.extenders)
         self._carrier = Carrier(
-            self._client, self._events, self._answered, may_write=self._may_write, metrics=self._metrics
+            self._client,
+            self._events,
+            self._answered,
+            may_write=self._may_write,
+            metrics=self._metrics,
+            extenders=self._extenders,
         )
         self._lease: LeaseRunner | None = None
         self._check = SelfCheck(self._client, loaded.lease)
@@ -348,6 +359,7 @@ class Worker:
     def _reconfigure(self, loaded: LoadedConfiguration) -> None:
         now = self._clock()
         try:
+            self._extenders.configure(loaded.scheduler.extenders)
             requests = self._machine.reconfigure(loaded.for_machine(), now)
         except ConfigurationError as error:
             self._file.refuse(loaded, str(error))

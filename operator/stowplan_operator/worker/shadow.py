@@ -28,6 +28,7 @@ import msgspec
 import numpy as np
 
 from stowplan_scheduler.cache.node_view import NodeView
+from stowplan_scheduler.extender import interested_in
 from stowplan_scheduler.framework.cycle_state import CycleState
 from stowplan_scheduler.framework.handle import PluginHandle
 from stowplan_scheduler.framework.runtime import Decision, FitFailure, Profile
@@ -133,6 +134,9 @@ class Shadow:
         """What the profile decides now; None if it decides nothing."""
         scheduler = self._scheduler
         try:
+            if self.profile.extenders and interested_in(pod, self.profile.extenders):
+                # A shadow calls no extender, since a call may reserve a device.
+                return None, None
             info = scheduler.pods.interner.info(pod)
             scheduler.update_snapshot()
             result, self._start = self.profile.schedule(

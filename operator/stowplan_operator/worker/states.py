@@ -117,10 +117,11 @@ class WorkerStates:
         }
 
     def configz(self) -> Mapping[str, Any]:
-        """/configz: the configuration in force, as kube-scheduler shows its own."""
+        """/configz: the configuration in force, as kube-scheduler shows its own, without certificates and keys."""
         loaded = self._file.current
+        secrets: Any = {"extenders": {"__all__": {"tls_config": {"cert_data", "key_data", "ca_data"}}}}
         return {
-            "kubescheduler.config.k8s.io": loaded.scheduler.model_dump(mode="json", by_alias=True),
+            "kubescheduler.config.k8s.io": loaded.scheduler.model_dump(mode="json", by_alias=True, exclude=secrets),
             "stowplan.io": {
                 "name": loaded.name,
                 "profiles": [profile.model_dump(mode="json", by_alias=True) for profile in loaded.profiles],

@@ -13,7 +13,7 @@ import msgspec
 
 from stowplan_scheduler.objects import Pod
 
-from .requests import Answer, BindPod, PatchPod, PatchStorage, ReadPod, Request
+from .requests import Answer, BindPod, CallExtender, PatchPod, PatchStorage, ReadPod, Request
 from .settings import ProfileSettings
 
 
@@ -141,6 +141,8 @@ class Teller:
         match request:
             case BindPod():
                 what, node = "bind", request.node
+            case CallExtender():
+                what, node = f"extender {request.call.verb}", request.call.node_name
             case ReadPod():
                 what, node = "read back", ""
             case PatchPod():

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import msgspec
 
+from stowplan_scheduler.cache.errors import CacheError
 from stowplan_scheduler.effects import AskExtender, Outcome
+from stowplan_scheduler.framework.cycle_state import CycleState
 from stowplan_scheduler.framework.diagnosis import SchedulingError
 from stowplan_scheduler.framework.runtime import Decision, FitFailure, Profile
 from stowplan_scheduler.framework.status import Code
@@ -67,6 +70,10 @@ class OpenCycle:
             calls = self._steps.send(outcomes) if outcomes else next(self._steps)
         except StopIteration as end:
             result: Decision | FitFailure = end.value
+            if isinstance(result, Decision) and not self._still_fits(result):
+                lost = SchedulingError(f'node "{result.node_name}" stopped fitting while an extender was being called')
+                lost.next_start = self.start
+                raise lost from None
             return result
         except SchedulingError as failure:
             if failure.next_start is None:
@@ -77,6 +84,19 @@ class OpenCycle:
             self._outcomes[effect.id] = None
             self._s.emit(effect)
         return None
+
+    def _still_fits(self, decision: Decision) -> bool:
+        """A call can take seconds, in which another scheduler may fill the node. Upstream does not look again."""
+        scheduler, name = self._s, decision.node_name
+        table, current = scheduler.cluster.table, scheduler.cache.get_node(name)
+        if current is not None and current.generation == table.infos[decision.row].generation:
+            return True
+        with suppress(CacheError):  # it has been repaired then
+            scheduler.update_snapshot()
+        self.profile.resume()
+        search, outcome = self.profile.search(self.pod.info, CycleState(), scheduler.cluster, scheduler.queue)
+        row = scheduler.cluster.table.row_of.get(name)
+        return row is not None and outcome.status.is_success and bool(search.passing(slice(row, row + 1))[0])
 
     def _run(self) -> Steps[Decision | FitFailure]:
         result = yield from self._cycle.decide()

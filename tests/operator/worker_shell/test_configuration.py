@@ -132,10 +132,6 @@ def test_what_the_operator_writes_is_read_as_the_same() -> None:
             "leaderElection.retryPeriodSeconds: 9: 1.2 times it must be less than renewDeadlineSeconds, 10",
         ),
         (
-            document(configuration=scheduler("dense", extenders=[{"urlPrefix": "https://x", "filterVerb": "f"}])),
-            "configuration.extenders: are not asked yet, and decisions without them would be others: take them out",
-        ),
-        (
             scheduler("dense", leaderElection={"leaseDuration": "15500ms"}),
             "leaderElection.leaseDuration: must be whole seconds",
         ),
