@@ -9,10 +9,12 @@ from typing import Final
 from stowplan_autoscaling.results.findings.reference import findings_text
 from stowplan_autoscaling.spec.measures import measures_text
 from stowplan_autoscaling.spec.schema import reference_text
+from stowplan_operator.scaling_tests.spec import ScalingTest
 
 FOLDER: Final = Path(__file__).with_name("reference")
 PAGES: Final[dict[str, tuple[str, Callable[[], str]]]] = {
     "simulation-fields.md": ("Simulation fields", reference_text),
+    "scaling-test-fields.md": ("ScalingTest fields", lambda: reference_text(ScalingTest)),
     "findings.md": ("Findings", findings_text),
     "measures.md": ("Comparison metrics", measures_text),
 }

@@ -23,6 +23,7 @@ COMMANDS = tuple(
         "snapshot": "save the cluster's objects to a file, read-only",
         "compare": "compare the candidates of a Simulation: cost, waiting, risk",
         "simulate": "run one Simulation, or place manifests with scheduler profiles",
+        "check": "run a scaling test against a cluster: load steps, PromQL assertions",
         "profile": "convert, lint and diff scheduler profiles",
         "crds": "print the CRDs, for kubectl apply",
         "operator": "run the operator",

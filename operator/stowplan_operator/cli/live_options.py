@@ -1,4 +1,4 @@
-"""What `stowplan operator` and `stowplan worker` both take: which cluster, where they serve, how they log."""
+"""Options of the commands that talk to a cluster: which cluster and Prometheus, where they serve, how they log."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 
 from .application import BadInput
+from .options import duration as duration_option
 
 if TYPE_CHECKING:
     from stowplan_operator.api.connection import Connection
@@ -25,6 +26,40 @@ def cluster_options(command: Command) -> Command:
         "--kubeconfig", metavar="FILE",
         help="The cluster. Default: KUBECONFIG, ~/.kube/config, or the service account of the pod.",
     )(command)  # fmt: skip
+
+
+_PROMETHEUS_OPTIONS = (
+    click.option(
+        "--prometheus-url", metavar="URL", envvar="STOWPLAN_PROMETHEUS_URL",
+        help="The query API. Default: found by its Service labels, and reached through the API server.",
+    ),
+    click.option("--prometheus-service", metavar="NS/NAME:PORT", help="Use this Service through the API server."),
+    click.option("--prometheus-token-file", metavar="FILE", help="A bearer token. Or set STOWPLAN_PROMETHEUS_TOKEN."),
+    click.option(
+        "--prometheus-user", metavar="NAME", help="Basic auth; set the password in STOWPLAN_PROMETHEUS_PASSWORD."
+    ),
+    click.option(
+        "--prometheus-header", "headers", multiple=True, metavar="'NAME: VALUE'",
+        help="An extra header, such as X-Scope-OrgID; may be repeated.",
+    ),
+    click.option("--prometheus-ca", metavar="FILE", help="CA certificates (PEM) to verify the server with."),
+    click.option("--prometheus-cert", metavar="FILE", help="A client certificate (PEM)."),
+    click.option("--prometheus-key", metavar="FILE", help="The client certificate's key (PEM)."),
+    click.option(
+        "--prometheus-sigv4", metavar="REGION", help="Sign requests for Amazon Managed Service for Prometheus."
+    ),
+    click.option(
+        "--prometheus-timeout", default="60s", show_default=True, callback=duration_option, metavar="TIME",
+        help="How long one query may take.",
+    ),
+)  # fmt: skip
+
+
+def prometheus_options(command: Command) -> Command:
+    """Where Prometheus is and how to log in; see `PrometheusSource`."""
+    for option in reversed(_PROMETHEUS_OPTIONS):
+        command = option(command)
+    return command
 
 
 def bind_option(default: str) -> Callable[[Command], Command]:

@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from .compare import OUTPUTS
-from .live_options import Command, cluster_options
+from .live_options import Command, cluster_options, prometheus_options
 from .options import duration as duration_option
 from .options import folder as folder_option
 from .options import max_input_option
@@ -54,33 +54,11 @@ _INPUT_OPTIONS = (
         help="How much history is replayed, from 5m to 31d.",
     ),
     click.option("--end", callback=_end, metavar="TIME", help=f"End of the history, {_TIME_EXAMPLE}. Default: now."),
-    click.option(
-        "--prometheus-url", metavar="URL", envvar="STOWPLAN_PROMETHEUS_URL",
-        help="The query API. Default: found by its Service labels, and reached through the API server.",
-    ),
-    click.option("--prometheus-service", metavar="NS/NAME:PORT", help="Use this Service through the API server."),
+    prometheus_options,
     click.option("--no-prometheus", is_flag=True, help="Read no history: run on the snapshot's present load."),
     click.option(
         "--cluster-label", "labels", multiple=True, callback=_labels, metavar="LABEL=VALUE",
         help="Selects this cluster's series in a store that several clusters share.",
-    ),
-    click.option("--prometheus-token-file", metavar="FILE", help="A bearer token. Or set STOWPLAN_PROMETHEUS_TOKEN."),
-    click.option(
-        "--prometheus-user", metavar="NAME", help="Basic auth; set the password in STOWPLAN_PROMETHEUS_PASSWORD."
-    ),
-    click.option(
-        "--prometheus-header", "headers", multiple=True, metavar="'NAME: VALUE'",
-        help="An extra header, such as X-Scope-OrgID; may be repeated.",
-    ),
-    click.option("--prometheus-ca", metavar="FILE", help="CA certificates (PEM) to verify the server with."),
-    click.option("--prometheus-cert", metavar="FILE", help="A client certificate (PEM)."),
-    click.option("--prometheus-key", metavar="FILE", help="The client certificate's key (PEM)."),
-    click.option(
-        "--prometheus-sigv4", metavar="REGION", help="Sign requests for Amazon Managed Service for Prometheus."
-    ),
-    click.option(
-        "--prometheus-timeout", default="60s", show_default=True, callback=duration_option, metavar="TIME",
-        help="How long one query may take.",
     ),
     click.option("--prices", metavar="FILE", help="Your price book (CSV). Default: recorded prices, else estimates."),
     click.option("--catalog", metavar="FILE", help="Instance types that node pools may choose from."),

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 import time
 from collections.abc import Mapping, Sequence
@@ -23,9 +22,6 @@ from stowplan_operator.prometheus import (
     Endpoint,
     PrometheusError,
     SettingsError,
-    direct_endpoint,
-    find_prometheus,
-    proxy_endpoint,
     read_history,
 )
 from stowplan_operator.snapshot import SnapshotError, write_snapshot
@@ -36,6 +32,7 @@ from .configurations import third_party_plugins
 from .live_options import connection_of
 from .plan_change import change_of, read_change_files, storable
 from .progress import Report, progress
+from .prometheus_source import NOT_FOUND, PrometheusSource
 
 if TYPE_CHECKING:
     from stowplan_operator.api.connection import Connection
@@ -46,27 +43,15 @@ _PRESENT_LOAD: Final = "the run holds the snapshot's present load for an hour, a
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
-class PlanArguments:
-    """The command line. `history` in seconds, `end` in Unix seconds, `prometheus_timeout` in nanoseconds."""
+class PlanArguments(PrometheusSource):
+    """The command line. `history` in seconds, `end` in Unix seconds."""
 
     files: Sequence[str]
-    kubeconfig: str | None
-    context: str | None
     snapshot: str | None
     history: int
     end: int | None
-    prometheus_url: str | None
-    prometheus_service: str | None
     no_prometheus: bool
     labels: Mapping[str, str]
-    prometheus_token_file: str | None
-    prometheus_user: str | None
-    headers: Sequence[str]
-    prometheus_ca: str | None
-    prometheus_cert: str | None
-    prometheus_key: str | None
-    prometheus_sigv4: str | None
-    prometheus_timeout: int
     prices: str | None
     catalog: str | None
     scheduler_for: Sequence[str]
@@ -131,7 +116,7 @@ def _fitted(arguments: PlanArguments, report: Report) -> tuple[dict[str, bytes],
     prices, catalog = (
         None if path is None else Files("").read(path)[0] for path in (arguments.prices, arguments.catalog)
     )
-    credentials = _credentials(arguments)
+    credentials = arguments.credentials()
     asks_cluster = arguments.snapshot is None or any(
         (arguments.kubeconfig, arguments.context, arguments.prometheus_service)
     )
@@ -172,50 +157,11 @@ def _cluster(snapshot: str | None, connection: Connection | None, report: Report
         return read_objects(str(path)), list(warnings)
 
 
-def _credentials(arguments: PlanArguments) -> Credentials:
-    token = os.environ.get("STOWPLAN_PROMETHEUS_TOKEN", "")
-    if arguments.prometheus_token_file is not None:
-        try:
-            token = Path(arguments.prometheus_token_file).read_text(encoding="utf-8-sig", errors="replace")
-        except OSError as error:
-            # The name is not shown: it may be the token itself.
-            raise BadInput(f"--prometheus-token-file: cannot be read: {error.strerror}") from None
-        if not token.strip():
-            raise BadInput("--prometheus-token-file: is empty")
-    pairs = [each.partition(":") for each in arguments.headers]
-    if not all(colon for _, colon, _ in pairs):
-        raise BadInput("--prometheus-header: must look like 'X-Scope-OrgID: tenant'")
-    return Credentials(
-        token=token.strip(),
-        user=arguments.prometheus_user or "",
-        password=os.environ.get("STOWPLAN_PROMETHEUS_PASSWORD", ""),
-        sigv4_region=arguments.prometheus_sigv4 or "",
-        headers={name.strip(): value.strip() for name, _, value in pairs},
-        ca=arguments.prometheus_ca or "",
-        certificate=arguments.prometheus_cert or "",
-        key=arguments.prometheus_key or "",
-    )
-
-
 def _endpoint(
     arguments: PlanArguments, credentials: Credentials, connection: Connection | None, end: int
 ) -> tuple[Endpoint | None, str]:
     """Where the history is, or why there is none."""
     if arguments.no_prometheus:
         return None, "--no-prometheus"
-    if arguments.prometheus_url is not None:
-        if arguments.prometheus_service is not None:
-            raise BadInput("--prometheus-url and --prometheus-service exclude each other")
-        return direct_endpoint(arguments.prometheus_url, credentials), ""
-    own = (credentials.user, credentials.sigv4_region, credentials.ca, credentials.certificate, credentials.key)
-    if arguments.prometheus_token_file or any(own):
-        raise BadInput(
-            "credentials for Prometheus need --prometheus-url; through the API server the kubeconfig's are used"
-        )
-    if connection is None:
-        return None, "--snapshot without --prometheus-url"
-    if arguments.prometheus_service is not None:
-        return proxy_endpoint(connection, arguments.prometheus_service, credentials.headers), ""
-    timeout = arguments.prometheus_timeout / 1e9
-    found = find_prometheus(connection, end, labels=arguments.labels, headers=credentials.headers, timeout=timeout)
-    return found, "no Prometheus was found; name it with --prometheus-url or --prometheus-service"
+    found = arguments.endpoint(credentials, connection, end, arguments.labels)
+    return found, "--snapshot without --prometheus-url" if connection is None else NOT_FOUND

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from .client import Client
 from .discovery import find_prometheus, proxy_endpoint
-from .endpoint import Credentials, Endpoint, PrometheusError, SettingsError, direct_endpoint
+from .endpoint import Credentials, Endpoint, PrometheusError, QueryError, SettingsError, direct_endpoint
 from .reading import read_history
 
 __all__ = [
@@ -16,6 +16,7 @@ __all__ = [
     "Credentials",
     "Endpoint",
     "PrometheusError",
+    "QueryError",
     "SettingsError",
     "direct_endpoint",
     "find_prometheus",

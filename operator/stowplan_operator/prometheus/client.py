@@ -20,7 +20,7 @@ from urllib3.exceptions import ReadTimeoutError
 from stowplan_autoscaling.fitting.history import Floats, Series
 from stowplan_autoscaling.one_line import one_line
 
-from .endpoint import Endpoint, PrometheusError, secrets_of
+from .endpoint import Endpoint, PrometheusError, QueryError, secrets_of
 
 TIMEOUT: Final = 60.0
 POINTS_PER_QUERY: Final = 480
@@ -67,8 +67,15 @@ class _Adapter(HTTPAdapter):
 class Client:
     """One server. Every method raises PrometheusError."""
 
-    def __init__(self, endpoint: Endpoint, *, timeout: float = TIMEOUT, backoff: float = 0.5) -> None:
-        """`timeout`: seconds for one query. `backoff`: seconds before the first retry."""
+    def __init__(
+        self, endpoint: Endpoint, *, timeout: float = TIMEOUT, backoff: float = 0.5, is_required: bool = False
+    ) -> None:
+        """`timeout`: seconds for one query. `backoff`: seconds before the first retry.
+
+        `is_required`: the command has no --no-prometheus and no --history, so errors do not advise them.
+        """
+        self._otherwise = "" if is_required else ", or use --no-prometheus"
+        self._less = "narrow the query" if is_required else "shorten --history"
         self.name = endpoint.name
         self.warnings: dict[str, None] = {}
         """What the server warned of, each once and in order."""
@@ -104,6 +111,16 @@ class Client:
         for time in times:
             self._add(parts, lambda time=time: self._api.custom_query(query, {"time": time}, self._seconds))  # type: ignore[misc]
         return parts.series()
+
+    def now(self, query: str) -> list[tuple[dict[str, str], float]]:
+        """The labels and value of each series by the server's clock, negative ones and NaN included."""
+        answer: Any = self._retrying(self._asked, lambda: self._api.custom_query(query, None, self._seconds))
+        try:
+            if answer and not isinstance(answer[0], dict):
+                answer = [{"metric": {}, "value": answer}]
+            return [(dict(each["metric"]), float(each["value"][1])) for each in answer]
+        except (KeyError, IndexError, TypeError, ValueError):
+            raise QueryError("must return a scalar or an instant vector of numbers") from None
 
     def over(self, query: str, times: Floats, step: int) -> list[Series]:
         """A range query at times that are `step` apart, in as many requests as their number needs."""
@@ -154,7 +171,7 @@ class Client:
             reason = re.search(r"\[Errno -?\d+\] ([\w ]+)", str(error))
             cause = reason[1] if reason else type(error).__name__
             raise _TransientError(
-                f"{self.name}: cannot be reached ({cause}): check that it is up, or use --no-prometheus"
+                f"{self.name}: cannot be reached ({cause}): check that it is up{self._otherwise}"
             ) from None
         except (KeyError, TypeError):
             raise self._no_api() from None
@@ -188,10 +205,10 @@ class Client:
         if status < HTTPStatus.BAD_REQUEST and not body.error:
             raise self._no_api()
         if body.error and status != HTTPStatus.TOO_MANY_REQUESTS and _TOO_LARGE.search(said):
-            raise _TooLargeError(f"{problem}: shorten --history, or raise the server's query limits")
+            raise _TooLargeError(f"{problem}: {self._less}, or raise the server's query limits")
         if status in _TRANSIENT:
-            raise _TransientError(f"{problem}: it is down or overloaded; try again, or use --no-prometheus")
-        raise PrometheusError(f"{problem}: the server refused a query")
+            raise _TransientError(f"{problem}: it is down or overloaded; try again{self._otherwise}")
+        raise QueryError(f"{problem}: the server refused a query")
 
     def _quoted(self, text: str, response: requests.Response) -> str:
         """A server's words on one line. Some servers repeat the credentials that they were given."""

@@ -23,6 +23,10 @@ class PrometheusError(Exception):
     """History cannot be read. The message names the cause and what to do, and holds no credential."""
 
 
+class QueryError(PrometheusError):
+    """The server refused a query: it cannot be parsed or evaluated."""
+
+
 class SettingsError(PrometheusError):
     """The URL, a credential or a certificate cannot be used."""
 

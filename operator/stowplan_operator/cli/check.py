@@ -1,0 +1,40 @@
+"""`stowplan check`: a scaling test against a real cluster."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import click
+
+from .live_options import cluster_options, prometheus_options
+
+
+@click.command(short_help="run a scaling test: apply load, then assert PromQL with deadlines")
+@click.option("-f", "--file", required=True, metavar="FILE", help="The ScalingTest.")
+@cluster_options
+@prometheus_options
+@click.option("--junit", metavar="FILE", help="Write the results as JUnit XML.")
+@click.option("--dry-run", is_flag=True, help="Check the file and try its queries; change nothing.")
+@click.option("--keep", is_flag=True, help="Skip the cleanup, and leave what the test created.")
+@click.pass_context
+def check(ctx: click.Context, /, file: str, junit: str | None, dry_run: bool, keep: bool, **source: Any) -> None:
+    """Apply the steps of a ScalingTest to a cluster, and wait until its PromQL expectations hold.
+
+    This command changes the cluster of the current kubeconfig context. At the end it deletes the objects that it
+    created. See docs/check.md.
+
+    \b
+    Examples:
+      stowplan check -f scaling-test.yaml --dry-run
+      stowplan check -f scaling-test.yaml --context staging --junit results.xml
+
+    \b
+    Exit codes:
+      0  every expectation held
+      1  one did not, or the cluster or Prometheus failed
+      2  the file, a query or the arguments cannot be used; nothing was changed
+    """  # noqa: D301 - click looks for the character \b
+    from .check_run import run_check
+    from .prometheus_source import PrometheusSource
+
+    ctx.exit(run_check(file, PrometheusSource(**source), junit=junit, dry_run=dry_run, keep=keep))

@@ -1,0 +1,109 @@
+"""What `stowplan check` does: reads the test, tries its queries, runs it, cleans up and reports."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections import Counter
+from collections.abc import Iterator
+from functools import partial
+from pathlib import Path
+
+import click
+
+from stowplan_autoscaling.experiment.wording import seconds as in_words
+from stowplan_autoscaling.inputs.atomic import replacing
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.one_line import one_line
+from stowplan_operator.api.connection import Connection
+from stowplan_operator.prometheus import Client, PrometheusError, QueryError, SettingsError
+from stowplan_operator.scaling_tests.cluster import ChangeError, Cluster
+from stowplan_operator.scaling_tests.junit import junit_xml
+from stowplan_operator.scaling_tests.running import Case, Status, Surroundings, run_steps
+from stowplan_operator.scaling_tests.spec import ScalingTest, read_test
+
+from .application import BadInput, Failure
+from .live_options import connection_of
+from .prometheus_source import NOT_FOUND, PrometheusSource
+from .stopping import stop_on_signals
+
+
+def run_check(file: str, source: PrometheusSource, *, junit: str | None, dry_run: bool, keep: bool) -> int:
+    """All of it. Returns the exit code."""
+    try:
+        test = read_test(file)
+        if junit is not None and (Path(junit).is_dir() or not os.access(Path(junit).parent, os.W_OK)):
+            raise BadInput(f"--junit: {junit}: must be a file in a directory that exists and can be written")
+        connection = connection_of(source.kubeconfig, source.context)
+        endpoint = source.endpoint(source.credentials(), connection, int(time.time()), {})
+        if endpoint is None:
+            raise Failure(NOT_FOUND)
+        with Client(endpoint, timeout=source.prometheus_timeout / 1e9, is_required=True) as client:
+            _try_queries(test, file, client, show=dry_run)
+            return 0 if dry_run else _run(test, connection, client, junit, keep)
+    except (InputError, SettingsError) as error:
+        raise BadInput(str(error)) from None
+    except PrometheusError as error:
+        raise Failure(str(error)) from None
+
+
+def _say(text: str) -> None:
+    click.echo(one_line(text))
+
+
+def _try_queries(test: ScalingTest, file: str, client: Client, *, show: bool) -> None:
+    """A mistake in the last query must not come to light after an hour of load."""
+    for number, step in enumerate(test.spec.steps):
+        for index, expectation in enumerate(step.expect):
+            try:
+                samples = client.now(expectation.query)
+            except QueryError as error:
+                raise InputError(file, "", f"spec.steps[{number}].expect[{index}].query", str(error)) from None
+            if show:
+                values = ", ".join(f"{value:.12g}" for _, value in samples[:5]) + ", ..." * (len(samples) > 5)
+                _say(f"{step.name}: {expectation.name or expectation.query}: now {values or 'no series'}")
+
+
+def _run(test: ScalingTest, connection: Connection, client: Client, junit: str | None, keep: bool) -> int:
+    cluster, began = Cluster(connection, test.spec.namespace), time.monotonic()
+    cases: list[Case] = []
+    _say(f"{test.metadata.name}: running against {connection.server}")
+    with stop_on_signals() as stop:
+        around = Surroundings(
+            change=cluster.change, query=client.now, stop=stop, on_step=lambda step: _say(f"step {step.name}")
+        )
+        try:
+            for case in run_steps(test, around):
+                cases.append(case)
+                _show(case)
+        finally:
+            # Also when the terminal is gone: the load must not stay on.
+            failures = [] if keep else list(_clean_up(test, cluster))
+    for case in failures:
+        cases.append(case)
+        _show(case)
+    for warning in client.warnings:
+        click.echo(f"stowplan: warning: {client.name}: {warning}", err=True)
+    seconds, counts = time.monotonic() - began, Counter(case.status for case in cases)
+    if junit is not None:
+        try:
+            with replacing(Path(junit)) as out:
+                out.write(junit_xml(test.metadata.name, cases, seconds))
+        except OSError as error:
+            raise Failure(f"{junit}: cannot be written: {error.strerror}") from None
+    _say(f"{', '.join(f'{counts[each]} {each}' for each in Status if counts[each])} in {in_words(seconds)}")
+    return stop.exit_code if stop() else int(counts[Status.PASSED] < len(cases))
+
+
+def _clean_up(test: ScalingTest, cluster: Cluster) -> Iterator[Case]:
+    """What could not be undone."""
+    for name, action in (("changes", partial(cluster.change, test.spec.cleanup)), ("created", cluster.delete_created)):
+        try:
+            action()
+        except ChangeError as error:
+            yield Case("cleanup", name, Status.ERROR, message=str(error))
+
+
+def _show(case: Case) -> None:
+    detail = f" ({in_words(case.seconds)})" if case.status is Status.PASSED else f": {case.message}"
+    _say(f"  {case.status:7} {'cleanup: ' * (case.step == 'cleanup')}{case.name}{detail}")

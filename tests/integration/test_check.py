@@ -1,0 +1,121 @@
+"""`stowplan check` against the real API server and a real Prometheus."""
+
+import signal
+import subprocess
+import sys
+from contextlib import closing
+from xml.etree.ElementTree import parse
+
+import pytest
+import yaml
+
+from integration.control_plane import ControlPlane
+from integration.kube_api import sure
+from support.processes import CLI, environment
+from support.prometheus import free_port, serving
+
+pytestmark = [pytest.mark.rig, pytest.mark.slow]
+
+TRUE = {"query": "vector(-1)", "equals": -1}
+FALSE = {"name": "two", "query": "1", "equals": 2, "within": "0s"}
+
+
+def config_map(name, **data):
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": "default"}, "data": data}
+
+
+@pytest.fixture(scope="module")
+def cluster(rig, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("check")
+    with (
+        serving(None, folder / "prometheus") as url,
+        ControlPlane(rig, folder / "plane", components=()) as plane,
+        closing(plane.api) as api,
+    ):
+        yield plane, api, url
+
+
+@pytest.fixture
+def check(cluster, tmp_path):
+    plane, _, url = cluster
+
+    def start(steps, *arguments, **spec):
+        spec["steps"] = [{"name": f"s{number}", **step} for number, step in enumerate(steps)]
+        test = {"apiVersion": "stowplan.io/v1alpha1", "kind": "ScalingTest", "metadata": {"name": "t"}, "spec": spec}
+        (tmp_path / "test.yaml").write_text(yaml.safe_dump(test))
+        command = [sys.executable, "-c", CLI, "check", "-f", "test.yaml", "--kubeconfig", plane.kubeconfig]
+        command += ["--prometheus-url", url, "--junit", "junit.xml", *arguments]
+        return subprocess.Popen(
+            command, cwd=tmp_path, env=environment(), text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+        )
+
+    return start
+
+
+def ended(process):
+    output, _ = process.communicate(timeout=120)
+    return process.returncode, output
+
+
+def test_changes_are_made_and_only_what_the_test_created_is_deleted(cluster, check, tmp_path):
+    api = cluster[1]
+    sure(api.create(config_map("theirs", rate="1", other="x")))
+    sure(api.create(config_map("old")))
+    steps = [
+        {"apply": [config_map("ours", rate="1")], "patch": [config_map("theirs", rate="9")], "expect": [TRUE]},
+        {"apply": [config_map("ours", rate="2")], "delete": [config_map("old"), config_map("never")]},
+    ]
+    code, output = ended(check(steps, cleanup={"patch": [config_map("theirs", other="restored")]}))
+    assert code == 0, output
+    assert sure(api.read(config_map("theirs")))["data"] == {"rate": "9", "other": "restored"}
+    assert [api.read(config_map(name)).code for name in ("ours", "old")] == [404, 404]
+    assert parse(tmp_path / "junit.xml").getroot().get("tests") == "1"
+
+
+def test_a_failed_expectation_is_exit_code_1_and_keep_leaves_the_objects(cluster, check, tmp_path):
+    code, output = ended(check([{"apply": [config_map("kept")], "expect": [TRUE, FALSE]}], "--keep"))
+    assert (code, "expected exactly 2, got 1" in output, "1 passed, 1 failed" in output) == (1, True, True), output
+    assert [case.get("name") for case in parse(tmp_path / "junit.xml").iterfind(".//testcase[failure]")] == ["two"]
+    assert cluster[1].read(config_map("kept")).code == 200
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        ({"apply": [config_map("managed", rate="2")]}, "use patch for objects that others manage"),
+        ({"apply": [{**config_map("x"), "apiVersion": "keda.sh/v1alpha1"}]}, "is its CRD installed"),
+        ({"patch": [{**config_map("managed"), "dta": {}}]}, 'unknown field "dta"'),
+    ],
+)
+def test_a_refused_change_is_named(cluster, check, change, message):
+    cluster[1].create(config_map("managed", rate="1"))
+    code, output = ended(check([{**change, "expect": [TRUE]}]))
+    assert (code, message in output) == (1, True), output
+    assert sure(cluster[1].read(config_map("managed")))["data"] == {"rate": "1"}
+
+
+@pytest.mark.parametrize(
+    ("query", "arguments", "code", "message"),
+    [
+        ("sum(up", (), 2, "spec.steps[1].expect[0].query"),
+        ('"text"', (), 2, "must return a scalar or an instant vector"),
+        ("vector(3)", ("--dry-run",), 0, "now 3"),
+        ("up", ("--prometheus-url", "DOWN"), 1, "cannot be reached"),
+        ("up", ("--junit", "absent/junit.xml"), 2, "--junit"),
+    ],
+)
+def test_nothing_is_changed_unless_every_query_works(cluster, check, query, arguments, code, message):
+    arguments = [f"http://127.0.0.1:{free_port()}" if each == "DOWN" else each for each in arguments]
+    steps = [{"apply": [config_map("early")]}, {"expect": [{"query": query}]}]
+    found, output = ended(check(steps, "--keep", *arguments))
+    assert (found, message in output, "--no-prometheus" in output) == (code, True, False), output
+    assert cluster[1].read(config_map("early")).code == 404
+
+
+def test_ctrl_c_cleans_up(cluster, check, tmp_path):
+    process = check([{"apply": [config_map("load")], "expect": [TRUE, {**FALSE, "within": "5m"}]}])
+    next(line for line in process.stdout if "passed" in line)
+    process.send_signal(signal.SIGINT)
+    assert ended(process)[0] == 130
+    assert cluster[1].read(config_map("load")).code == 404
+    assert parse(tmp_path / "junit.xml").getroot().get("skipped") == "1"

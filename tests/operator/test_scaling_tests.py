@@ -1,0 +1,130 @@
+"""ScalingTest files, and how their expectations are settled, on a virtual clock."""
+
+from __future__ import annotations
+
+import math
+from xml.etree.ElementTree import fromstring
+
+import pytest
+import yaml
+
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_operator.prometheus import PrometheusError
+from stowplan_operator.scaling_tests.cluster import ChangeError
+from stowplan_operator.scaling_tests.junit import junit_xml
+from stowplan_operator.scaling_tests.running import Case, Status, Surroundings, run_steps
+from stowplan_operator.scaling_tests.spec import read_test
+
+CONFIG_MAP = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "load"}}
+
+
+def written(folder, *steps, **spec):
+    spec = {"steps": [{"name": f"s{number}", **step} for number, step in enumerate(steps)], **spec}
+    path = folder / "test.yaml"
+    document = {"apiVersion": "stowplan.io/v1alpha1", "kind": "ScalingTest", "metadata": {"name": "t"}, "spec": spec}
+    path.write_text(yaml.safe_dump(document))
+    return str(path)
+
+
+def expecting(**expectation):
+    return {"expect": [{"query": "replicas", **expectation}]}
+
+
+def run(folder, values, *steps, change=lambda _: None, stop_at=math.inf):
+    """`values`: seconds since the start -> the values of the series."""
+    clock = [0.0]
+    around = Surroundings(
+        change=change,
+        query=lambda _: [({"pod": f"p{number}"}, value) for number, value in enumerate(values(clock[0]))],
+        stop=lambda: clock[0] >= stop_at,
+        clock=lambda: clock[0],
+        sleep=lambda seconds: clock.__setitem__(0, round(clock[0] + max(seconds, 1e-6), 6)),
+    )
+    return list(run_steps(read_test(written(folder, *steps)), around))
+
+
+def outcomes(cases):
+    return [(case.status.value, round(case.seconds)) for case in cases]
+
+
+@pytest.mark.parametrize(
+    ("values", "expectation", "outcome"),
+    [
+        (lambda t: [4 if t >= 12 else 2], {"equals": 4}, ("passed", 15)),
+        (lambda t: [4 if t >= 12 else 2], {"equals": 4, "within": "13s"}, ("passed", 13)),
+        (lambda t: [4 if t >= 12 else 2], {"equals": 4, "within": "11s"}, ("failed", 11)),
+        (lambda t: [4], {"atLeast": 3, "atMost": 5, "for": "32s"}, ("passed", 32)),
+        (lambda t: [9 if 19 < t < 21 else 4], {"atMost": 5, "within": "0s", "for": "1m"}, ("failed", 20)),
+        (lambda t: [9 if 19 < t < 21 else 4], {"atMost": 5, "within": "30s", "for": "1m"}, ("passed", 85)),
+        (lambda t: [4, 9], {"atMost": 5, "within": "0s"}, ("failed", 0)),
+        (lambda t: [-1], {"atLeast": 0, "within": "0s"}, ("failed", 0)),
+        (lambda t: [], {"atMost": 5, "within": "10s"}, ("failed", 10)),
+        (lambda t: [math.nan], {"within": "0s"}, ("failed", 0)),
+        (lambda t: [0] * (t >= 5), {}, ("passed", 5)),
+    ],
+)
+def test_an_expectation_must_begin_by_its_deadline_and_last(tmp_path, values, expectation, outcome):
+    assert outcomes(run(tmp_path, values, expecting(**expectation))) == [outcome]
+
+
+def test_a_failure_shows_the_values_and_skips_later_steps(tmp_path):
+    made = []
+    first, second = run(tmp_path, lambda t: [4, 9], expecting(atMost=5, within="5s"), expecting(), change=made.append)
+    assert first.message == 'after 5.0 s: expected at most 5, got 9 {pod="p1"}'
+    assert (second.status, second.message, len(made)) == (Status.SKIPPED, "step s0 did not pass", 1)
+
+
+def test_prometheus_may_be_down_before_the_deadline_and_is_an_error_at_it(tmp_path):
+    def values(t):
+        if t < 20:
+            raise PrometheusError("down")
+        return [1]
+
+    assert outcomes(run(tmp_path, values, expecting(within="1m"))) == [("passed", 20)]
+    assert outcomes(run(tmp_path, values, expecting(within="10s"))) == [("error", 10)]
+
+
+def test_a_refused_change_is_an_error_and_its_expectations_are_skipped(tmp_path):
+    def refuse(_):
+        raise ChangeError("forbidden")
+
+    assert outcomes(run(tmp_path, lambda t: [1], expecting(), change=refuse)) == [("error", 0), ("skipped", 0)]
+
+
+def test_a_stop_skips_the_rest(tmp_path):
+    cases = run(tmp_path, lambda t: [], expecting(), expecting(), stop_at=3)
+    assert [(case.status, case.message) for case in cases] == [(Status.SKIPPED, "interrupted")] * 2
+
+
+def test_files_are_applied_before_inline_objects(tmp_path):
+    (tmp_path / "app.yaml").write_text(yaml.safe_dump({**CONFIG_MAP, "metadata": {"name": "app"}}))
+    test = read_test(written(tmp_path, {"files": ["*.yaml"], "apply": [CONFIG_MAP], **expecting()}))
+    assert [each["metadata"]["name"] for each in test.spec.steps[0].apply] == ["app", "load"]
+
+
+@pytest.mark.parametrize(
+    ("step", "message"),
+    [
+        ({}, "no step has an expect list"),
+        (expecting(equal=1), r"expect\[0\].equal: unknown field; did you mean equals"),
+        (expecting(equals=1, atMost=2), "equals excludes"),
+        (expecting(atLeast=3, atMost=2), "is above atMost"),
+        (expecting(within="soon"), r"expect\[0\].within"),
+        (expecting(query="up > bool 0"), "add equals: 1"),
+        ({"patch": [{"kind": "Deployment"}], **expecting()}, r"patch\[0\]: needs an apiVersion"),
+        ({"delete": [{**CONFIG_MAP, "metadata": {}}], **expecting()}, r"delete\[0\]: needs metadata.name"),
+        ({"files": ["absent.yaml"], **expecting()}, "absent.yaml"),
+    ],
+)
+def test_a_mistake_is_named(tmp_path, step, message):
+    with pytest.raises(InputError, match=message):
+        read_test(written(tmp_path, step))
+
+
+def test_junit_counts_cases_and_keeps_text_as_text():
+    cases = [Case("up", 'a < "b"\x1b', status, 1.5, "<x>\x00") for status in Status]
+    (suite,) = fromstring(junit_xml("t", cases, 6))
+    assert [suite.get(name) for name in ("tests", "failures", "errors", "skipped")] == ["4", "1", "1", "1"]
+    assert [[child.tag for child in case] for case in suite] == [[], ["failure"], ["error"], ["skipped"]]
+    assert suite[1].get("name").startswith('a < "b"')
+    assert suite[1][0].get("message").startswith("<x>")
