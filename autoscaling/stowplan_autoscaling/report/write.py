@@ -10,6 +10,7 @@ from stowplan_autoscaling.experiment.answer import heading
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.experiment.pods import read_pods
 from stowplan_autoscaling.results.folder import replace_file
+from stowplan_autoscaling.tuning.result import TuningReport
 
 from . import (
     backtest,
@@ -22,6 +23,7 @@ from . import (
     settings,
     supply,
     timeline,
+    tuning,
     verdict,
     waiting,
 )
@@ -30,15 +32,16 @@ from .page import page
 from .runs import load_runs
 
 
-def write_report(comparison: ComparisonReport, folder: str, path: str) -> None:
+def write_report(comparison: ComparisonReport, folder: str, path: str, advice: TuningReport | None = None) -> None:
     """Writes the page about a comparison to `path`, the same bytes for the same comparison and runs.
 
-    folder: of the comparison; the curves come from the runs in it. A run that is missing is left out. Raises OSError.
+    folder: of the comparison; the curves come from the runs in it. A run that is missing is left out.
+    advice: that of `stowplan tune`, which then comes first. Raises OSError.
     """
-    replace_file(Path(path), render(comparison, Path(folder)).encode())
+    replace_file(Path(path), render(comparison, Path(folder), advice).encode())
 
 
-def render(comparison: ComparisonReport, folder: Path) -> str:
+def render(comparison: ComparisonReport, folder: Path, advice: TuningReport | None = None) -> str:
     """The page as text."""
     # Everywhere on the page the baseline comes first, then the others by rank.
     places = {name: place for place, name in enumerate(palette.of_candidates(comparison))}
@@ -61,4 +64,6 @@ def render(comparison: ComparisonReport, folder: Path) -> str:
     ]
     if comparison.backtest is not None:
         sections.insert(1, ("backtest", "Backtest", backtest.build(comparison, comparison.backtest, documents)))
+    if advice is not None:
+        sections.insert(0, ("advice", "Advice", tuning.build(advice, palette.of_candidates(comparison), documents)))
     return page(f"{comparison.name}: candidates compared", heading(comparison), sections, documents)

@@ -1,0 +1,97 @@
+"""What speaks against a candidate: an outcome that is worse than today, and the workload that suffers from it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from stowplan_autoscaling.experiment.assembling import report_of
+from stowplan_autoscaling.experiment.cell import Cell
+from stowplan_autoscaling.experiment.goals import outcome_of
+from stowplan_autoscaling.experiment.outcomes import COSTS, FOOTPRINT, with_workloads
+from stowplan_autoscaling.experiment.plan import Plan
+from stowplan_autoscaling.experiment.wording import amount, step
+from stowplan_autoscaling.loading.load import LoadedSimulation
+from stowplan_autoscaling.spec.candidates import Goal
+from stowplan_autoscaling.spec.measures import split_metric
+
+from .changes import CURRENT, TUNED
+from .rules import Rules
+from .trials import Run
+
+_UNSERVED: Final = "0.001"
+
+
+class Harm(NamedTuple):
+    """`workload` is "" if the harm belongs to none."""
+
+    workload: str
+    text: str
+
+
+def worse_outcomes(base: Plan, todays: Sequence[Run], runs: Sequence[Run], rules: Rules) -> list[Harm]:
+    """By the rules of `compare`, over the whole of the runs, which are paired by seed. `base` has the user's goals."""
+    pairs = enumerate(run for pair in zip(todays, runs, strict=True) for run in pair)
+    found = {Cell(at, TUNED if at % 2 else CURRENT, run.loaded.spec.seed): run.measures for at, run in pairs}
+    plan = replace(
+        base,
+        seeds=tuple(run.loaded.spec.seed for run in runs),
+        candidates=runs[0].loaded.spec.candidates,
+        loaded={CURRENT: todays[0].loaded, TUNED: runs[0].loaded},
+        cells=tuple(found),
+    )
+    report = report_of(plan, found)
+    before = {name: band.median for name, band in report.candidates[0].metrics.items()}
+    guarded = {goal.metric for goal in (*with_workloads(plan.outcomes, before), *plan.goals)} - {*COSTS, FOOTPRINT}
+    units = {metric.name: metric.unit for metric in report.metrics}
+    worse = [each for each in report.differences if each.metric in guarded and each.outcome == "worse"]
+    # A total only repeats what its members say.
+    totals = {family for family, member in (split_metric(each.metric) for each in worse) if member}
+    totals |= {"sloMisses"} if "slo" in totals - rules.allowed.keys() else set()
+    harms = []
+    for each in worse:
+        name = each.metric
+        allowed = _allowed(name, before[name], rules)
+        if name not in totals and (allowed is None or abs(each.median) > allowed):
+            text = f"{name} got worse" + f" ({step(each.median, units[name])})" * bool(each.median)
+            harms.append(Harm(_sufferer(name, runs[0]), text))
+    for goal in report.goals:
+        if outcome_of(goal, CURRENT).passes and not outcome_of(goal, TUNED).passes:
+            harms.append(Harm(_sufferer(goal.metric, runs[0]), f"{goal.metric} missed its limit"))
+    return harms
+
+
+def held_out_harms(today: Run, run: Run, rules: Rules) -> Iterator[Harm]:
+    """In the part of the history that the search did not see."""
+    for name, use in run.held_out.workloads.items():
+        before = today.held_out.of(name).risk
+        if name in _targets(run.loaded).values() and use.risk > before + rules.tolerance:
+            shares = f"{amount(use.risk, 'share')}, today {amount(before, 'share')}"
+            yield Harm(name, f"CPU above the requests of {name} in the held-out history: {shares}")
+    for name, share in run.held_out.unserved.items():
+        before, metric = today.held_out.unserved.get(name, 0.0), f"unserved.{name}"
+        allowed = _allowed(metric, before, rules) or float(_UNSERVED)
+        if share > before + allowed:
+            yield Harm(_sufferer(metric, run), f"{metric} got worse in the held-out history")
+
+
+def _allowed(metric: str, before: float, rules: Rules) -> float | None:
+    """By how much the user lets it get worse; None if they have not said."""
+    text = rules.allowed.get(metric) or rules.allowed.get(split_metric(metric)[0])
+    return None if text is None else Goal(metric=metric, tolerance=text).tolerance_of(before)
+
+
+def _targets(loaded: LoadedSimulation) -> dict[str, str]:
+    return {entry.name: str(entry.target) for entry in loaded.spec.demand if entry.target is not None}
+
+
+def _sufferer(metric: str, run: Run) -> str:
+    family, member = split_metric(metric)
+    if family == "slo":
+        objective = next(each for each in run.loaded.spec.slo if each.name == member)
+        return str(objective.target) if objective.target else _targets(run.loaded).get(objective.demand, "")
+    if family in {"unserved", "latency"}:
+        return _targets(run.loaded).get(member, "")
+    names = run.searched.workloads
+    return next((name for name in names if member in {name.partition(" ")[2], name.replace(" ", "/", 1)}), "")

@@ -1,0 +1,86 @@
+"""The advice as a Kustomize component for the user's own objects."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from textwrap import wrap
+from typing import Any, Final
+
+import yaml
+
+from stowplan_autoscaling.inputs.rollouts import ROLLOUT
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at, entries, template_of
+from stowplan_autoscaling.one_line import one_line
+
+from .changes import Change, patches_of
+from .result import ChangeReport, TuningReport
+
+PATCHES_FOLDER: Final = "patches"
+_LONGEST_NAME: Final = 200
+
+
+def component_of(changes: Sequence[Change], report: TuningReport, objects: Sequence[Manifest]) -> dict[str, bytes]:
+    """The files by name. `objects`: all of the cluster."""
+    reports = {(each.subject, each.edits): each for each in report.changes}
+    about: dict[str, list[str]] = {}
+    files: dict[str, bytes] = {}
+    for change in changes:
+        comment = list(_comment(reports[change.subject, change.edits]))
+        for manifest, _ in change.patches:
+            about.setdefault(manifest.described, []).extend(comment)
+        for each in change.resources:
+            files[f"{each['kind']}.{each['metadata']['name']}.yaml".lower()] = _file(comment, each)
+    resources = list(files)
+    names = Counter((each.kind, each.name) for each in objects)
+    patches = []
+    for number, (manifest, patch) in enumerate(patches_of(changes)):
+        name = re.sub(r"[^a-z0-9.-]+", "_", manifest.described.lower())[:_LONGEST_NAME]
+        path = f"{name}{f'_{number}' * (f'{name}.yaml' in files)}.yaml"
+        files[path] = _file(about[manifest.described], _patch(manifest, patch))
+        # Names are regular expressions here. Manifests often get their namespace only in a later overlay.
+        target = {"group": manifest.api_version.partition("/")[0], "kind": manifest.kind}
+        target["name"] = manifest.name.replace(".", r"\.")
+        target |= {"namespace": manifest.namespace} if names[manifest.kind, manifest.name] > 1 else {}
+        patches.append({"path": path, "target": target})
+    header = [report.summary, *(f"By hand: {each.subject}: {each.manual}" for each in report.changes if each.manual)]
+    component = {"apiVersion": "kustomize.config.k8s.io/v1alpha1", "kind": "Component"}
+    return {"kustomization.yaml": _file(header, {**component, "resources": resources, "patches": patches}), **files}
+
+
+def _comment(change: ChangeReport) -> Iterator[str]:
+    yield f"{change.subject}: {change.text}"
+    yield f"{change.reason} Share of the saving: {change.share:.0%}. {change.manual}"
+
+
+class _Dumper(yaml.SafeDumper):
+    def ignore_aliases(self, data: object) -> bool:
+        return True
+
+
+def dumped(value: Any, *, compact: bool = False) -> bytes:
+    """YAML without anchors, in the order of the keys."""
+    style = None if compact else False
+    return yaml.dump(value, Dumper=_Dumper, sort_keys=False, default_flow_style=style, width=120).encode()
+
+
+def _file(comments: Sequence[str], value: Any) -> bytes:
+    return "".join(f"# {line}\n" for text in comments for line in wrap(one_line(text), 116)).encode() + dumped(value)
+
+
+def _patch(manifest: Manifest, patch: Mapping[str, Any]) -> Any:
+    if manifest.kind != ROLLOUT:
+        metadata = {"name": manifest.name} | ({"namespace": manifest.namespace} if manifest.namespace else {})
+        return {"apiVersion": manifest.api_version, "kind": manifest.kind, "metadata": metadata, **patch}
+    # Kustomize has no schema for a Rollout, so a merge patch would replace its list of containers.
+    pod, base = at(patch, "spec", "template", "spec"), "/spec/template/spec"
+    names = [each.get("name") for each in entries(at(template_of(manifest), "spec"), "containers")]
+    steps = [{"op": "add", "path": f"{base}/{key}", "value": new} for key, new in pod.items() if key != "containers"]
+    for container in entries(pod, "containers"):
+        path = f"{base}/containers/{names.index(container['name'])}"
+        steps.append({"op": "test", "path": f"{path}/name", "value": container["name"]})
+        requests = container["resources"]["requests"].items()
+        steps += [{"op": "add", "path": f"{path}/resources/requests/{key}", "value": new} for key, new in requests]
+    return steps

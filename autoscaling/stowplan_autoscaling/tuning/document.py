@@ -1,0 +1,47 @@
+"""The Simulation that is tuned, as it is written to the results directory."""
+
+from __future__ import annotations
+
+import glob
+import os
+from pathlib import Path
+from typing import Any, Final
+
+from stowplan_autoscaling.inputs.decode import without_nulls
+
+from .changes import candidate_of
+
+_SERIES: Final = ("csv", "file")
+_PATHS: Final = (
+    ("cluster", "files"),
+    ("cluster", "snapshot"),
+    ("workloads", "files"),
+    ("instanceTypesFile",),
+    ("schedulerProfiles", "file"),
+    ("prices", "file"),
+    ("recording", "file"),
+    ("demand", "series", *_SERIES),
+    ("demand", "trace", "file"),
+    ("demand", "usage", "memorySeries", *_SERIES),
+    ("demand", "usage", "metrics", "series", *_SERIES),
+)
+"""Where spec names files, with lists left out."""
+
+
+def relocated(document: dict[str, Any], source: str, root: str) -> dict[str, Any]:
+    """A valid Simulation of the file `source` as a file in `root` has to say it, with `current` as only candidate."""
+    way = os.path.relpath(Path(source).parent.resolve(), Path(root).resolve())
+    spec = {name: part for name, part in document["spec"].items() if name != "baseline"}
+    spec = without_nulls(spec) | {"candidates": [candidate_of(())]}
+    for path in _PATHS if way != "." else ():
+        spec = _moved(spec, path, way)
+    return {**document, "spec": spec}
+
+
+def _moved(value: Any, path: tuple[str, ...], way: str) -> Any:
+    if isinstance(value, list):
+        return [_moved(each, path, way) for each in value]
+    if not path:
+        is_pattern = any(char in value for char in "*?[")
+        return str(Path(glob.escape(way) if is_pattern else way, value)) if value else value
+    return {**value, path[0]: _moved(value[path[0]], path[1:], way)} if path[0] in value else value

@@ -1,0 +1,84 @@
+"""A lean model of the HPA on CPU utilization, for thousands of settings at once. Its figures only rank settings.
+
+Each lane is one workload with one setting. It has the tolerance band, the scale-down window, the default scale-up
+limit, and pods that take time to become ready. It has no nodes, no pods and no metrics pipeline.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from stowplan_autoscaling.experiment.run_tables import Floats
+
+STEP: Final = 30
+"""Seconds: two syncs of the HPA, and about the age of the metrics that it sees."""
+
+_BAND: Final = 0.1
+_HOUR: Final = 3600
+_BLOCK: Final = 120
+"""Steps whose sums are kept in single precision."""
+
+
+class Lanes(NamedTuple):
+    """One entry per lane. Cores per pod, the target as a share, and seconds. `first`: replicas at the start."""
+
+    workload: Floats
+    request: Floats
+    target: Floats
+    minimum: Floats
+    maximum: Floats
+    window: Floats
+    idle: Floats
+    startup: Floats
+    first: Floats
+
+
+class Screened(NamedTuple):
+    """One entry per lane. risk: the share of the CPU that is wanted above the requests. peak: the most replicas."""
+
+    replica_hours: Floats
+    risk: Floats
+    peak: Floats
+
+
+def screen(loads: Floats, lanes: Lanes, stop: Callable[[], bool] = lambda: False) -> Screened | None:
+    """`loads`: cores, with a row for each step and a column for each workload. None if `stop` said yes."""
+    order = np.argsort(lanes.window, kind="stable")
+    _, request, target, minimum, maximum, window, idle, startup, first = (
+        each[order].astype(np.float32) for each in lanes
+    )
+    workload, cores = lanes.workload[order].astype(np.intp), loads.astype(np.float32)
+    per_setpoint, spare, pace = 1 / (request * target), request - idle, STEP / (STEP + startup)
+    replicas = np.clip(first, minimum, maximum)
+    ready, peak, stable = replicas.copy(), replicas.copy(), replicas.copy()
+    # The lanes of one window share a ring of their last recommendations.
+    sizes, begins = np.unique(np.maximum(np.rint(window / STEP), 1).astype(np.intp), return_index=True)
+    parts = [slice(*each) for each in zip(begins, [*begins[1:], len(order)], strict=True)]
+    rings = [np.tile(replicas[part], (size, 1)) for size, part in zip(sizes, parts, strict=True)]
+    sums = np.zeros((3, len(order)))
+    seen = cores[0].take(workload)
+    for begin in range(0, len(cores), _BLOCK):
+        if stop():
+            return None
+        block = np.zeros(sums.shape, dtype=np.float32)
+        for step in range(begin, min(begin + _BLOCK, len(cores))):
+            needed = (seen + idle * ready) * per_setpoint
+            proposal = np.where(np.abs(needed - replicas) <= _BAND * replicas, replicas, np.ceil(needed))
+            for ring, part in zip(rings, parts, strict=True):
+                ring[step % len(ring)] = proposal[part]
+                ring.max(axis=0, out=stable[part])
+            wanted = np.minimum(np.maximum(proposal, np.minimum(stable, replicas)), 4 * replicas + 4)
+            replicas = np.minimum(np.maximum(wanted, minimum), maximum)
+            ready = np.minimum(ready + (replicas - ready) * pace, replicas)
+            seen = cores[step].take(workload)
+            np.maximum(peak, replicas, out=peak)
+            block[0] += replicas
+            block[1] += ready
+            block[2] += np.maximum(seen - spare * ready, 0)
+        sums += block
+    work = loads.sum(axis=0)[workload] + idle * sums[1]
+    back = np.argsort(order)
+    return Screened(sums[0][back] * STEP / _HOUR, (sums[2] / np.maximum(work, 1e-9))[back], peak[back].astype(float))

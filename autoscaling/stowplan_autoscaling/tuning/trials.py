@@ -1,0 +1,146 @@
+"""Runs candidates on the exact engine. A run is stored under the digest of its input, so none is run twice."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
+
+from stowplan_autoscaling.experiment.cell import COMPLETE, FAILED, Cell, finished, folder_of
+from stowplan_autoscaling.experiment.comparison import RUNS_FOLDER
+from stowplan_autoscaling.experiment.executor import Executor, Listener
+from stowplan_autoscaling.experiment.measuring import Measures
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
+from stowplan_autoscaling.spec.values import format_duration
+
+from .changes import Change, candidate_of
+from .figures import Figures, figures_of
+
+if TYPE_CHECKING:
+    from stowplan_scheduler.framework.handle import PluginFactory
+
+TRIALS_FOLDER: Final = "trials"
+SHORTEST: Final = 1800
+"""Seconds of history that can be divided into a part to search and a part to validate on."""
+
+
+class RunFailedError(RuntimeError):
+    """A run could not be finished. The message says why."""
+
+
+class Progress(Listener, Protocol):
+    """Is also told what the next runs are for."""
+
+    def step(self, text: str, runs: int) -> None:
+        """So many runs begin."""
+
+
+class Trial(NamedTuple):
+    """Changes, for the first `seconds` of the history (None: all of it), with the n-th seed."""
+
+    changes: Sequence[Change] = ()
+    seconds: int | None = None
+    seed: int = 0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Run:
+    """A finished trial. `held_out` is empty unless it covers the whole history."""
+
+    loaded: LoadedSimulation
+    folder: str
+    measures: Measures
+    searched: Figures
+    held_out: Figures
+
+
+class Trials:
+    """The trials of one Simulation, in the directory of its file. `split`: seconds of the part that is searched."""
+
+    def __init__(
+        self,
+        source: str,
+        document: Mapping[str, Any],
+        executor: Executor,
+        progress: Progress,
+        third_party: Mapping[str, PluginFactory] | None = None,
+    ) -> None:
+        """`document` stands for the contents of `source`; its candidates are ignored. Raises InputError."""
+        self.source = source
+        self.document = document
+        self.progress = progress
+        self._executor = executor
+        self._third_party = third_party
+        self._root = str(Path(source).with_name(TRIALS_FOLDER))
+        self._runs: dict[str, Run] = {}
+        self.today = self._load((), None, None)
+        length = self.today.spec.duration
+        if length < max(SHORTEST * 10**9, 10 * self.today.spec.sampling.period):
+            message = f"{format_duration(length)} is too short to tune on: at least 30m and ten samples are needed"
+            raise InputError("history", "", "", message)
+        self.split = length * 2 // 3 // (60 * 10**9) * 60
+
+    def document_with(self, changes: Sequence[Change]) -> dict[str, Any]:
+        """The Simulation with the candidates `current` and, if there are changes, `tuned`."""
+        candidates = [candidate_of(()), *([candidate_of(changes)] if changes else [])]
+        return {**self.document, "spec": {**self.document["spec"], "candidates": candidates}}
+
+    def load(self, trial: Trial) -> LoadedSimulation:
+        """Raises InputError."""
+        duration = None if trial.seconds is None else trial.seconds * 10**9
+        return self._load(trial.changes, duration, self.today.spec.seed + trial.seed)
+
+    def _load(self, changes: Sequence[Change], duration: int | None, seed: int | None) -> LoadedSimulation:
+        document = self.document_with(changes)
+        name = document["spec"]["candidates"][-1]["name"]
+        return load_simulation(
+            self.source, seed=seed, duration=duration, candidate=name, third_party=self._third_party, document=document
+        )
+
+    def run(self, what: str, trials: Sequence[Trial], stop: Callable[[], bool]) -> list[Run | None]:
+        """None for those that `stop` cut short. Raises RunFailedError, and what the executor raises."""
+        loaded = [self.load(each) for each in trials]
+        keys = [each.digest[:16] for each in loaded]
+        by_key = dict(zip(keys, loaded, strict=True))
+        cells = [Cell(number, key, each.spec.seed) for number, (key, each) in enumerate(by_key.items())]
+        missing = [cell for cell in cells if not self._is_there(cell, by_key[cell.candidate])]
+        if missing and not stop():
+            self.progress.step(what, len(missing))
+            running = self._executor.run(
+                missing, lambda cell: by_key[cell.candidate], self._root, stop=stop, listener=self.progress
+            )
+            with closing(running) as done:
+                for cell, result in done:
+                    if result.state == FAILED:
+                        raise RunFailedError(f"{what}: {result.message}")
+                    if result.state == COMPLETE and self._is_there(cell, by_key[cell.candidate]):
+                        self.progress.progress(cell, 1.0)
+        return [self._runs.get(key) for key in keys]
+
+    def _is_there(self, cell: Cell, loaded: LoadedSimulation) -> bool:
+        folder = folder_of(cell, self._root)
+        if cell.candidate not in self._runs and (measures := finished(folder, loaded)):
+            end = loaded.spec.duration / 1e9
+            split = min(self.split, end)
+            searched, held_out = figures_of(folder, loaded, [(0, split), (split, end)])
+            self._runs[cell.candidate] = Run(
+                loaded=loaded, folder=folder, measures=measures, searched=searched, held_out=held_out
+            )
+        return cell.candidate in self._runs
+
+    def publish(self, runs: Sequence[Run]) -> None:
+        """Makes these the only runs of the directory's comparison, which then has nothing left to run."""
+        root = Path(self.source).parent
+        shutil.rmtree(root / RUNS_FOLDER, ignore_errors=True)
+        for run in runs:
+            shutil.copytree(run.folder, root / Cell(0, run.loaded.candidate, run.loaded.spec.seed).folder)
+
+    def prune(self) -> None:
+        """Removes the stored runs that this search has not used."""
+        for path in Path(self._root, RUNS_FOLDER).glob("*"):
+            if path.name not in self._runs:
+                shutil.rmtree(path, ignore_errors=True)

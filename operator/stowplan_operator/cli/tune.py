@@ -1,0 +1,129 @@
+"""`stowplan tune`: which requests, HPA settings and cluster settings cost less, and harm nothing."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+import click
+from click.core import ParameterSource
+
+from .compare import OUTPUTS
+from .options import duration as duration_option
+from .options import folder as folder_option
+from .options import max_input_option
+from .plan import input_options
+
+_SETTINGS = ("cpu", "memory", "hpa", "consolidation", "families", "scheduler")
+_INPUTS = [each.name or "" for each in input_options(click.Command("")).params]
+
+
+def _share(ctx: click.Context, param: click.Parameter, value: str) -> float:
+    found = re.fullmatch(r"([0-9]{1,3}(?:\.[0-9]{1,6})?) ?%", value)
+    if found is None or float(found[1]) > 100:
+        raise click.BadParameter(f'"{value}" is not a percentage from 0% to 100%', ctx, param)
+    return float(found[1]) / 100
+
+
+def _allowed(ctx: click.Context, param: click.Parameter, values: tuple[str, ...]) -> dict[str, str]:
+    found = {name: text for name, _, text in (value.partition("=") for value in values)}
+    for name, text in found.items():
+        from pydantic import ValidationError
+
+        from stowplan_autoscaling.spec.candidates import Goal
+        from stowplan_autoscaling.spec.errors import field_error
+
+        if not text:
+            raise click.BadParameter(f'"{name}" is not METRIC=AMOUNT, as in downtime=60s', ctx, param)
+        try:
+            Goal(metric=f"{name}.any" if name in {"slo", "latency"} else name, tolerance=text)
+        except ValidationError as error:
+            raise click.BadParameter(field_error(error, Goal).message, ctx, param) from None
+    return found
+
+
+@click.command(short_help="find requests, HPA and cluster settings that cost less")
+@click.option("-f", "--file", metavar="FILE", help="Tune this Simulation instead of a cluster.")
+@input_options
+@click.option(
+    "--budget", default="10m", show_default=True, callback=duration_option, metavar="TIME",
+    help="How long it may take. Writing the results comes on top.",
+)  # fmt: skip
+@click.option(
+    "--trials", type=click.IntRange(0, 10_000), metavar="NUMBER",
+    help="Instead of a budget: try at most so many candidates exactly. The same seed then gives the same advice.",
+)  # fmt: skip
+@click.option(
+    "--tolerance", default="1%", show_default=True, callback=_share, metavar="PERCENT",
+    help="How much more of a workload's CPU use may be above its requests than today.",
+)  # fmt: skip
+@click.option(
+    "--allow", "allowed", multiple=True, callback=_allowed, metavar="METRIC=AMOUNT",
+    help="Let an outcome get worse by so much, as in downtime=60s; may be repeated.",
+)  # fmt: skip
+@click.option(
+    "--margin", default="15%", show_default=True, callback=_share, metavar="PERCENT",
+    help="Headroom of requests over the memory peak and the usual CPU use.",
+)  # fmt: skip
+@click.option(
+    "--min-replicas", type=click.IntRange(1, 10_000), default=2, show_default=True, metavar="NUMBER",
+    help="No minReplicas is lowered below this.",
+)  # fmt: skip
+@click.option(
+    "--only", multiple=True, metavar="NS[/NAME]",
+    help="Workloads that may change; may be repeated. Default: all but kube-system.",
+)  # fmt: skip
+@click.option("--skip", multiple=True, metavar="NS[/NAME]", help="Workloads that stay as they are; may be repeated.")
+@click.option("--keep", multiple=True, type=click.Choice(_SETTINGS), help="Settings that stay; may be repeated.")
+@click.option(
+    "--results", default="stowplan-tune", show_default=True, callback=folder_option, metavar="DIR",
+    help="Directory for patches/, simulation.yaml, the comparison and the report.",
+)  # fmt: skip
+@click.option(
+    "--seeds", type=click.IntRange(1, 1000), metavar="NUMBER",
+    help="Seeds that the advice is validated with. Default: 3, or spec.seeds of -f.",
+)  # fmt: skip
+@click.option("--seed", type=click.IntRange(0, 2**62), metavar="NUMBER", help="The first seed, instead of spec.seed.")
+@click.option(
+    "-j", "--jobs", type=click.IntRange(1, 1024), metavar="NUMBER",
+    help="Runs at the same time on this machine. Default: the number of cores.",
+)  # fmt: skip
+@click.option("--executor", metavar="ADDRESS", help="Run on a Dask cluster, as in dask://host:8786.")
+@click.option("-o", "--output", type=click.Choice(OUTPUTS), default="table", show_default=True)
+@click.option("--details", is_flag=True, help="Print every change with its reason, and all that was left alone.")
+@click.option("--no-report", is_flag=True, help="No HTML report.")
+@max_input_option
+@click.option("-q", "--quiet", is_flag=True, help="No progress and no warnings.")
+@click.pass_context
+def tune(ctx: click.Context, /, **options: Any) -> None:
+    """Search for settings that cost less under your cluster's recorded load, and write them as Kustomize patches.
+
+    It reads what `stowplan plan` reads. It searches requests, HPA settings, consolidation, instance families and the
+    scoring strategy on two thirds of the history, and drops the advice that fails on the rest. Nothing is written to
+    the cluster. Ctrl-C keeps the advice that is confirmed so far, and the same command resumes. See docs/tune.md.
+
+    \b
+    Examples:
+      stowplan tune
+      stowplan tune --history 7d --budget 1h --only shop
+      stowplan tune -f simulation.yaml --trials 12 -o markdown
+
+    \b
+    Exit codes:
+      0  it ran, even if nothing is worth changing or the budget was too small for any advice
+      1  the cluster or Prometheus cannot be read, or a run could not be finished
+      2  the input or the arguments cannot be used
+    """  # noqa: D301 - click looks for the character \b
+    given = {
+        each.name: each.opts[-1]
+        for each in ctx.command.params
+        if each.name and ctx.get_parameter_source(each.name) is ParameterSource.COMMANDLINE
+    }
+    pairs = [("budget", "trials"), ("jobs", "executor"), *(("file", name) for name in _INPUTS)]
+    for one, other in pairs:
+        if one in given and other in given:
+            raise click.UsageError(f"{given[one]} and {given[other]} exclude each other", ctx)
+    from .tune_run import TuneArguments, run_tune
+
+    inputs = {name: options.pop(name) for name in _INPUTS}
+    ctx.exit(run_tune(TuneArguments(inputs=inputs, **options)))

@@ -1,0 +1,67 @@
+"""The progress of a search on standard error: a bar where a person looks at it, else a line for each step."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from time import monotonic
+from typing import TYPE_CHECKING
+
+import click
+
+from stowplan_autoscaling.one_line import one_line
+
+from .progress import Report, progress
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.experiment import Cell
+
+_PARTS = 1000
+
+
+@contextmanager
+def tune_progress(left: Callable[[], float], *, quiet: bool) -> Iterator[_Steps]:
+    """`left`: the seconds of the budget that remain."""
+    with progress(quiet=quiet) as bar:
+        yield _Steps(left, bar, quiet=quiet)
+
+
+def _clock(seconds: float) -> str:
+    return "{}:{:02d}".format(*divmod(max(round(seconds), 0), 60))
+
+
+class _Steps:
+    def __init__(self, left: Callable[[], float], bar: Report | None, *, quiet: bool) -> None:
+        self._left = left
+        self._bar = bar
+        self._quiet = quiet
+        self._text = ""
+        self._runs = 0
+        self._began = 0.0
+        self._shares: dict[int, float] = {}
+
+    def step(self, text: str, runs: int) -> None:
+        """See Progress."""
+        self._text = one_line(text) + f" ({runs} run{'s' * (runs > 1)})" * bool(runs)
+        self._runs, self._began, self._shares = runs, monotonic(), {}
+        if self._bar is not None:
+            self._bar(self._line(), 0, 0)
+        elif not self._quiet:
+            self.note(self._line())
+
+    def progress(self, cell: Cell, share: float) -> None:
+        """See Listener."""
+        self._shares[cell.number] = min(share, 1.0)
+        done = sum(self._shares.values()) / self._runs
+        if self._bar is not None and done > 0:
+            rest = (monotonic() - self._began) * (1 - done) / done
+            self._bar(f"{self._line()}, step ETA {_clock(rest)}", round(done * _PARTS), _PARTS)
+
+    def note(self, text: str) -> None:
+        """See Listener."""
+        click.echo(f"stowplan: {text}", err=True)
+
+    def _line(self) -> str:
+        left = self._left()
+        return f"{self._text}, at most {_clock(left)} left" if math.isfinite(left) else self._text
