@@ -13,6 +13,8 @@ so a worker takes up what has just come into its queue. Nothing here reads a wal
 
 The order is that of the comparison with the real controllers in tests/conformance/controllers: there a watch event is
 delivered only when every goroutine is blocked, and stubs act only when no event waits.
+
+Periodic loops skip the rounds whose result is known (`Rest`; docs/architecture/skipping.md).
 """
 
 from __future__ import annotations
@@ -20,6 +22,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 from heapq import heappop, heappush
+from operator import itemgetter
 from typing import Final, Protocol
 
 import msgspec
@@ -28,6 +31,7 @@ MICROSECOND: Final = 1_000
 MILLISECOND: Final = 1_000_000
 SECOND: Final = 1_000_000_000
 MINUTE: Final = 60 * SECOND
+FOREVER: Final = 2**63 - 1
 
 Action = Callable[[], None]
 
@@ -58,6 +62,7 @@ class Timer(msgspec.Struct, eq=False):
 
     when: int
     action: Action | None
+    periodic: bool = False
 
     def cancel(self) -> None:
         """Make it not happen."""
@@ -73,6 +78,9 @@ class Kernel:
 
     `step`: time that passes with each delivery, in nanoseconds; it makes the order of reactions to one cause a fact of
     the clock. `most_per_instant` bounds how much may happen within one millisecond.
+
+    An action that is planned as `periodic` is a round of a loop. It changes the cluster only by writes to the API
+    server, or calls `disturb` first. Every other action, every delivery and every write counts as a change.
     """
 
     def __init__(self, start: int, *, step: int = 1, most_per_instant: int = 20_000_000) -> None:
@@ -87,22 +95,29 @@ class Kernel:
         self._sequence = 0
         self._until = start
         """Where the present run ends."""
+        self.skips = True
+        """Whether loops may skip rounds. Tests turn it off to compare."""
+        self.changed_at = start
+        """When the last change was."""
+        self.is_catching_up = False
+        self._behind: list[Rest] = []
+        """Loops with skipped rounds that they still have to redo."""
 
     @property
     def elapsed(self) -> float:
         """Seconds since the start."""
         return (self.now - self.start) / SECOND
 
-    def at(self, when: int, action: Action) -> Timer:
+    def at(self, when: int, action: Action, *, periodic: bool = False) -> Timer:
         """Plan a timer."""
-        timer = Timer(when, action)
+        timer = Timer(when, action, periodic)
         self._sequence = sequence = self._sequence + 1
         heappush(self._timers, (when, sequence, timer))
         return timer
 
-    def later(self, when: int, action: Action) -> Timer:
+    def later(self, when: int, action: Action, *, periodic: bool = False) -> Timer:
         """Plan an item of the agenda: it happens when everything of its instant has settled."""
-        timer = Timer(when, action)
+        timer = Timer(when, action, periodic)
         self._sequence = sequence = self._sequence + 1
         heappush(self._agenda, (when, sequence, timer))
         return timer
@@ -126,15 +141,49 @@ class Kernel:
         self.now = max(self.now, when)
         return True
 
+    def disturb(self) -> None:
+        """Something is about to change: loops catch up first, and stop skipping."""
+        if self._behind:
+            self.catch_up()
+        self.changed_at = self.now
+
+    def catch_up(self) -> None:
+        """Bring the state of resting loops up to date, for a reader. They keep resting.
+
+        The last rounds that they skipped are redone in their original order, with the clock set back.
+        """
+        if not self._behind:
+            return
+        rounds = sorted((each for rest in self._behind for each in rest.take_skipped()), key=itemgetter(0))
+        self._behind.clear()
+        now, self.is_catching_up = self.now, True
+        try:
+            for _, self.now, redo in rounds:
+                redo()
+        finally:
+            self.now, self.is_catching_up = now, False
+
+    def _note_skipped(self, rest: Rest, *, is_first: bool) -> int:
+        """Returns the round's place in the order of events."""
+        if is_first:
+            self._behind.append(rest)
+        self._sequence += 1
+        return self._sequence
+
     def run(self, until: int, *, stop: Callable[[], bool] | None = None) -> bool:
         """Let time pass up to `until`, exclusive for the agenda. `stop` is asked between items of the agenda.
 
         Returns whether the end was reached. Raises LivelockError.
         """
+        self.disturb()
+        is_done = self._run(until, stop)
+        self.catch_up()
+        return is_done
+
+    def _run(self, until: int, stop: Callable[[], bool] | None) -> bool:
         self._until = until
         timers, agenda, feed, soon = self._timers, self._agenda, self.feed, self._soon
         horizon, count, most, step = self.now + MILLISECOND, 0, self.most_per_instant, self.step
-        action: Action | None
         while True:
             if soon:
                 while soon and count <= most:
@@ -142,12 +191,11 @@ class Kernel:
                     count += 1
                 if soon:
                     raise self._livelock()
-            now = self.now
+            now, timer = self.now, None
             if timers and timers[0][0] <= now:
-                action = heappop(timers)[2].action
-                if action is not None:
-                    action()
+                timer = heappop(timers)[2]
             elif feed is not None and (due := feed.due) is not None and due <= now:
+                self.disturb()
                 feed.deliver()
                 # The reaction to a change, as far as it takes no time, belongs to the moment of the delivery.
                 while soon and count <= most:
@@ -157,11 +205,13 @@ class Kernel:
             elif agenda and agenda[0][0] <= now and agenda[0][0] < until:
                 if stop is not None and stop():
                     return False
-                action = heappop(agenda)[2].action
-                if action is not None:
-                    action()
+                timer = heappop(agenda)[2]
             elif not self._advance(until):
                 return True
+            if timer is not None and (action := timer.action) is not None:
+                if not timer.periodic:
+                    self.disturb()
+                action()
             count += 1
             if self.now >= horizon:
                 horizon, count = self.now + MILLISECOND, 0
@@ -186,3 +236,72 @@ class Kernel:
             return True
         self.now = max(self.now, until)
         return False
+
+
+class Rest:
+    """The time in which the rounds of a periodic loop are known: until a deadline, or until an input changes.
+
+        if not rest.skips():            # in each round
+            work()
+            if is_settled():
+                rest.begin(until)
+
+    The loop keeps planning its timer, which keeps its phase and its place among the events of an instant.
+
+    `inputs` returns what the rounds depend on. Without it, any change ends the rest (see `Kernel`). A loop with state
+    that moves on from round to round gives `redo`, which updates that state and has no other effect: the kernel calls
+    it for the last `keep` skipped rounds before anything changes, and in `Kernel.catch_up`.
+    """
+
+    __slots__ = ("_began", "_inputs", "_kernel", "_redo", "_seen", "_skipped", "rounds", "until")
+
+    def __init__(
+        self, kernel: Kernel, *, inputs: Callable[[], object] | None = None, redo: Action | None = None, keep: int = 1
+    ) -> None:
+        self._kernel = kernel
+        self._inputs = inputs
+        self._redo = redo
+        self._skipped: deque[tuple[int, int, Action]] = deque(maxlen=keep)
+        self._began = self.until = kernel.now
+        self._seen: object = None
+        self.rounds = 0
+        """How many were skipped in all."""
+
+    def begin(self, until: int) -> None:
+        """The rounds before `until` are known, as long as the inputs stay as they are now."""
+        kernel = self._kernel
+        if kernel.skips:
+            self._began, self.until = kernel.now, until
+            if self._inputs is not None:
+                self._seen = self._inputs()
+
+    def end(self) -> None:
+        """The next round is to run."""
+        self.until = self._began
+
+    @property
+    def holds(self) -> bool:
+        """Whether a round of this moment is known."""
+        kernel = self._kernel
+        if kernel.now >= self.until:
+            return False
+        return kernel.changed_at < self._began if self._inputs is None else self._inputs() == self._seen
+
+    def skips(self) -> bool:
+        """A round is due. Returns whether it is skipped; if not, the loop has caught up."""
+        if not self.holds:
+            if self._skipped:
+                self._kernel.catch_up()
+            return False
+        self.rounds += 1
+        if self._redo is not None:
+            kernel = self._kernel
+            order = kernel._note_skipped(self, is_first=not self._skipped)  # noqa: SLF001
+            self._skipped.append((order, kernel.now, self._redo))
+        return True
+
+    def take_skipped(self) -> list[tuple[int, int, Action]]:
+        """For the kernel: order, time and action of the rounds to redo."""
+        rounds = list(self._skipped)
+        self._skipped.clear()
+        return rounds

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND, Kernel, LivelockError, nanoseconds
+from stowplan_autoscaling.kernel import MILLISECOND, SECOND, Kernel, LivelockError, Rest, nanoseconds
 
 START = 1_000 * SECOND
 
@@ -262,3 +262,52 @@ def test_time_is_skipped_only_where_nothing_happens(planned: str) -> None:
     kernel.run(when if planned == "end" else START + 9 * SECOND)
     assert skipped == [planned == "nothing"]
     assert log[0] == ("at 5" if planned == "nothing" else "at 1")
+
+
+class Loop:
+    """Runs each second, and rests from its first round on for `length` seconds. Logs (what, second)."""
+
+    def __init__(self, kernel: Kernel, log: list[tuple[str, float]], name: str, length: int, **options: Any) -> None:
+        self.kernel, self.log, self.name, self.length = kernel, log, name, length
+        self.rest = Rest(kernel, redo=lambda: log.append((f"redo {name}", kernel.elapsed)), **options)
+        kernel.at(START + SECOND, self.round, periodic=True)
+
+    def round(self) -> None:
+        if not self.rest.skips():
+            self.log.append((self.name, self.kernel.elapsed))
+            self.rest.begin(self.kernel.now + self.length * SECOND)
+        self.kernel.at(self.kernel.now + SECOND, self.round, periodic=True)
+
+
+def test_a_loop_rests_until_its_deadline_and_redoes_only_its_last_rounds() -> None:
+    kernel, log = Kernel(START), []
+    loop = Loop(kernel, log, "a", 10, keep=2)
+    kernel.run(START + 13 * SECOND)
+    assert log == [("a", 1), ("redo a", 9), ("redo a", 10), ("a", 11), ("redo a", 12)]
+    assert (loop.rest.rounds, kernel.elapsed) == (10, 13)
+
+
+def test_before_a_change_all_loops_catch_up_in_the_original_order_and_run_again() -> None:
+    kernel, log = Kernel(START), []
+    Loop(kernel, log, "a", 100, keep=2)
+    Loop(kernel, log, "b", 100, keep=2)
+    kernel.later(START + 5 * SECOND, lambda: log.append(("change", kernel.elapsed)))
+    kernel.run(START + 6 * SECOND + 1)
+    assert log[2:] == [("redo a", 4), ("redo b", 4), ("redo a", 5), ("redo b", 5), ("change", 5), ("a", 6), ("b", 6)]
+
+
+def test_a_reader_has_loops_catch_up_and_lets_them_rest() -> None:
+    kernel, log = Kernel(START), []
+    Loop(kernel, log, "a", 100)
+    kernel.later(START + 5 * SECOND, kernel.catch_up, periodic=True)
+    kernel.run(START + 9 * SECOND)
+    assert log == [("a", 1), ("redo a", 5), ("redo a", 8)]
+
+
+def test_a_loop_that_names_its_inputs_rests_through_other_changes() -> None:
+    kernel, log, inputs = Kernel(START), [], []
+    Loop(kernel, log, "a", 100, inputs=lambda: len(inputs))
+    kernel.later(START + 3 * SECOND, lambda: None)
+    kernel.later(START + 6 * SECOND, lambda: inputs.append(1))
+    kernel.run(START + 9 * SECOND)
+    assert [second for what, second in log if what == "a"] == [1, 7]

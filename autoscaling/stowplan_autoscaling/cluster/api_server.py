@@ -143,6 +143,13 @@ class ApiServer:
         new = replace(seen, status=status, version=self.version + 1)
         return self._store(kind, key, ChangeType.MODIFIED, seen, new)
 
+    def write_status_unwatched(self, kind: str, key: str, status: Any) -> Any:
+        """Replace a status without telling watchers or observers; the caller knows that none of them would react."""
+        self.version += 1
+        held = self.objects[kind]
+        new = held[key] = replace(held[key], status=status, version=self.version)
+        return new
+
     def put(self, kind: str, new: Any, **changes: Any) -> Any:
         """Store the object as it is over the one of its name: for those who own every half of it, as a kubelet does.
 
@@ -224,6 +231,7 @@ class ApiServer:
 
     def remove(self, kind: str, key: str) -> bool:
         """Take an object out at once; returns whether it was there."""
+        self._kernel.disturb()
         old = self.objects.get(kind, {}).pop(key, None)
         if old is None:
             return False
@@ -250,6 +258,7 @@ class ApiServer:
 
     def _store(self, kind: str, key: str, change: ChangeType, old: Any, new: Any) -> Any:
         """Write an object that has its new version, the next one, already: most writes make it in one go."""
+        self._kernel.disturb()
         self.version += 1
         self.objects[kind][key] = new
         self._feed.publish(self.version, change, kind, key, old, new)

@@ -50,7 +50,7 @@ class Client:
         self.kernel = kernel
         self.server = server
         self.record = record
-        self._limit = limit
+        self.limit = limit
         self._events: dict[tuple[str, str], TokenBucket] = {}
 
     def turn(self) -> Iterable[int]:
@@ -60,18 +60,18 @@ class Client:
 
     def wait(self) -> int:
         """Take a token; returns how long to wait for it, in nanoseconds."""
-        return 0 if self._limit is None else self._limit.reserve(self.kernel.now)
+        return 0 if self.limit is None else self.limit.reserve(self.kernel.now)
 
     def event(self, kind: str, obj: Any, reason: str, message: str, *, warning: bool = False) -> None:
         """Record an event about an object, whether or not an API server would see it."""
         key = key_of(obj.metadata)
         self.record(kind, key, "Warning" if warning else "Normal", reason, message)
-        if self._limit is not None:
+        if self.limit is not None:
             sent = self._events.get((kind, key))
             if sent is None:
                 sent = self._events[kind, key] = TokenBucket(EVENT_QPS, EVENT_BURST)
             if sent.take(self.kernel.now):
-                self._limit.reserve(self.kernel.now)
+                self.limit.reserve(self.kernel.now)
 
 
 class SlowStart:

@@ -95,7 +95,7 @@ class Informers:
     """The shared copy of one controller manager."""
 
     def __init__(self, kinds: Iterable[str], latency: int = 0) -> None:
-        self._latency = latency
+        self.latency = latency
         self._cache: dict[str, dict[str, Any]] = {kind: {} for kind in kinds}
         self._handlers: dict[str, list[_Registered]] = {kind: [] for kind in self._cache}
         self._told: dict[str, dict[str, _Told]] = {kind: {} for kind in self._cache}
@@ -118,7 +118,7 @@ class Informers:
                 obj = server.all(kind)[key]
                 self._apply(kind, key, None, obj)
             self.seen[kind] = server.version
-        feed.watch("controllers", frozenset(self._cache), self._changed, self._latency)
+        feed.watch("controllers", frozenset(self._cache), self._changed, self.latency)
         for kind, held in self._cache.items():
             for obj in list(held.values()):
                 for handler in self._told_of(kind, obj)[ChangeType.ADDED]:
@@ -189,6 +189,13 @@ class Informers:
         return told
 
     # ---- taking changes ----------------------------------------------------------------------
+
+    def take_unwatched(self, kind: str, key: str, new: Any) -> None:
+        """Take in the result of `ApiServer.write_status_unwatched`; handlers are not told. Not for pods."""
+        self._cache[kind][key] = new
+        self.seen[kind] = new.version
+        if new.metadata.owner_references:
+            self._index_owned(key, new, new)
 
     def _changed(self, change: Change) -> None:
         kind, old, new, what = change.kind, change.old, change.new, change.type

@@ -51,6 +51,16 @@ class TokenBucket:
         self._tokens -= 1.0
         return True
 
+    def has(self, tokens: int, now: int) -> bool:
+        """Whether so many can be taken without a wait."""
+        if now != self._last:
+            self._refill(now)
+        return self._tokens >= tokens
+
+    def spend(self, tokens: int) -> None:
+        """Take tokens that it `has`."""
+        self._tokens -= tokens
+
     def reserve(self, now: int) -> int:
         """Take a token; returns how long to wait for it, in nanoseconds."""
         if now != self._last:
@@ -70,6 +80,9 @@ class TokenBucket:
 
 class WorkQueue:
     """Keys to be synced, and `workers` that do it."""
+
+    _periodic = False
+    """Whether its syncs are rounds of a loop: see `Kernel`."""
 
     def __init__(
         self,
@@ -146,7 +159,7 @@ class WorkQueue:
             if timer.when == when and timer.action is not None:
                 return
             timer.cancel()
-        self._timer = None if when is None else self._kernel.at(when, self._due)
+        self._timer = None if when is None else self._kernel.at(when, self._due, periodic=self._periodic)
 
     def _due(self) -> None:
         if self.by_name:
@@ -247,7 +260,7 @@ class WorkQueue:
         except ApiError as failure:
             self._failed(key, failure)
             return
-        self._kernel.at(when, partial(self._go_on, key, steps))
+        self._kernel.at(when, partial(self._go_on, key, steps), periodic=self._periodic)
 
     def _succeeded(self, key: str) -> None:
         if self._failures:

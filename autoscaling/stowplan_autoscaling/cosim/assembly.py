@@ -239,7 +239,7 @@ class Assembly:
             # During an outage the API answers otherwise than the samples say.
             resources = scaled_resources(self.world)
             self.metrics.scaled = [ScaledPods(informers, index, server, self.book, each) for each in resources]
-        HorizontalPodAutoscalers(
+        self.hpas = HorizontalPodAutoscalers(
             kernel,
             informers,
             client("horizontal-pod-autoscaler"),
@@ -250,6 +250,7 @@ class Assembly:
             observe=self.autoscalers.synced,
             columns=next(iter(self.metrics.scaled), None),
             more_columns=self.metrics.scaled[1:],
+            observe_repeat=self.autoscalers.repeated,
         )
         DisruptionController(kernel, informers, client("disruption-controller"))
         quota = ResourceQuotaController(kernel, informers, client("resourcequota-controller"), usages=admission.usages)

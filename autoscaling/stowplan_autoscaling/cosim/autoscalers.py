@@ -45,6 +45,7 @@ from .waiting import Change
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.hpa.sync import Outcome
+    from stowplan_autoscaling.hpa.totals import Proposal
     from stowplan_autoscaling.keda.objects import Event
     from stowplan_autoscaling.spec.metrics import MetricSource
     from stowplan_scheduler.objects import LabelSelector
@@ -72,6 +73,7 @@ class Asked:
 
     def __init__(self, metrics: MetricsEngine, keda: Keda | None, recorded: RecordedMetrics) -> None:
         self._recorded = recorded
+        self._metrics = metrics
         self._apis = metrics.apis
         self._adapter = metrics.adapter
         self._keda = keda
@@ -82,6 +84,7 @@ class Asked:
         self, resource: str, namespace: str, selector: LabelQuery, container: str | None, now: int
     ) -> tuple[Mapping[str, PodMetric], int]:
         """See MetricsClient.resource."""
+        self._metrics.catch_up()
         answer = self._apis.resource(resource, namespace, selector, container, now)
         self.oldest[namespace, selector, resource] = min((each.timestamp for each in answer[0].values()), default=now)
         return answer
@@ -136,6 +139,7 @@ class _Scaler:
         "pressure",
         "query",
         "reason",
+        "row",
         "selector",
         "utilization",
     )
@@ -162,6 +166,8 @@ class _Scaler:
         """Those that the last sync without a rescale left; most leave the very same again."""
         self.reason = ""
         """What these say."""
+        self.row: AutoscalerSample | None = None
+        """That of the last sync which `synced` was told of."""
 
     def reason_of(self, outcome: Outcome) -> str:
         """Why it scaled, or what kept it from that."""
@@ -410,20 +416,35 @@ class Autoscalers:
             scaler.asks_since = now if sample is None else sample
         if sample is None:
             sample = self._external_sample(hpa, name, now)
-        world.recorder.row(
-            AutoscalerSample(
-                world.since_start(now),
-                key,
-                current,
-                proposal,
-                current if scale_to is None else scale_to,
-                name,
-                value,
-                target,
-                None if sample is None else (now - sample) / SECOND,
-                scaler.reason_of(outcome),
-            )
+        scaler.row = AutoscalerSample(
+            world.since_start(now),
+            key,
+            current,
+            proposal,
+            current if scale_to is None else scale_to,
+            name,
+            value,
+            target,
+            None if sample is None else (now - sample) / SECOND,
+            scaler.reason_of(outcome),
         )
+        world.recorder.row(scaler.row)
+
+    def repeated(self, key: str, found: Proposal) -> None:
+        """A sync that is like the one before, but for the proposal and the numbers of its only metric: its row."""
+        scaler, world = self._scalers[key], self._world
+        if scaler.row is None or scaler.number is None:
+            raise ValueError(f"{key}: there is no sync to repeat")
+        _, _, current, _, _, name, _, target, _, reason = scaler.row
+        now, proposal, sample = world.kernel.now, found.replicas, self._metrics.scaled[0].oldest(scaler.number)
+        if proposal <= current:
+            scaler.asks_since = None
+        elif scaler.asks_since is None:
+            scaler.asks_since = now if sample is None else sample
+        value = found.average / 1000 if scaler.utilization is None else float(found.utilization)
+        age = None if sample is None else (now - sample) / SECOND
+        row = (now - world.start) / SECOND, key, current, proposal, current, name, value, target, age, reason
+        world.recorder.row(tuple.__new__(AutoscalerSample, row))
 
     def _external_sample(self, hpa: HorizontalPodAutoscaler, name: str, now: int) -> int | None:
         """When the samples behind an external metric were taken."""

@@ -8,7 +8,7 @@ Partial looks concern the groups whose pods or load have changed, and those to w
 else; full looks (before a scrape, a sample of the results, a check of memory) concern all. Changes of one instant make
 one look. Looks for changes of pods are at least `PER_POD` times the number of running pods apart, those for
 changes of a series a second, and none more than `LONGEST_GAP`: in between everything goes on with the cores of the look
-before.
+before. While the loads are steady, periodic looks are skipped (`steady.py`).
 """
 
 from __future__ import annotations
@@ -31,6 +31,7 @@ from .members import Member
 from .recorded_memory import RecordedMemory
 from .roster import Floats, Ints, NodeColumns, Roster
 from .starts import Starts
+from .steady import SteadyLoads
 from .tasks import LOAD as TASKS
 from .tasks import Tasks
 from .use import Use
@@ -125,6 +126,7 @@ class LoadEngine:
         self._start_up = [group for group in groups if group.startup_cpu]
         self._counting: list[Group] = []
         """Services of which somebody wants to know who served what."""
+        self.steady = SteadyLoads(world, is_steady=self._is_steady, next_change=self._next_change, redo=self.look)
         book.listeners.append(self._pod_changed)
 
     def _entry(self, demand: Demand, applications: Applications, fleet: Fleet | None) -> Entry:
@@ -299,25 +301,59 @@ class LoadEngine:
             if self._series.when == when:
                 return
             self._series.cancel()
-        self._series = kernel.later(when, self._series_changed)
+        self._series = kernel.later(when, self._series_changed, periodic=True)
 
     def _series_changed(self) -> None:
         self._series = None
-        self.look(full=True)
+        self.look_unless_steady()
+
+    def _next_change(self) -> float:
+        return min(self.fleet.next_change(self._world.seconds), self._memory.next_change)
+
+    def _is_steady(self) -> bool:
+        """Queues, workloads with several loads and pods of Jobs never are."""
+        if self._others or self.tasks.rows.size or self.roster.has_passed_limit or self._changed:
+            return False
+        return self.fleet.is_steady(self._world.seconds)
 
     # ---- looks -------------------------------------------------------------------------------
 
+    def look_unless_steady(self) -> None:
+        """A full look for a periodic loop. If it is skipped, rates and memory are right, and counters are behind."""
+        if not self.steady.rest.skips():
+            self.look()
+        elif self._full_at != (now := self._world.kernel.now):
+            self._last = self._full_at = now
+            self._plan_series()
+
     def look(self, *, full: bool = True) -> None:
         """Bring all up to now. `full`: every group; otherwise those that have changed."""
-        now = self._world.kernel.now
-        if not self._world.has_begun or (self._full_at == now and not self._changed):
-            return
+        kernel = self._world.kernel
+        now = kernel.now
+        if kernel.is_catching_up:
+            if self._time == self._world.seconds:
+                return
+            self._update(now, full=True)
+        else:
+            kernel.catch_up()
+            if not self._world.has_begun or (self._full_at == now and not self._changed):
+                return
+            self.steady.before_update()
+            self._changed = False
+            self._last = now
+            if full:
+                self._full_at = now
+            self._update(now, full=full)
+            self._plan_series()
+            if full:
+                self.steady.after_update()
+        for listener in self.after_look:
+            listener()
+
+    def _update(self, now: int, *, full: bool) -> None:
         seconds = self._world.seconds
         self._account(seconds)
-        self._changed = False
-        self._last = now
         if full:
-            self._full_at = now
             self._memory.update(seconds)
         dirty, self._dirty_groups = sorted(self._dirty_groups, key=_workload), []
         due = self._due(None if full else dirty)
@@ -344,9 +380,6 @@ class LoadEngine:
         self.roster.recycle()
         self._set_speeds(due)
         self._record(due, now)
-        self._plan_series()
-        for listener in self.after_look:
-            listener()
 
     def groups_looked_at(self) -> list[Group]:
         """All groups that the last look brought up to now."""

@@ -78,12 +78,14 @@ class MemoryWatch:
     def _plan(self) -> None:
         self._checks += 1
         kernel = self._world.kernel
-        kernel.later(self._world.start + self._checks * _INTERVAL, self._check)
+        kernel.later(self._world.start + self._checks * _INTERVAL, self._check, periodic=True)
 
     def _check(self) -> None:
         self._plan()
+        if self._short_at:
+            self._world.kernel.disturb()
         if self._short_at or self._may_be_short():
-            self._loads.look()
+            self._loads.look_unless_steady()
             self._kill()
             self._evict()
 
@@ -142,6 +144,7 @@ class MemoryWatch:
         if life is None or pod is None:
             return
         split = self._loads.split_of(pod)
+        self._world.kernel.disturb()
         if not self._kubelets.kill(key, container=split.killed if by_limit else split.main):
             return
         name = "" if life.workload is None else life.workload.name

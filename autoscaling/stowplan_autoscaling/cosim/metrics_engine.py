@@ -2,7 +2,8 @@
 
 Each part says when it acts next; a timer of the agenda wakes it then. Before a round of metrics-server is published
 there is a full look at the loads, so that the history of use reaches up to now. A target of Prometheus is read by
-itself: only the model that it measures is brought up to date.
+itself: only the model that it measures is brought up to date. While the loads are steady, rounds of metrics-server
+are skipped: a forecast says when they are, and how old their samples are.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.cosim.wiring import adapter_config, metrics_server_config, prometheus_config
 from stowplan_autoscaling.demand import WorkQueue
-from stowplan_autoscaling.kernel import SECOND, Timer
+from stowplan_autoscaling.kernel import SECOND, Rest, Timer
 from stowplan_autoscaling.metrics import (
     Exposed,
     MetricsApis,
@@ -34,6 +35,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from stowplan_autoscaling.cluster.pods import ClusterPod
+    from stowplan_autoscaling.metrics.forecast import Forecast
     from stowplan_autoscaling.spec.metrics import MetricSource
 
     from .load_engine import LoadEngine
@@ -90,6 +92,13 @@ class MetricsEngine:
         )
         self.scaled: list[ScaledPods] = []
         """The same samples as columns, of each resource for which somebody wants them; those of cpu first."""
+        # A round is two events: its tick, and its publication.
+        keep = 1 if self.server is None else 2 * self.server.rounds_remembered
+        self.rest = Rest(world.kernel, redo=self._redo_round, keep=keep)
+        self._forecast: Forecast | None = None
+        self._oldest: list[list[int]] = []
+        self._passed = 0
+        """How many rounds of the forecast were published."""
         self._scrape_timer: Timer | None = None
         self._of_pods: dict[str, list[MetricSource]] = {}
         for source in self._sources:
@@ -172,15 +181,54 @@ class MetricsEngine:
     # ---- rounds ------------------------------------------------------------------------------
 
     def _round(self) -> None:
-        server = self.server
+        server, kernel = self.server, self._world.kernel
         if server is None:
             return
-        if server.publishes_by(self._world.kernel.now):
-            self._loads.look()
-        if server.advance(self._world.kernel.now):
-            for scaled in self.scaled:
-                scaled.published()
-        self._world.kernel.later(server.next_event(), self._round)
+        if self._forecast is not None and self.rest.skips():
+            following = self._skip_round(self._forecast)
+        else:
+            self._forecast = None
+            if self._advance(server):
+                self._try_to_rest(server)
+            following = server.next_event()
+        kernel.later(following, self._round, periodic=True)
+
+    def _advance(self, server: MetricsServer) -> bool:
+        """Returns whether there are new samples."""
+        now = self._world.kernel.now
+        if not server.publishes_by(now):
+            return False
+        self._loads.look()
+        server.advance(now)
+        for scaled in self.scaled:
+            scaled.published()
+        return True
+
+    def _try_to_rest(self, server: MetricsServer) -> None:
+        steady = self._loads.steady
+        forecast = server.forecast(steady.since, steady.rest.until) if self.scaled and steady.rest.holds else None
+        if forecast is not None:
+            self._forecast, self._oldest, self._passed = forecast, self.scaled[0].foresee(forecast), 0
+            self.rest.begin(min(steady.rest.until, forecast.ticks[-1]))
+
+    def _skip_round(self, forecast: Forecast) -> int:
+        """Returns when the next event of a round is."""
+        number = self._passed
+        if forecast.publishes[number] > self._world.kernel.now:
+            return forecast.publishes[number]
+        self._loads.look_unless_steady()
+        self.scaled[0].published_again(self._oldest[number])
+        self._passed += 1
+        return forecast.ticks[number + 1]
+
+    def _redo_round(self) -> None:
+        if self.server is not None and self._forecast is not None:
+            self.server.pass_rounds(self._forecast, self._world.kernel.now)
+            self._advance(self.server)
+
+    def catch_up(self) -> None:
+        """Somebody is about to ask the resource metrics API, which shows the time stamps of single pods."""
+        self._world.kernel.catch_up()
 
     def _plan_scrape(self) -> None:
         following = self.prometheus.next_event()

@@ -180,15 +180,16 @@ class NodePools:
 
     # ---- samples -----------------------------------------------------------------------------
 
-    def sample(self, seconds: float) -> None:
+    def rows(self, seconds: float) -> list[PoolSample]:
         """One row per pool."""
         self._learn_shapes()
         if self._machines_changed:
             self._count_machines()
         cpu, memory = self._used()
+        rows = []
         for pool in self._pools.values():
             pods, cpu_requested, memory_requested, has_cpu, has_memory, _ = pool.sums
-            self._world.recorder.row(
+            rows.append(
                 PoolSample(
                     seconds,
                     pool.name,
@@ -207,6 +208,7 @@ class NodePools:
                     pool.stranded_memory,
                 )
             )
+        return rows
 
     def _learn_shapes(self) -> None:
         """What is typical of the pods that there are now."""

@@ -10,10 +10,12 @@ import numpy as np
 from stowplan_autoscaling.cluster.pods import FAILED, SUCCEEDED, ClusterPod
 from stowplan_autoscaling.contention.memory import OOM_KILLED
 from stowplan_autoscaling.demand import Service
+from stowplan_autoscaling.kernel import Rest
 from stowplan_autoscaling.results import (
     ClusterSample,
     NodeSample,
     PodRecord,
+    Row,
     ServiceSample,
     WorkloadSample,
 )
@@ -65,6 +67,10 @@ class Observations:
         self._ticks = 0
         self._totals: dict[str, tuple[float, float, float]] = {}
         self._last = 0.0
+        self._sampled_at = -1
+        self._rows: list[Row] = []
+        """Those of the last sample that was measured."""
+        self.skipping = Rest(world.kernel, redo=self._measure)
         self._objectives = Objectives(world, loads)
         self._utilisation = Utilisation(world, book, loads)
         self._latencies: defaultdict[str, _Latency] = defaultdict(_Latency)
@@ -81,18 +87,39 @@ class Observations:
 
     def _tick(self) -> None:
         """On a grid of its own: what takes time at an instant does not move the next one."""
-        self.sample()
+        world, steady = self._world, self._loads.steady
+        if self.skipping.skips():
+            self._loads.look_unless_steady()
+            seconds = round(world.seconds, 6)
+            self._record_rows([tuple.__new__(type(row), (seconds, *row[1:])) for row in self._rows], seconds)
+        else:
+            before = self._sampled_at
+            self.sample()
+            # Rates are means since the sample before: they repeat only if that one found the loads steady, too.
+            if steady.rest.holds and before >= steady.since:
+                self.skipping.begin(steady.rest.until)
         self._ticks += 1
-        kernel = self._world.kernel
-        kernel.later(self._world.start + self._ticks * self._world.spec.sampling.period, self._tick)
+        world.kernel.later(world.start + self._ticks * world.spec.sampling.period, self._tick, periodic=True)
 
     # ---- samples -----------------------------------------------------------------------------
 
     def sample(self) -> None:
         """One row for each of everything."""
+        self._measure()
+        self._record_rows(self._rows, self._last)
+
+    def _record_rows(self, rows: list[Row], seconds: float) -> None:
+        record = self._world.recorder.row
+        for row in rows:
+            record(row)
+        self._on_sample(seconds)
+
+    def _measure(self) -> None:
+        """Make the rows of now, and hand the integrals up to now to the recorder."""
         seconds = round(self._world.seconds, 6)
         self._loads.look()
         self._loads.measure()
+        self._rows = []
         cpu, memory, throttled = self._used()
         used = zip(cpu.tolist(), memory.tolist(), throttled.tolist(), strict=True)
         # In the order of their numbers.
@@ -107,11 +134,10 @@ class Observations:
         for name, stream in self._streams.items():
             self._sample_jobs(name, stream, seconds)
         self._sample_nodes(seconds)
-        self._pools.sample(seconds)
+        self._rows += self._pools.rows(seconds)
         self._sample_cluster(seconds, float(cpu.sum()), float(memory.sum()))
         self._utilisation.tell()
-        self._last = seconds
-        self._on_sample(seconds)
+        self._last, self._sampled_at = seconds, self._world.kernel.now
 
     def _used(self) -> tuple[Floats, Floats, Floats]:
         """Cores, bytes and throttled cores by number of the workload."""
@@ -127,7 +153,7 @@ class Observations:
 
     def _sample_workload(self, workload: Workload, seconds: float, cpu: float, memory: float, throttled: float) -> None:
         states, active = workload.states, workload.active
-        self._world.recorder.row(
+        self._rows.append(
             WorkloadSample(
                 seconds,
                 workload.name,
@@ -162,7 +188,7 @@ class Observations:
             row = ServiceSample(
                 seconds, name, offered, served, failed, found.in_hand, None, 1.0, found.length, found.age
             )
-        self._world.recorder.row(row)
+        self._rows.append(row)
 
     def _rates(self, name: str, totals: tuple[float, float, float]) -> tuple[float, float, float]:
         length = self._world.seconds - self._last
@@ -183,7 +209,7 @@ class Observations:
         states = self._book.workload(stream.workload).states
         under_way = stream.arrived - stream.completed - stream.failed
         row = ServiceSample(seconds, name, offered, served, failed, under_way, None, 1.0, states[PENDING], 0.0)
-        self._world.recorder.row(row)
+        self._rows.append(row)
 
     def _sample_nodes(self, seconds: float) -> None:
         book, nodes = self._book, self._world.server.all("Node")
@@ -198,7 +224,7 @@ class Observations:
                 has_cpu, has_memory, has_pods = allocatable_of(node)
                 row = NodeSample(seconds, name, state_of(node), pods, cpu / 1000, has_cpu / 1000, memory, has_memory)
                 room = Room(pods, cpu, memory, has_cpu, has_memory, has_pods)
-            self._world.recorder.row(row)
+            self._rows.append(row)
             self._pools.node_changed(name, node, row.state, room)
             self._add_up(name, row.state, room)
         book.changed_nodes.clear()
@@ -218,7 +244,7 @@ class Observations:
         book = self._book
         # What pods request that have no node, or whose node is gone, is held nowhere.
         _, cpu_requested, memory_requested, has_cpu, has_memory, _ = self._whole
-        self._world.recorder.row(
+        self._rows.append(
             ClusterSample(
                 seconds,
                 len(self._world.server.all("Node")),

@@ -25,6 +25,11 @@ class RecordedMemory:
         ]
         self._due = -math.inf if self._followers else math.inf
 
+    @property
+    def next_change(self) -> float:
+        """When a working set may be another one, in seconds."""
+        return self._due
+
     def update(self, seconds: float) -> None:
         """Called before each full update of the loads, which takes the new values to the nodes."""
         if seconds < self._due:

@@ -68,6 +68,8 @@ class Run:
         return self._finish("")
 
     def _sampled(self, seconds: float) -> None:
+        if self.recorder.is_checkpoint_due(seconds):
+            self.assembly.kernel.catch_up()
         self.recorder.reached(seconds)
         self._diagnosis.sampled(seconds)
         if self._progress is not None:

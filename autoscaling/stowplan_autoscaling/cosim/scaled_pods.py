@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.informers import Informers
     from stowplan_autoscaling.cluster.selector_index import SelectorIndex
     from stowplan_autoscaling.metrics import MetricsServer
+    from stowplan_autoscaling.metrics.forecast import Forecast
 
     from .pods import PodBook, PodLife
     from .roster import Ints
@@ -86,6 +87,16 @@ class ScaledPods(WorkloadColumns):
         self._samples_of = None
         shown = self._server.shown(self.columns.resource)
         self.publish_rows(self._row_of[shown.slots], shown.time, shown.window, shown.value)
+
+    def foresee(self, forecast: Forecast) -> list[list[int]]:
+        """By round: what to hand to `published_again`."""
+        rows = self._row_of[forecast.slots]
+        return forecast.oldest(np.where(rows < 0, -1, self.columns.workload[rows]), len(self._mappings), _LATEST)
+
+    def published_again(self, oldest: list[int]) -> None:
+        """A round that was skipped shows the same values with newer time stamps; `oldest` by workload."""
+        self._samples_of = oldest
+        self._touched.clear()
 
     def forget_sample(self, key: str) -> None:
         """See WorkloadColumns.forget_sample."""

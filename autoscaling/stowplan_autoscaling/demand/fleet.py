@@ -354,6 +354,13 @@ class Fleet(FleetResponse):
         ends = self.now[part.numbers] + np.maximum.reduceat(seconds, part.starts)
         return float(ends[ends > now].min(initial=np.inf))
 
+    def is_steady(self, now: float) -> bool:
+        """Whether all pods use the same until `next_change`, as long as pods and cores stay and no backlog builds up.
+
+        All services must have been brought up to `now`.
+        """
+        return not self._grows and self._lines.are_flat and all_true(self.calm & self._alike & (now >= self.quiet_from))
+
     def next_change(self, now: float) -> float:
         """When the first of the loads changes next by itself, after `now`. Times must not go back."""
         if self._change > now:

@@ -49,7 +49,6 @@ from .selector_text import parse_selector
 from .stabilization import (
     HIGHER_BEFORE,
     SCALE_DOWN_STABILIZED,
-    largest_within,
     stabilize_both,
     stabilize_down,
     stabilized_reason,
@@ -301,10 +300,10 @@ class HorizontalController:
         self, sync: Sync, desired: int, up: RatePolicies, down: RatePolicies, now: int
     ) -> int:
         plan, current, history = sync.plan, sync.current, sync.history
-        # The controller counts its own window in whole seconds here.
-        flag = whole_seconds(self.flags.downscale_stabilization)
-        down_window = flag if down.window is None else down.window
-        stable = stabilize_both(history.recommendations, current, desired, up.window or 0, down_window, now)
+        stable = stabilize_both(history.recommendations, current, desired, up.window or 0, self._window(down), now)
+        if stable == current:
+            # Otherwise rate policies have a say. They look at the clock, so that the next sync repeats nothing.
+            sync.stable = stable
         if stable != desired:
             sync.condition(ABLE_TO_SCALE, TRUE, *stabilized_reason(current, desired), now)
         else:
@@ -312,6 +311,10 @@ class HorizontalController:
         replicas, reason, message = limit_with_behavior(current, stable, plan.least, plan.most, up, down, history, now)
         sync.condition(SCALING_LIMITED, FALSE if replicas == stable else TRUE, reason, message, now)
         return replicas
+
+    def _window(self, down: RatePolicies) -> int:
+        """The controller counts its own window in whole seconds where there is a `behavior`."""
+        return whole_seconds(self.flags.downscale_stabilization) if down.window is None else down.window
 
     # ---- after the write ---------------------------------------------------------------------------------------------
 
@@ -328,17 +331,24 @@ class HorizontalController:
         return self._written(sync, sync.scale_to, now)
 
     def _note_quiet(self, sync: Sync, outcome: Outcome) -> None:
-        """Remember the sync if the next one may repeat it. Rate policies look at the clock, so that nothing repeats."""
+        """Remember the sync if the next one may repeat it."""
         found, left = sync.hpa.status.conditions, outcome.status.conditions
         if sync.proposal is None or sync.stable is None or sync.error or sync.events or found != left:
             self._quiet.pop(sync.hpa.key, None)
             return
         # The tuple that is stored from now on: the next sync knows it by its identity.
         stored = left if outcome.changed else found
-        known = sync.history.recommendations
+        plan, known = sync.plan, sync.history.recommendations
+        window, up_window = self.flags.downscale_stabilization, None
+        if plan.up is not None and plan.down is not None:
+            window, up_window = self._window(plan.down), plan.up.window or 0
         self._quiet[sync.hpa.key] = Quiet(
-            sync.plan, stored, sync.current, max(sync.proposal, 0), sync.stable, sync.metric, known
+            plan, stored, sync.current, max(sync.proposal, 0), sync.stable, sync.metric, known, window, up_window
         )
+
+    def quiet(self, key: str) -> Quiet:
+        """What the last sync of an autoscaler has repeated. Raises KeyError."""
+        return self._quiet[key]
 
     def repeat(
         self,
@@ -356,12 +366,8 @@ class HorizontalController:
         nothing to write to the target.
         """
         quiet = self._quiet.get(key)
-        if quiet is None or proposal < 0 or not quiet.is_repeated_by(hpa, plan, current, proposal):
+        if quiet is None or not quiet.is_repeated_by(hpa, plan, current, proposal) or not quiet.takes(proposal, now):
             return None
-        stable, slot = largest_within(quiet.known, proposal, self.flags.downscale_stabilization, now)
-        if stable != quiet.stable:
-            return None
-        quiet.known.put(slot, proposal, now)
         old = hpa.status
         new = HorizontalPodAutoscalerStatus(
             observed_generation=hpa.metadata.generation,

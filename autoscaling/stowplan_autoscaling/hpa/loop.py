@@ -12,9 +12,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from stowplan_autoscaling.cluster.errors import ApiError, ConflictError
 from stowplan_autoscaling.cluster.pods import ClusterPod
-from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
+from stowplan_autoscaling.cluster.work_queue import Steps
 from stowplan_autoscaling.hpa.batch import BatchReconciler, Due, asks_only_resources
 from stowplan_autoscaling.hpa.controller import HorizontalController, HPAFlags
+from stowplan_autoscaling.hpa.known_syncs import Known, RepeatingQueue, RepeatObserver
 from stowplan_autoscaling.hpa.metric_proposal import resource_status
 from stowplan_autoscaling.hpa.metrics import MetricsClient
 from stowplan_autoscaling.hpa.objects import MetricStatus, Scale, ScaleError
@@ -64,10 +65,12 @@ class HorizontalPodAutoscalers:
         observe: Observer | None = None,
         columns: WorkloadColumns | None = None,
         more_columns: Sequence[WorkloadColumns] = (),
+        observe_repeat: RepeatObserver | None = None,
     ) -> None:
         """`columns`: where samples of one resource stand, too; autoscalers on that resource alone are then quick.
 
         `more_columns`: the same of further resources, for autoscalers on one of these or on several.
+        `observe_repeat`: told in place of `observe` of syncs that repeat the one before; these then take a short way.
         """
         self._kernel = kernel
         self._informers = informers
@@ -83,7 +86,10 @@ class HorizontalPodAutoscalers:
         self.controller = HorizontalController(flags)
         self._batch = None if columns is None else BatchReconciler(self.controller, columns.columns)
         self._period = self.controller.flags.sync_period
-        self.queue = WorkQueue(kernel, self.sync, workers=workers)
+        self._repeats = observe_repeat is not None
+        self.queue = RepeatingQueue(
+            client, informers, self.sync, workers=workers, period=self._period, columns=columns, observe=observe_repeat
+        )
         informers.handle(KIND, self._changed)
 
     def _changed(self, old: HorizontalPodAutoscaler | None, new: HorizontalPodAutoscaler | None) -> None:
@@ -107,6 +113,7 @@ class HorizontalPodAutoscalers:
 
     def sync(self, key: str) -> Steps | None:
         """One sync of one HPA; the next one follows a period after. None where it has taken no time and is over."""
+        self.queue.known.pop(key, None)
         hpa: HorizontalPodAutoscaler | None = self._informers.get(KIND, key)
         if hpa is None:
             return None
@@ -125,6 +132,16 @@ class HorizontalPodAutoscalers:
         if wait:
             return self._report_later(key, hpa, scale, found, wait)
         self._report(key, hpa, scale, found)
+        if self._repeats and subject.users is not None:
+            self.queue.known[key] = Known(
+                self.controller.quiet(key),
+                hpa,
+                found.status if found.changed else hpa.status,
+                targets=self._client.server.all(subject.kind),
+                target_key=subject.target_key,
+                number=subject.number,
+                users=subject.users,
+            )
         return None
 
     def _sync_later(self, subject: _Subject, hpa: HorizontalPodAutoscaler, wait: int) -> Steps:

@@ -13,6 +13,7 @@ import msgspec
 from .history import Recommendations
 from .objects import HorizontalPodAutoscaler, HorizontalPodAutoscalerCondition
 from .plan import HPAPlan
+from .stabilization import largest_within, stable_between
 
 
 class Quiet(msgspec.Struct, frozen=True):
@@ -27,12 +28,27 @@ class Quiet(msgspec.Struct, frozen=True):
     metric: str
     known: Recommendations
     """Those of the autoscaler."""
+    window: int
+    """Of the stabilisation before a scale-down."""
+    up_window: int | None
+    """The same before a scale-up; None without `behavior`."""
 
     def is_repeated_by(self, hpa: HorizontalPodAutoscaler, plan: HPAPlan, current: int, proposal: int) -> bool:
         """Whether a sync that finds this is of the same kind, as far as it does not depend on stabilisation."""
         return (
-            (proposal == self.stable) == (self.proposal == self.stable)
-            and current == self.current
-            and plan is self.plan
-            and hpa.status.conditions is self.conditions
+            proposal >= 0 and current == self.current and plan is self.plan and hpa.status.conditions is self.conditions
         )
+
+    def takes(self, proposal: int, now: int) -> bool:
+        """Whether stabilisation makes the same of this proposal; if so, the proposal is remembered."""
+        stable, before = self.stable, self.proposal
+        if (proposal == stable) != (before == stable) or (proposal > stable) != (before > stable):
+            return False
+        if self.up_window is None:
+            found, slot = largest_within(self.known, proposal, self.window, now)
+        else:
+            found, slot = stable_between(self.known, self.current, proposal, self.up_window, self.window, now)
+        if found != stable:
+            return False
+        self.known.put(slot, proposal, now)
+        return True

@@ -39,7 +39,18 @@ def stabilize_both(
     recommendations: Recommendations, current: int, proposal: int, up_window: int, down_window: int, now: int
 ) -> int:
     """`current`, moved no further than every recommendation of the up window and of the down window wants it."""
+    stable, slot = stable_between(recommendations, current, proposal, up_window, down_window, now)
+    recommendations.put(slot, proposal, now)
+    return stable
+
+
+def stable_between(
+    recommendations: Recommendations, current: int, proposal: int, up_window: int, down_window: int, now: int
+) -> tuple[int, int]:
+    """The same without remembering the proposal, and the slot that it is to be put into."""
     up_cutoff, down_cutoff = now - up_window, now - down_window
+    if recommendations.replicas.count(current) == len(recommendations.replicas) and proposal == current:
+        return current, recommendations.last_before(min(up_cutoff, down_cutoff))
     lowest = highest = proposal
     slot = -1
     for index, (replicas, time) in enumerate(recommendations):
@@ -49,8 +60,7 @@ def stabilize_both(
             highest = replicas
         if time < up_cutoff and time < down_cutoff:
             slot = index
-    recommendations.put(slot, proposal, now)
-    return min(max(current, lowest), highest)
+    return min(max(current, lowest), highest), slot
 
 
 def stabilized_reason(current: int, proposal: int) -> tuple[str, str]:

@@ -64,6 +64,11 @@ class ContainerTable:
         self.memory = np.zeros(0, np.int64)
         """The working set in bytes."""
 
+    @property
+    def rhythm(self) -> Rhythm:
+        """The housekeeping of all rows."""
+        return self._rhythm
+
     # ---- pods come and go
 
     def start(self, pod: ClusterPod, node: int, shares: tuple[ContainerShare, ...], now: int) -> None:

@@ -76,6 +76,16 @@ class Rhythm:
         while (due := true_at(following <= until)).size:
             rows, until, moment = rows.take(due), until.take(due), following.take(due)
             waits = self.waits.take(rows)
-            wait = (rule.interval * (1 + rule.jitter * uniforms(self.seed.take(rows), waits))).astype(np.int64)
-            following = moment + wait // MILLISECOND * MILLISECOND
+            following = moment + _waits(self.seed.take(rows), waits, rule)
             self.moment[rows], self.following[rows], self.waits[rows] = moment, following, waits + 1
+
+    def ahead(self, rows: Ints, count: int, rule: Housekeeping) -> Ints:
+        """By row: its moment, the following one, and `count` more. Nothing changes."""
+        waits = _waits(self.seed[rows, None], self.waits[rows, None] + np.arange(count), rule)
+        following = self.following[rows, None]
+        return np.concatenate([self.moment[rows, None], following, following + waits.cumsum(axis=1)], axis=1)
+
+
+def _waits(seed: Seeds, draw: Ints, rule: Housekeeping) -> Ints:
+    wait = (rule.interval * (1 + rule.jitter * uniforms(seed, draw))).astype(np.int64)
+    return wait // MILLISECOND * MILLISECOND

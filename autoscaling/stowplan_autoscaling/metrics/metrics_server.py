@@ -16,6 +16,7 @@ Follows cmd/metrics-server, pkg/server/server.go (tick), pkg/scraper/scraper.go 
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final, NamedTuple
@@ -32,6 +33,7 @@ from stowplan_scheduler.selectors import LabelQuery
 
 from .containers import NO_SLOT, ContainerTable, RunningPod
 from .faults import NO_FAULTS, Outage, ScrapeFaults, lacking, outage_at
+from .forecast import Forecast, most_rounds
 from .housekeeping import DEFAULT_HOUSEKEEPING, NEVER, Housekeeping
 from .pod_index import PodIndex
 from .points import LONGEST, cpu_milli, window_of
@@ -199,10 +201,8 @@ class MetricsServer:
     def _begin(self) -> _Round:
         """Plan a round: who is read when."""
         config, streams, number = self.config, self._streams, str(self._rounds)
-        spread = min(_DELAY_PER_NODE * len(self._nodes), _LONGEST_DELAY)
         nodes = np.fromiter(self._nodes.values(), np.int64, len(self._nodes))
-        luck = uniforms(self._seeds[nodes], np.array([self._rounds]))
-        delays = (luck * spread).astype(np.int64) * MILLISECOND
+        delays = self._delays(nodes, np.array([self._rounds]))
         read_at = np.full(self._node_count + 1, self._tick, np.int64)
         answers = np.zeros(self._node_count + 1, np.bool_)
         read_at[nodes], answers[nodes] = self._tick + delays, True
@@ -217,6 +217,11 @@ class MetricsServer:
         read_at[~answers] = self._tick
         last = min(last, self._tick + config.resolution)
         return _Round(read_at, answers, last + config.faults.delay(streams, "metrics-server", number))
+
+    def _delays(self, nodes: Ints, rounds: Ints) -> Ints:
+        """How long after their ticks nodes are read."""
+        spread = min(_DELAY_PER_NODE * len(self._nodes), _LONGEST_DELAY)
+        return (uniforms(self._seeds[nodes], rounds) * spread).astype(np.int64) * MILLISECOND
 
     def _end(self, done: _Round) -> None:
         """The next round begins at its tick, or at once if that has passed; ticks in between are dropped."""
@@ -288,6 +293,51 @@ class MetricsServer:
             values = self._values[resource] = np.zeros(len(self._visible), np.int64)
             np.add.at(values, self._slots, self._amounts_of(resource))
         return values
+
+    # ---- rounds that show nothing new
+
+    @property
+    def rounds_remembered(self) -> int:
+        """What the server holds depends on so many of the last rounds alone: each container has two points in them."""
+        config = self.config
+        return -(-(config.housekeeping.longest + _LONGEST_DELAY * MILLISECOND) // config.resolution) + 1
+
+    def forecast(self, since: int, until: int) -> Forecast | None:
+        """The next rounds, if all containers use the same from `since` to `until` and nothing else happens.
+
+        None unless they will show the values of the last round, and are enough to be worth it. Call it between rounds.
+        """
+        config, table, rows = self.config, self._table, self._rows
+        if self._lost or config.outages or config.faults != NO_FAULTS or (self._tick - self._first) % config.resolution:
+            return None
+        count = most_rounds(len(rows), config.resolution, config.housekeeping)
+        count = min(count, (until - self._tick) // config.resolution + 2)
+        if count <= self.rounds_remembered + 1 or len(rows) != np.count_nonzero(table.alive):
+            return None
+        # A second more, which time stamps lose on the wire: no window then seems to begin before its pod was ready.
+        if not all_true(table.points.earlier_time[rows] >= since + SECOND):
+            return None
+        nodes = np.fromiter(self._nodes.values(), np.int64, len(self._nodes))
+        ticks = self._tick + config.resolution * np.arange(count)
+        delays = np.zeros((self._node_count, count), np.int64)
+        delays[nodes] = self._delays(nodes[:, None], self._rounds + np.arange(count))
+        return Forecast(
+            table.rhythm,
+            config.housekeeping,
+            first=self._rounds,
+            ticks=ticks,
+            publishes=ticks + delays.max(axis=0, initial=0),
+            rows=rows,
+            slots=self._slots,
+            read_at=ticks + delays[table.node[rows]],
+        )
+
+    def pass_rounds(self, forecast: Forecast, now: int) -> None:
+        """Leave out the rounds of a forecast that were due before now. `rounds_remembered` more must follow."""
+        count = bisect_left(forecast.publishes, now)
+        if forecast.first + count > self._rounds:
+            forecast.move_housekeeping(count - 1)
+            self._round, self._rounds, self._tick = None, forecast.first + count, forecast.ticks[count]
 
     # ---- by slots, for who knows them
 

@@ -201,7 +201,8 @@ class UsageHistory:
             self._make_room(now - self._keep)
         self._room -= 1
         last, before, end = self._last.take(loads), self._before.take(loads), self._end.take(loads)
-        is_new = (last != now) & (last - before >= _GAP)
+        # After a long gap the predecessor may be forgotten: then the last look is the only one to interpolate from.
+        is_new = (last != now) & ((last - before >= _GAP) | (last <= now - self._keep))
         end += is_new
         self._times.reshape(-1)[end], self._slots.reshape(-1)[end] = now, slot
         self._end[loads], self._last[loads], self._before[loads] = end, now, np.where(is_new, last, before)

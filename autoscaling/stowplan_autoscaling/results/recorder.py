@@ -312,10 +312,14 @@ class Recorder:
         self._scheduling.preemptions += 1
         self.count("preempted", amount=pods)
 
+    def is_checkpoint_due(self, seconds: float) -> bool:
+        """Whether `reached` will write one."""
+        return seconds >= self._next
+
     def reached(self, seconds: float) -> None:
         """So far has virtual time come; a checkpoint is written when it is due. Call it before the last pods' rows."""
         self._now = seconds
-        if seconds >= self._next:
+        if self.is_checkpoint_due(seconds):
             self._next = (seconds // self._every + 1) * self._every
             self._sink.checkpoint(self.report(seconds))
 

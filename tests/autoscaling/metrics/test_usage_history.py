@@ -97,6 +97,15 @@ def test_looks_in_quick_succession_are_thinned_out() -> None:
     assert history.history._counts()[0] <= 12
 
 
+@pytest.mark.parametrize("earlier", range(20))
+def test_a_look_after_a_long_gap_has_one_to_interpolate_from(earlier: int) -> None:
+    """Also where the two before the gap came in quick succession, and whenever old ones are dropped."""
+    history = Noted()
+    for seconds in (*range(100 - 2 * earlier, 100, 2), 100, 100.5, 1000):
+        history.note(seconds, a=(seconds, 1))
+    assert history.cpu("a", 980, 1000) == pytest.approx(20)
+
+
 def test_what_is_too_old_is_forgotten() -> None:
     """An hour of looks every 5 s, of pods that live a minute each: room for a minute of looks."""
     history = Noted()

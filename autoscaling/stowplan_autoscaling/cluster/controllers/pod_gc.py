@@ -75,7 +75,7 @@ class PodGarbageCollector:
             if when > self._kernel.now:
                 self._kernel.at(when, lambda: self._go_on(steps))
                 return
-        self._kernel.at(self._kernel.now + CHECK_PERIOD, self._check)
+        self._kernel.at(self._kernel.now + CHECK_PERIOD, self._check, periodic=True)
 
     def _collect(self) -> Steps:
         yield from self._collect_finished()

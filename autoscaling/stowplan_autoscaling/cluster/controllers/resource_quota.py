@@ -132,7 +132,7 @@ class ResourceQuotaController:
     def _full_sync(self) -> None:
         for key in self._informers.all(KIND):
             self.queue.add(key)
-        self._kernel.at(self._kernel.now + self._period, self._full_sync)
+        self._kernel.at(self._kernel.now + self._period, self._full_sync, periodic=True)
 
     # ---- what wakes it -----------------------------------------------------------------------
 

@@ -53,6 +53,11 @@ class Lines:
         start, value, slope = self._start.item(number), self._value.item(number), self._slope.item(number)
         return value + slope * (a - start), value + slope * (b - start)
 
+    @property
+    def are_flat(self) -> bool:
+        """Whether none of the present pieces rises or falls."""
+        return not self._slope.any()
+
     def _turn(self, numbers: Ints, times: Floats) -> None:
         """Take up the pieces that hold at these times."""
         over = self.end[numbers] <= times

@@ -146,7 +146,7 @@ class ClusterStateRegistry:
     def update(self, nodes: Sequence[ObservedNode], now: int, *, changed: bool = True) -> None:
         """Take in the nodes, in order of name, and the groups' states. `changed`: whether the nodes may have."""
         seen = [(group_id, state.target_size, state.instances) for group_id, state in self._table.states.items()]
-        if not changed and self._seen and self._is_settled and seen == self._seen:
+        if not changed and self._seen and self.is_settled and seen == self._seen:
             self.backoff.remove_stale(now)
             return
         self._seen = seen
@@ -328,7 +328,7 @@ class ClusterStateRegistry:
         return self._incorrect.get(group_id)
 
     @property
-    def _is_settled(self) -> bool:
+    def is_settled(self) -> bool:
         """Whether nothing is being waited for: time alone changes nothing then."""
         waiting = self.requests or self._unregistered or self._incorrect or self._scale_downs
         return not (waiting or self.failures or self.reverts or self.total.not_started)

@@ -119,6 +119,23 @@ class StaticAutoscaler:
             self.snapshot.revert()
         return self._finish(result, now)
 
+    def idle_until(self, result: LoopResult, now: int) -> int:
+        """After a loop: until when further ones at the scan interval end as it did, if nothing but time changes."""
+        options, state = self.options, self.cluster_state
+        if result.decisions or not result.healthy or not state.is_settled or state.backoff.next_change(now) is not None:
+            return now
+        if self.scale_down.actuator.drained or self._pending.unschedulable(self.observation):
+            return now
+        ends = (
+            self.scales_down_from,
+            self.last_scale_up + options.scale_down_delay_after_add,
+            self.last_scale_down_delete + options.scale_down_delay_after_delete,
+        )
+        until = min([self._templates.valid_until, *(end for end in ends if end > now)])
+        if options.scale_down_enabled and now >= self.scales_down_from:
+            return min(until, self.scale_down.idle_until(now))
+        return until
+
     def _scale(
         self,
         templates: Mapping[str, TemplateNode],

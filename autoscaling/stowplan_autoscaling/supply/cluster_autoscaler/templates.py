@@ -107,6 +107,11 @@ class TemplateProvider:
         self._until = 0
         self._good: list[str] = []
 
+    @property
+    def valid_until(self) -> int:
+        """When time alone may change the last templates."""
+        return self._until
+
     def process(
         self, observation: Observation, nodes: Iterable[ObservedNode], groups: Mapping[str, NodeGroup], now: int
     ) -> dict[str, TemplateNode]:

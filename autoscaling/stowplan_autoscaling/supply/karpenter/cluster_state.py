@@ -250,6 +250,11 @@ class ClusterState:
             self._changed = now
         return self._changed
 
+    @property
+    def revalidates_at(self) -> int:
+        """From when on `consolidation_state` renews itself."""
+        return self._changed + _REVALIDATE_AFTER
+
     def pool_usage(self, pool: str) -> Amounts:
         """What the pool's nodes have that are not on their way out, in nano units; "nodes" counts them."""
         total: dict[str, int] = {NODES: 0}

@@ -208,6 +208,10 @@ class NodeTable:
         """Whether the nodes that had settled by `then` are those that have by `now`, which is later."""
         return self.settled is None or not any_true((self.settled > then) & (self.settled <= now))
 
+    def next_settling(self, now: int) -> int:
+        """When the next node settles."""
+        return _LAST if self.settled is None else int(self.settled[self.settled > now].min(initial=_LAST))
+
     def settled_room(self, now: int) -> Room:
         """The room on initialized nodes that have settled. `now` never comes before that of an earlier question."""
         self._see_settled(now)

@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from stowplan_autoscaling.cluster.drain import Drain
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND
+from stowplan_autoscaling.kernel import MILLISECOND, SECOND, Rest
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import (
     AddTaint,
     Decision,
@@ -125,6 +125,8 @@ class AutoscalerLoop:
         self._timer: Timer | None = None
         self._signalled = False
         self._said: dict[tuple[str, str], str] = {}
+        # A loop drops the scheduling hints of the loop before the last one.
+        self.rest = Rest(kernel, redo=self._redo, keep=2)
         provider.listeners.append(self)
         informers.handle("Node", self._node_changed)
         informers.handle("Pod", self._pod_changed)
@@ -260,22 +262,33 @@ class AutoscalerLoop:
             self._wait(0)
 
     def _wait(self, delay: int) -> None:
-        self._timer = self._kernel.at(self._kernel.now + delay, self._run)
+        self._timer = self._kernel.at(self._kernel.now + delay, self._run, periodic=True)
 
     def _run(self) -> None:
         self._timer = None
         now = self._kernel.now
+        self._log.ran(UP)
+        if self._options.scale_down_enabled:
+            self._log.ran(DOWN)
+        if not self.rest.skips():
+            self._decide(now)
+        self._kernel.at(now + LOOP_TIME, lambda: self._sleep(now), periodic=True)
+
+    def _decide(self, now: int) -> None:
         for name in self._changed:
             self._observation.set_group(name, self._group_state(name))
         self._changed.clear()
         self.result = result = self.autoscaler.run_once(now)
-        self._log.ran(UP)
-        if self._options.scale_down_enabled:
-            self._log.ran(DOWN)
         self._tell(result)
         for decision in result.decisions:
+            self._kernel.disturb()
             self._carry_out(decision)
-        self._kernel.at(now + LOOP_TIME, lambda: self._sleep(now))
+        # A rest that ends at once costs its last rounds all the same.
+        if now - self._kernel.changed_at > self._options.scan_interval:
+            self.rest.begin(self.autoscaler.idle_until(result, now))
+
+    def _redo(self) -> None:
+        self.result = self.autoscaler.run_once(self._kernel.now)
 
     def _sleep(self, began: int) -> None:
         """Wait for the next loop."""

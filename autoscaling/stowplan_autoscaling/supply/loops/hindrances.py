@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.kernel import MINUTE
+from stowplan_autoscaling.kernel import FOREVER, MINUTE
 from stowplan_autoscaling.supply.karpenter.labels import DO_NOT_DISRUPT
 from stowplan_autoscaling.supply.karpenter.pods import is_disruptable
 
@@ -46,6 +46,11 @@ class Hindrances:
         self._since: dict[_Key, int] = {}
         """When each was first seen."""
         self._said: set[_Key] = set()
+
+    @property
+    def next_due(self) -> int:
+        """When the first one that is not said yet will have lasted long enough."""
+        return min((since + LASTING for key, since in self._since.items() if key not in self._said), default=FOREVER)
 
     def tell(self, disruption: DisruptionController, scene: Scene, now: int) -> None:
         """Say what there is, after a look that found nothing to do."""

@@ -16,14 +16,19 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.cluster.storage.kinds import CLAIM, CLASS, CSI_NODE, VOLUME
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND
+from stowplan_autoscaling.kernel import MILLISECOND, SECOND, Rest
 from stowplan_autoscaling.spec.supply import REGISTRATION_LIMIT
 from stowplan_autoscaling.supply.karpenter.claims import Claim
 from stowplan_autoscaling.supply.karpenter.cluster_state import ClusterState
 from stowplan_autoscaling.supply.karpenter.consolidatable import expires_at
 from stowplan_autoscaling.supply.karpenter.disruption.candidate_columns import CandidateColumns
 from stowplan_autoscaling.supply.karpenter.disruption.commands import DRIFTED, Command
-from stowplan_autoscaling.supply.karpenter.disruption.controller import DisruptionController, Idle, Start
+from stowplan_autoscaling.supply.karpenter.disruption.controller import (
+    POLLING_PERIOD,
+    DisruptionController,
+    Idle,
+    Start,
+)
 from stowplan_autoscaling.supply.karpenter.disruption.queue import FAILED as COMMAND_FAILED
 from stowplan_autoscaling.supply.karpenter.disruption.queue import POLL, READY, DisruptionQueue, Running
 from stowplan_autoscaling.supply.karpenter.disruption.simulation import Scene
@@ -112,6 +117,8 @@ class KarpenterLoop:
         self._claims = Claims(kernel, server, provider, self.state, self._shelf, self._drift)
         self._terminating: dict[str, NodeTermination] = {}
         self._said: dict[str, str] = {}
+        self.rest = Rest(kernel, inputs=lambda: (self.state.version, self._shelf.catalogue(kernel.now)))
+        """Of the disruption loop."""
         provider.listeners.append(self)
         informers.handle("Node", self._node_changed)
         informers.handle("Pod", self._pod_changed)
@@ -171,6 +178,7 @@ class KarpenterLoop:
         budget = new or old
         if budget is None:
             return
+        self.rest.end()
         key = f"{budget.metadata.namespace}/{budget.metadata.name}"
         if new is None:
             self.state.budgets.pop(key, None)
@@ -302,16 +310,23 @@ class KarpenterLoop:
         self._claims.mark_settled()
         self._log.ran(CONSOLIDATION)
         self._log.ran(DRIFT)
+        if self.rest.skips():
+            self._kernel.at(now + POLLING_PERIOD, self._disrupt, periodic=True)
+            return
+        self.rest.end()
         scene = Scene(self.engine, self._shelf.catalogue(now), self.state, self._columns)
         step = self._disruption.advance(scene, now)
         self._drift.tell(self._disruption, scene, now, is_idle=isinstance(step, Idle))
         if isinstance(step, Start):
+            self._kernel.disturb()
             self._start(step.command)
             self._kernel.at(now + _AT_ONCE, self._disrupt)
-        else:
-            if isinstance(step, Idle):
-                self._hindrances.tell(self._disruption, scene, now)
-            self._kernel.at(step.until, self._disrupt)
+            return
+        if isinstance(step, Idle):
+            self._hindrances.tell(self._disruption, scene, now)
+            if not self._drift.has_drifted_nodes:
+                self.rest.begin(min(self._disruption.idle_until(scene, now), self._hindrances.next_due))
+        self._kernel.at(step.until, self._disrupt, periodic=True)
 
     def _start(self, command: Command) -> None:
         """Taint the candidates and launch what replaces them."""

@@ -61,6 +61,8 @@ class PoolDrift:
         self._log = log
         self._specs = {pool.name: pool.spec for pool in pools}
         self._said: dict[tuple[str, str], str] = {}
+        self.has_drifted_nodes = False
+        """As of the last `tell`."""
         self.changing = {pool.name for pool in pools if pool.may_drift}
         """Names of the pools that change at some time, or may have since their nodes came."""
         self.node_pools = {pool.name: node_pool_of(pool, names_types=pool.may_drift) for pool in pools}
@@ -102,6 +104,7 @@ class PoolDrift:
         if not self.changing:
             return
         drifted = [node for node in scene.snapshot.nodes if node.claim is not None and node.claim.drifted is not None]
+        self.has_drifted_nodes = bool(drifted)
         said = self._reasons(drifted, disruption, scene, now, is_idle=is_idle) if drifted else {}
         for (pool, reason), message in said.items():
             if (pool, reason) not in self._said:

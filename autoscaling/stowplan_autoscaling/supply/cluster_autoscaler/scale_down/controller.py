@@ -50,6 +50,7 @@ class ScaleDown:
         self.candidates = Candidates(options, table, snapshot, self.rules)
         self._observation = observation
         self._settled: _Settled | None = None
+        self._repeated_at: int | None = None
         self._report: tuple[dict[str, int], dict[str, Unremovable]] | None = None
 
     def run(
@@ -71,6 +72,7 @@ class ScaleDown:
         settled = self._settled
         if settled is not None and key == settled.key and now < settled.until and self.planner.can_skip(now):
             self.planner.skip(now)
+            self._repeated_at = now
             result.scale_down.result = settled.result
             return
         before = len(result.decisions)
@@ -81,6 +83,10 @@ class ScaleDown:
             times = (self.planner.next_change(now), self.candidates.until)
             until = min((each for each in times if each is not None), default=_NEVER)
             self._settled = _Settled(key, until, result.scale_down.result)
+
+    def idle_until(self, now: int) -> int:
+        """After a loop: until when further ones find the same, if nothing but time changes."""
+        return now if self._settled is None or self._repeated_at != now else self._settled.until
 
     def _key(self, status: ActuationStatus, *, in_cooldown: bool) -> tuple[object, ...]:
         targets = tuple(self._table.target(group_id) for group_id in self._table.groups)

@@ -164,6 +164,10 @@ class CandidateFinder:
                     break
         return found
 
+    def holds_only_for(self, now: int) -> bool:
+        """Whether something that was found at this moment may run out with time."""
+        return any(found.until == now for found in self._found.values())
+
     def by_ratio(self, candidates: Sequence[Candidate]) -> list[Candidate]:
         """See the function; the same list again for the very same candidates."""
         of, order = self._order

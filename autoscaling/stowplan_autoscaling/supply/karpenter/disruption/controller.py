@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.kernel import FOREVER, SECOND
 
 from .budgets import remaining
 from .candidates import Candidate, CandidateFinder
@@ -56,11 +56,27 @@ class DisruptionController:
         )
         self._at = 0
         self._proposal: Command | None = None
+        self._searches_again = False
+        """Whether a method of the last round may come to another result in the next one, with nothing changed."""
+        self._was_held_back = False
+        """Whether a budget cut a search short. It is repeated when another node has settled (`VainLook`)."""
 
     @property
     def is_at_rest(self) -> bool:
         """Whether the next step begins a round: no command waits to be looked at again."""
         return self._proposal is None
+
+    def idle_until(self, scene: Scene, now: int) -> int:
+        """After a whole round that was Idle: until when further rounds are so, too, if the cluster stays as it is."""
+        budgets = (budget for pool in scene.catalogue.pools for budget in pool.disruption.budgets)
+        if self._searches_again or self._finder.holds_only_for(now):
+            return now
+        if any(budget.schedule is not None or budget.duration is not None for budget in budgets):
+            return now
+        renewal = scene.state.revalidates_at
+        # If it is overdue, no method asks for it.
+        until = renewal if renewal > now else FOREVER
+        return min(until, scene.snapshot.table.next_settling(now)) if self._was_held_back else until
 
     def drifted(self, scene: Scene, now: int) -> list[Candidate]:
         """The drifted nodes that pods and budgets of pods would let go now."""
@@ -99,6 +115,7 @@ class DisruptionController:
 
     def advance(self, scene: Scene, now: int) -> Start | Wait | Idle:
         """Go on from where the loop stands."""
+        self._searches_again, self._was_held_back = self._proposal is not None, False
         if self._proposal is not None:
             method, proposal = self.methods[self._at], self._proposal
             self._proposal = None
@@ -120,12 +137,16 @@ class DisruptionController:
         self._at = 0
         return Idle(now + POLLING_PERIOD)
 
-    @staticmethod
-    def _propose(method: Method, scene: Scene, now: int) -> Command | None:
+    def _propose(self, method: Method, scene: Scene, now: int) -> Command | None:
         if method.is_idle(scene, now):
             return None
         candidates, totals = method.candidates(scene, now)
         if not candidates:
             return None
         budgets = remaining(scene.catalogue.pools, scene.snapshot.pool_counts(), method.reason, now)
-        return method.propose(scene, candidates, totals, budgets, now)
+        command = method.propose(scene, candidates, totals, budgets, now)
+        if command is not None or not isinstance(method, Consolidation):
+            self._searches_again = True
+        elif not method.is_idle(scene, now):
+            self._was_held_back = True
+        return command
