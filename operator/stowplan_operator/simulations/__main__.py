@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import argparse
 import contextlib
-import os
 import resource
 import signal
 import sys
@@ -94,8 +93,7 @@ def main() -> None:
         _send(request.callback, msgspec.msgpack.encode(run_limited(request)))
         return
     tether_to(arguments.parent)
-    # Schedulers may share the pod: they get the CPU first, and the OOM killer takes this process first.
-    os.nice(5)
+    # Schedulers may share the pod: the OOM killer must take this process first.
     with contextlib.suppress(OSError):
         Path("/proc/self/oom_score_adj").write_text("1000", encoding="ascii")
     request = decode_request(sys.stdin.buffer.read())
