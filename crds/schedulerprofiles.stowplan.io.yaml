@@ -1168,8 +1168,8 @@ spec:
                   message: requestedToCapacityRatio must be set for the type RequestedToCapacityRatio, and for that only
                   fieldPath: .requestedToCapacityRatio
               extenders:
-                description: 'HTTP endpoints that take part in decisions. They are not asked yet: a profile with any is not
-                  accepted.'
+                description: HTTP services that filter and score nodes, trim preemption candidates, or bind. They need callExtenders,
+                  and all profiles of a group of workers must have the same ones.
                 type: array
                 items:
                   description: 'An HTTP endpoint that filters, ranks, preempts or binds (upstream: Extender).'
@@ -1279,6 +1279,10 @@ spec:
                       default: false
                 maxItems: 16
                 x-kubernetes-list-type: atomic
+              callExtenders:
+                description: 'Must be true for a profile with extenders: the workers then send pods and nodes to those URLs.'
+                type: boolean
+                default: false
               rollout:
                 description: What is done with the profile's decisions.
                 type: object

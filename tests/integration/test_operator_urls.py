@@ -20,7 +20,7 @@ URLS: Final = {
     "name": "https://localhost:8888/",
     "unknown": "https://nobody.mon.svc/",
 }
-NOT_ASKED: Final = "spec.extenders: are not asked yet, and decisions without them would be others: take them out"
+NOT_ASKED: Final = "spec.extenders: set spec.callExtenders: true to let the workers call them"
 NO_ADDRESS: Final = "must name a host, not an IP address"
 UNKNOWN: Final = "the host name cannot be resolved"
 LEADS: Final = "the host name stands for an address that is not allowed: a loopback address"
@@ -69,7 +69,7 @@ def bench(rig: Path, repository: Path, tmp_path_factory: pytest.TempPathFactory)
 def test_a_url_that_leads_to_a_special_address_is_refused_with_its_field_unless_a_flag_allows_it(
     bench: OperatorBench, tmp_path: Path, options: tuple[str, ...], expected: dict[str, tuple[str, str]]
 ) -> None:
-    """Beside that, all say that extenders are not asked yet: a URL that is allowed is still of no use."""
+    """Beside that, all lack callExtenders."""
     with bench.operator(tmp_path, options=options) as operator:
         for name, (reason, problem) in expected.items():
             message = f"spec.extenders[0].urlPrefix: {problem}; {NOT_ASKED}" if problem else NOT_ASKED

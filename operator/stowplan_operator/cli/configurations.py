@@ -6,7 +6,6 @@ import re
 import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from difflib import get_close_matches
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -80,7 +79,7 @@ def _read(path: str, traits: Mapping[str, PluginTraits]) -> KubeSchedulerConfigu
     except InputError as error:
         raise BadInput(str(error)) from None
     except ConfigurationError as error:
-        raise BadInput(*(f"{path}: {text}{hint(text, traits)}" for text in error.errors)) from None
+        raise BadInput(*(f"{path}: {text}{hint(text, traits)}" for text in error.messages)) from None
     if config.extenders:
         raise BadInput(f"{path}: extenders: not decided yet; take them out to see the profile without them")
     for note in notes:
@@ -95,11 +94,9 @@ def hint(text: str, traits: Mapping[str, PluginTraits]) -> str:
     if text.startswith("no kind "):
         return "; a KubeSchedulerConfiguration (kubescheduler.config.k8s.io/v1) is expected"
     unknown = re.search(r'"(\S+)" does not exist', text)
-    if unknown is None:
+    if unknown is None or "did you mean" in text:
         return ""
-    known = sorted({*REGISTRY, *traits})
-    near = get_close_matches(unknown[1], known, n=1)
-    return f"; did you mean {near[0]}?" if near else f"; known plugins: {', '.join(known)}"
+    return f"; known plugins: {', '.join(sorted({*REGISTRY, *traits}))}"
 
 
 def read_text(path: str) -> str:

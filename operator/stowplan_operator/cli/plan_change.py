@@ -16,7 +16,7 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.scheduler_files import find_configurations, upgraded
 from stowplan_autoscaling.inputs.sources import STDIN, find_files
 from stowplan_autoscaling.spec.errors import some_of
-from stowplan_operator.resources.compile import compile_profile
+from stowplan_operator.resources.compile import compile_for_simulation
 from stowplan_operator.resources.documents import configuration_of
 from stowplan_operator.resources.problems import ProfileError
 from stowplan_operator.resources.reading import read_profile
@@ -119,12 +119,12 @@ def _check_namespaces(files: Mapping[str, Sequence[Object]], cluster: Sequence[O
 def _profiles(value: Object, source: str, third_party: Mapping[str, PluginFactory]) -> list[Object]:
     try:
         if value["kind"] == PROFILE_KIND:
-            return [compile_profile(read_profile(value), third_party, None)]
+            return [compile_for_simulation(read_profile(value), third_party)]
         load_configuration(value, extra_plugins=plugin_traits(third_party))
     except ProfileError as error:
         raise InputError(source, PROFILE_KIND, error.problems[0].field, error.problems[0].message) from None
     except ConfigurationError as error:
-        raise InputError(source, CONFIGURATION_KIND, "", error.errors[0]) from None
+        raise InputError(source, CONFIGURATION_KIND, "", error.messages[0]) from None
     return list(value.get("profiles") or [{}])
 
 

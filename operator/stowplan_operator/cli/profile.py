@@ -122,13 +122,10 @@ def _converted(
         hint = " (--name NAME, or --take-over)" if "taken over" in str(error) else ""
         raise BadInput(f"{documents[0].place}: {error}{hint}") from None
     made = [_made(documents[0].place, value) for value in converted.documents]
-    findings = [finding for finding in lint(made, third_party) if finding.problem.field != _EXTENDERS]
+    findings = lint(made, third_party)
     if findings:
         raise BadInput(*map(str, findings))
     return converted
-
-
-_EXTENDERS = "spec.extenders"
 
 
 def _made(place: str, value: dict[str, Any]) -> ProfileDocument:
@@ -138,12 +135,11 @@ def _made(place: str, value: dict[str, Any]) -> ProfileDocument:
 
 
 def _refuse_findings(documents: Sequence[ProfileDocument], third_party: Mapping[str, PluginFactory]) -> None:
-    """Raises BadInput with all that is wrong, but for extenders, which can be converted."""
+    """Raises BadInput with all that is wrong, but for a missing callExtenders: a configuration has no such field."""
+    from stowplan_operator.resources.extender_checks import NEEDS_OPT_IN
     from stowplan_operator.resources.lint import lint
 
-    findings = [
-        finding for finding in lint(documents, third_party) if finding.problem.field not in {"extenders", _EXTENDERS}
-    ]
+    findings = [finding for finding in lint(documents, third_party) if finding.problem.message != NEEDS_OPT_IN]
     if findings:
         raise BadInput(*map(str, findings))
 

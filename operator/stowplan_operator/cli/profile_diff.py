@@ -19,6 +19,7 @@ from stowplan_operator.resources.differences import (
     of_profile,
     paired,
 )
+from stowplan_operator.resources.extender_checks import NEEDS_OPT_IN
 from stowplan_operator.resources.lint import lint
 from stowplan_operator.resources.profile_files import ProfileDocument
 from stowplan_operator.resources.reading import read_profile
@@ -68,8 +69,7 @@ def compare(first: Sequence[ProfileDocument], second: Sequence[ProfileDocument])
         str(finding)
         for documents in (first, second)
         for finding in lint(documents, third_party)
-        # What is not decided yet can be compared all the same.
-        if not finding.problem.field.endswith("extenders")
+        if finding.problem.message != NEEDS_OPT_IN
     ]
     if findings:
         raise BadInput(*findings)

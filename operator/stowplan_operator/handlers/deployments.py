@@ -81,6 +81,8 @@ class DeploymentSettings:
     service_account: str = "stowplan-worker"
     pod: Mapping[str, Any] = field(default_factory=dict)
     operator_pod: str = ""
+    arguments: tuple[str, ...] = ()
+    """Further options of each worker."""
 
 
 class DeployedWorkers:
@@ -392,7 +394,7 @@ def _pod(plan: GroupPlan, settings: DeploymentSettings, selector: Mapping[str, s
                 "name": "worker",
                 "image": settings.image,
                 "imagePullPolicy": "IfNotPresent",
-                "args": ["worker", f"--config={MOUNT}/{CONFIG_KEY}", f"--bind=0.0.0.0:{PORT}"],
+                "args": ["worker", f"--config={MOUNT}/{CONFIG_KEY}", f"--bind=0.0.0.0:{PORT}", *settings.arguments],
                 "ports": [{"name": "http", "containerPort": PORT, "protocol": "TCP"}],
                 "startupProbe": {**probe, "periodSeconds": 2, "failureThreshold": 60},
                 "livenessProbe": {**probe, "timeoutSeconds": 5},

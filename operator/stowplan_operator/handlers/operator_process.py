@@ -208,7 +208,8 @@ class Operator:
 
     def _runtime(self, changed: Callable[[], None]) -> Runtime:
         options = self._options
-        children = ChildSettings(folder=options.work_dir, arguments=options.worker_arguments)
+        url_rules = options.urls.as_arguments()
+        children = ChildSettings(folder=options.work_dir, arguments=(*options.worker_arguments, *url_rules))
         return Runtimes(ChildWorkers(children, changed), DeployedWorkers(self._client, self._pods(), changed))
 
     def _pods(self) -> DeploymentSettings:
@@ -219,6 +220,7 @@ class Operator:
             scheduler_name=options.worker_scheduler_name,
             pod=options.worker_pod,
             operator_pod=options.pod_name,
+            arguments=options.urls.as_arguments(),
         )
 
     async def _keep_beating(self) -> None:

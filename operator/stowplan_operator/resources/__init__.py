@@ -8,7 +8,7 @@ configuration = compile_group(profiles)         # the whole document for a group
 
 from __future__ import annotations
 
-from .compile import HASH_VERSION, compile_group, compile_profile, profile_hash
+from .compile import HASH_VERSION, compile_for_simulation, compile_group, compile_profile, profile_hash
 from .documents import configuration_of
 from .envelope import API_VERSION, CATEGORY, GROUP, VERSION, Condition, ObjectMeta
 from .problems import ProfileError, ProfileProblem, summary
@@ -34,6 +34,7 @@ __all__ = [
     "SchedulerProfileStatus",
     "WorkerStatus",
     "check_together",
+    "compile_for_simulation",
     "compile_group",
     "compile_profile",
     "configuration_of",

@@ -23,20 +23,17 @@ from stowplan_scheduler.profiles import plugin_traits
 
 from .args_checks import args_problems, problem_of
 from .documents import configuration_of, extenders_of, given_fields, profile_document
+from .extender_checks import different_extenders, extender_problems
 from .plugin_checks import plugin_problems
 from .problems import ProfileError, ProfileProblem, refuse
 from .scheduler_profile import FIT, SchedulerProfile, SchedulerProfileSpec
 from .spec_checks import spec_problems
 from .third_party import third_party_problems
-from .url_checks import url_problems
 
 HASH_VERSION: Final = 1
 """Changes with what `profile_hash` computes, so that a new program does not look like a new profile."""
 
 _HASH_DIGITS: Final = 16
-
-NOT_ASKED: Final = "are not asked yet, and decisions without them would be others: take them out"
-"""About extenders."""
 
 NO_PLUGINS: Final[Mapping[str, PluginFactory]] = MappingProxyType({})
 
@@ -56,15 +53,25 @@ def compile_profile(
     """The profile as an entry of KubeSchedulerConfiguration's profiles, checked by the scheduler's loader.
 
     `third_party`: plugins of other distributions (`plugins.registry.load_third_party`). `urls`: which URLs it may have;
-    None: whichever, for those who only read it. Raises ProfileError.
+    None: whichever, for those who only read it. Raises ProfileError. Its extenders are not in the entry.
     """
     spec = profile.spec
     traits = plugin_traits(third_party)
     document = profile_document(spec)
-    refuse((*spec_problems(spec), *_extenders(spec, urls), *plugin_problems(spec.plugins, traits), *_args(spec)))
+    refuse((*spec_problems(spec), *extender_problems(spec, urls), *plugin_problems(spec.plugins, traits), *_args(spec)))
     refuse(_whole(document, traits))
     refuse(third_party_problems(document, third_party))
     return document
+
+
+def compile_for_simulation(
+    profile: SchedulerProfile, third_party: Mapping[str, PluginFactory] = NO_PLUGINS
+) -> dict[str, Any]:
+    """As `compile_profile`, for a simulation that nobody has allowed to call extenders. Raises ProfileError."""
+    if profile.spec.extenders:
+        message = "are not called in this simulation, and it would place pods differently without them"
+        raise ProfileError([ProfileProblem("spec.extenders", message)])
+    return compile_profile(profile, third_party, None)
 
 
 def compile_group(
@@ -86,7 +93,8 @@ def compile_group(
         except ProfileError as error:
             problems.extend(_named(profile, error.problems) if len(ordered) > 1 else error.problems)
     refuse(problems)
-    document = configuration_of(documents)
+    refuse(different_extenders(ordered))
+    document = configuration_of(documents, extenders_of(ordered[0].spec) if ordered else ())
     try:
         load_configuration(document, extra_plugins=plugin_traits(third_party))
     except ConfigurationError as error:
@@ -105,13 +113,6 @@ def profile_hash(spec: SchedulerProfileSpec) -> str:
 
 
 # ---- checks ----------------------------------------------------------------------------------------------------------
-
-
-def _extenders(spec: SchedulerProfileSpec, urls: UrlRules | None) -> Iterator[ProfileProblem]:
-    if urls is not None:
-        yield from url_problems(spec.extenders, urls)
-    if spec.extenders:
-        yield ProfileProblem("spec.extenders", NOT_ASKED)
 
 
 def _args(spec: SchedulerProfileSpec) -> Iterator[ProfileProblem]:

@@ -22,6 +22,7 @@ from stowplan_scheduler.config import (
 
 from .documents import configuration_of, extenders_of, profile_document
 from .envelope import API_VERSION
+from .extender_checks import different_extenders
 from .problems import ProfileError, ProfileProblem, refuse
 from .scheduler_profile import DEFAULT_SCHEDULER, KIND, SchedulerProfile, Workers
 from .spec_checks import WEIGHTED
@@ -115,6 +116,7 @@ def _spec(profile: Mapping[str, Any], configuration: Mapping[str, Any]) -> tuple
         spec["pluginConfig"] = list(_named(spec["pluginConfig"], "pluginConfig", dropped))
     if configuration.get("extenders"):
         spec["extenders"] = deepcopy(configuration["extenders"])
+        spec["callExtenders"] = True
     return spec, dropped
 
 
@@ -151,9 +153,7 @@ def _shared_problems(profiles: Sequence[SchedulerProfile]) -> Iterator[ProfilePr
         if name in seen:
             yield ProfileProblem(f"{profile.name}: spec.schedulerName", f"{shown(name)}: is that of {seen[name]}, too")
         seen.setdefault(name, profile.name)
-        if profile.spec.extenders != profiles[0].spec.extenders:
-            message = f"must be those of {profiles[0].name}: a configuration has one list for all profiles"
-            yield ProfileProblem(f"{profile.name}: spec.extenders", message)
+    yield from different_extenders(profiles)
 
 
 def _lost_fields(profiles: Iterable[SchedulerProfile]) -> Iterator[str]:

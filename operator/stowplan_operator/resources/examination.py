@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from copy import deepcopy
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -20,6 +19,7 @@ from stowplan_operator.net import DEFAULT_RULES, UrlRules
 from stowplan_scheduler.framework.handle import PluginFactory
 
 from .compile import NO_PLUGINS, compile_profile
+from .plugin_checks import NO_SUCH_PLUGIN
 from .problems import ProfileError, ProfileProblem
 from .reading import read_profile
 from .scheduler_profile import SchedulerProfile
@@ -73,7 +73,22 @@ def examine(
                 break
         else:
             break
-    return Examined(tuple(dict.fromkeys(found)), profile, rest.taken_out)
+    return Examined(_once_each(found), profile, rest.taken_out)
+
+
+def _once_each(problems: list[ProfileProblem]) -> tuple[ProfileProblem, ...]:
+    """A plugin that is not installed is named once, at however many extension points it is enabled."""
+    first: dict[object, ProfileProblem] = {}
+    for problem in problems:
+        first.setdefault(problem.message if NO_SUCH_PLUGIN in problem.message else problem, problem)
+    return tuple(first.values())
+
+
+def _unshared(value: Any) -> Any:
+    """A copy in which no list or mapping occurs twice, as it does after a YAML alias."""
+    if isinstance(value, dict):
+        return {key: _unshared(item) for key, item in value.items()}
+    return [_unshared(item) for item in value] if isinstance(value, list) else value
 
 
 class _Rest:
@@ -127,7 +142,7 @@ class _Rest:
                 self.value[part] = instead
                 self._gone[part] = False
         if not self._is_copied:
-            self.value, self._is_copied = deepcopy(self.value), True
+            self.value, self._is_copied = _unshared(self.value), True
         for field in fields:
             if not any(_is_within(field, path) for path in fresh):
                 path = self._take_one(field)

@@ -16,7 +16,7 @@ from stowplan_scheduler.framework.handle import PluginFactory
 from stowplan_scheduler.profiles import plugin_traits
 
 from .args_checks import problem_of
-from .compile import NO_PLUGINS, NOT_ASKED
+from .compile import NO_PLUGINS
 from .examination import examine
 from .plugin_checks import GATED, is_gated
 from .problems import ProfileProblem
@@ -59,7 +59,7 @@ def lint(
             if profile.name in places:
                 message = f"{shown(profile.name)}: is in {places[profile.name]}, too"
                 findings.append(Finding(document.place, ProfileProblem("metadata.name", message)))
-            elif examined.is_sound("spec.schedulerName", "spec.workers", "spec.rollout"):
+            elif examined.is_sound("spec.schedulerName", "spec.workers", "spec.rollout", "spec.extenders"):
                 # What is wrong itself says nothing about others.
                 profiles[profile.name] = profile
             places.setdefault(profile.name, document.place)
@@ -81,15 +81,13 @@ def _of_configuration(value: Mapping[str, Any], third_party: Mapping[str, Plugin
     except ConfigurationError as error:
         # Only what validation says begins with the path of a field.
         has_path = error.stage == "validate"
-        yield from (problem_of(text) if has_path else ProfileProblem("", text) for text in error.errors)
+        yield from (problem_of(text) if has_path else ProfileProblem("", text) for text in error.messages)
     yield from _undecided(config, third_party)
 
 
 def _undecided(
     config: KubeSchedulerConfiguration, third_party: Mapping[str, PluginFactory]
 ) -> Iterator[ProfileProblem]:
-    if config.extenders:
-        yield ProfileProblem("extenders", NOT_ASKED)
     for i, profile in enumerate(config.profiles):
         for name, info in Plugins.model_fields.items():
             point = info.alias or name

@@ -10,8 +10,8 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from stowplan_autoscaling.inputs.errors import shown
-from stowplan_autoscaling.spec.errors import near
 from stowplan_scheduler.config import REGISTRY, PluginTraits
+from stowplan_scheduler.config.missing_plugins import advice_for
 from stowplan_scheduler.config.validation import REMOVED_PLUGINS
 from stowplan_scheduler.plugins.registry import IN_TREE
 
@@ -20,6 +20,8 @@ from .scheduler_profile import ALL, Plugins
 from .spec_checks import plugin_sets
 
 GATED: Final = "not decided yet: upstream has it behind a feature gate that is off"
+
+NO_SUCH_PLUGIN: Final = "there is no such plugin"
 
 _MULTI_POINT: Final = "multiPoint"
 
@@ -44,7 +46,7 @@ def why_not(name: str, point: str, third_party: Mapping[str, PluginTraits]) -> s
         return f"{shown(name)}: Kubernetes has no such plugin any more; NodeVolumeLimits does its work"
     traits = REGISTRY.get(name) or third_party.get(name)
     if traits is None:
-        return f"{shown(name)}: there is no such plugin{near(name, sorted({*REGISTRY, *third_party}))}"
+        return f"{shown(name)}: {NO_SUCH_PLUGIN}; {advice_for([name], {*REGISTRY, *third_party})}"
     if is_gated(name) and name not in third_party:
         return f"{shown(name)}: {GATED}"
     if point != _MULTI_POINT and point not in traits.points:

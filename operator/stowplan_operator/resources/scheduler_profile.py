@@ -282,8 +282,12 @@ class SchedulerProfileSpec(Part):
         None, "Short for scoringStrategy in the args of NodeResourcesFit; instead of an entry in pluginConfig."
     )
     extenders: Annotated[tuple[Extender, ...], FromList] = parts(
-        "HTTP endpoints that take part in decisions. They are not asked yet: a profile with any is not accepted.",
+        "HTTP services that filter and score nodes, trim preemption candidates, or bind. They need callExtenders, and "
+        "all profiles of a group of workers must have the same ones.",
         max_length=16,
+    )
+    call_extenders: bool = option(
+        False, "Must be true for a profile with extenders: the workers then send pods and nodes to those URLs."
     )
     rollout: Rollout = option({}, "What is done with the profile's decisions.")
     workers: Workers = option({}, "The workers that run it.")

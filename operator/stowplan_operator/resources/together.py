@@ -48,9 +48,14 @@ def _against(profile: SchedulerProfile, older: Sequence[SchedulerProfile]) -> It
 
 
 def _workers(profile: SchedulerProfile, group: Sequence[SchedulerProfile]) -> Iterator[ProfileProblem]:
-    """The oldest profile of a group says how many workers it has and where they run."""
+    """The oldest profile of a group says how many workers it has, where they run, and which extenders they call."""
     if not group:
         return
+    if profile.spec.extenders != group[0].spec.extenders:
+        said = (
+            f"must be those of {group[0].name}, because the workers of group {profile.spec.workers.group} have one list"
+        )
+        yield ProfileProblem("spec.extenders", f"{said}: set the same, or another spec.workers.group")
     mine, theirs = _settings(profile), _settings(group[0])
     for field, value in mine.items():
         if theirs[field] != value:

@@ -17,7 +17,7 @@ import msgspec
 from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.atomic import replacing
 from stowplan_operator.api.connection import Connection
-from stowplan_operator.resources import ProfileError, compile_profile, configuration_of, read_profile
+from stowplan_operator.resources import ProfileError, compile_for_simulation, configuration_of, read_profile
 
 from .anonymizer import Anonymizer
 from .kinds import KINDS, ListedKind
@@ -124,7 +124,7 @@ def _active(profiles: list[Object], result: SnapshotResult, anonymizer: Anonymiz
         try:
             profile = read_profile(value)
             if profile.spec.rollout.mode == "Active":
-                found.setdefault(profile.spec.scheduler_name, compile_profile(profile, urls=None))
+                found.setdefault(profile.spec.scheduler_name, compile_for_simulation(profile))
         except ProfileError as error:
             result.notes.append(f"SchedulerProfile {value['metadata']['name']} is left out: {error}")
     if not found:

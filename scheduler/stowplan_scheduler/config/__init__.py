@@ -111,7 +111,7 @@ def load_configuration_text(
     try:
         return _checked(config, extra_plugins)
     except ConfigurationError as error:
-        raise ConfigurationError(error.errors, error.stage, source) from None
+        raise ConfigurationError(error.errors, error.stage, source, error.advice) from None
 
 
 def _checked(

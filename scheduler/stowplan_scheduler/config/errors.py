@@ -19,17 +19,23 @@ class ConfigurationError(ValueError):
 
     `errors` holds upstream's texts, one per finding; `stage` says who found them; `source` names the file, if there is
     one. `str()` is one line, fit for a log or a terminal. `configuration_error_text` gives upstream's own text, line
-    breaks included.
+    breaks included. `advice` is ours: what to do about a plugin that is not installed.
     """
 
-    def __init__(self, errors: Sequence[str], stage: Stage, source: str = "") -> None:
+    def __init__(self, errors: Sequence[str], stage: Stage, source: str = "", advice: str = "") -> None:
         self.errors: tuple[str, ...] = tuple(errors)
         self.stage: Stage = stage
         self.source = source
+        self.advice = advice
         super().__init__(self.errors, stage, source)
 
+    @property
+    def messages(self) -> tuple[str, ...]:
+        """`errors` as users are shown them: with the advice."""
+        return tuple(f"{text}; {self.advice}" for text in self.errors) if self.advice else self.errors
+
     def __str__(self) -> str:
-        text = aggregate_text(self.errors).replace("\r", "\\r").replace("\n", "\\n")
+        text = aggregate_text(self.messages).replace("\r", "\\r").replace("\n", "\\n")
         return f"{self.source}: {text}" if self.source else text
 
 

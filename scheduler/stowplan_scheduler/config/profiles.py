@@ -16,6 +16,7 @@ from .errors import ConfigurationError
 from .field_error import Path, aggregate_text
 from .gotext import quote
 from .merge import EXPANSION_ORDER, Implements, PluginSetError, enabled_names, expand_plugins, score_weights
+from .missing_plugins import advice_for
 from .plugin_args import ARGS_TYPES, NodeResourcesFitArgs
 from .types import Extender, KubeSchedulerConfiguration, KubeSchedulerProfile
 
@@ -112,9 +113,18 @@ def effective_profiles(
             built.append(replace(_build(profile, registry, ignored), extenders=config.extenders))
         except PluginSetError as error:
             where = f"initializing profiles: creating profile for scheduler name {profile.scheduler_name}: "
-            raise _build_error(f"{where}{error}") from None
+            advice = _advice(config, registry, str(error))
+            raise ConfigurationError([f"{where}{error}"], "build", advice=advice) from None
         _check_against_first(built)
     return tuple(built)
+
+
+def _advice(config: KubeSchedulerConfiguration, registry: Mapping[str, PluginTraits], error: str) -> str:
+    """Upstream stops at the first plugin that does not exist; the advice names all of them, that one first."""
+    fields = [point.field for point in EXPANSION_ORDER]
+    missing = {name for profile in config.profiles for name in enabled_names(profile.plugins, fields)} - registry.keys()
+    first = [name for name in missing if error.endswith(f"{quote(name)} does not exist")]
+    return advice_for([*first, *sorted(missing - {*first})], registry) if first else ""
 
 
 def _build_error(text: str) -> ConfigurationError:

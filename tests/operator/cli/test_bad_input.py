@@ -73,7 +73,10 @@ CASES: dict[str, tuple[Callable[[Path], list[str]], str]] = {
     ),
     "plugin of nowhere": (
         in_config("profiles: [{plugins: {filter: {enabled: [{name: Zzz}]}}}]\n"),
-        '"Zzz" does not exist; known plugins: ',
+        (
+            '"Zzz" does not exist; Stowplan does not include Zzz: remove it, or install a Python package that '
+            "registers it in the entry-point group stowplan.plugins; known plugins: "
+        ),
     ),
     "weight out of range": (
         in_config(

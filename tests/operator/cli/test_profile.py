@@ -136,11 +136,11 @@ def test_profiles_become_one_configuration_and_the_way_back_is_the_same(tmp_path
     assert profile_hash(read_profile(back[0]).spec) == profile_hash(profile("dense", scoringStrategy=strategy).spec)
 
 
-def test_extenders_are_converted_though_they_are_not_asked_yet(tmp_path: Path) -> None:
+def test_extenders_are_converted(tmp_path: Path) -> None:
     extenders = [{"urlPrefix": "https://extender.example.com/", "filterVerb": "filter", "httpTimeout": "2s"}]
     path = written(tmp_path / "extended.yaml", {**CONFIGURATION, "extenders": extenders})
     made = yaml.safe_load(run("convert", path, "--name", "dense").stdout)
-    assert made["spec"]["extenders"] == extenders
+    assert (made["spec"]["extenders"], made["spec"]["callExtenders"]) == (extenders, True)
     back = yaml.safe_load(run("convert", "-", stdin=json.dumps(made)).stdout)
     assert back["extenders"] == extenders
 
@@ -255,7 +255,6 @@ def test_a_finding_hides_no_other_one(tmp_path: Path) -> None:
     path = written(tmp_path / "c.yaml", {**head, "parallelism": 0, "profiles": [gated], "extenders": extenders})
     assert [line.split(": ")[1] for line in run("lint", path).stdout.splitlines()] == [
         "parallelism",
-        "extenders",
         "profiles[0].plugins.permit.enabled[0].name",
     ]
 
@@ -340,10 +339,6 @@ def test_the_same_object_twice_is_a_finding(tmp_path: Path) -> None:
     ("configuration", "expected"),
     [
         ({"profiles": [{"schedulerName": "a", "x": 1}]}, 'strict decoding error: unknown field "profiles[0].x"'),
-        (
-            {"extenders": [{"urlPrefix": "http://here/"}]},
-            "extenders: are not asked yet, and decisions without them would be others: take them out",
-        ),
         (
             {"profiles": [{"plugins": {"permit": {"enabled": [{"name": "GangScheduling"}]}}}]},
             (

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
-from stowplan_operator.handlers.choosing import Compiled, Compiler, choose
+from stowplan_operator.handlers.choosing import choose
 from stowplan_operator.handlers.observed import observed
 from stowplan_operator.handlers.url_verdicts import UrlVerdict
 from support.situations import COMPILER, PACK, Cluster, profile
@@ -13,7 +14,7 @@ URL, OTHER = "https://extender.mon.svc/", "https://other.mon.svc/"
 REFUSED = UrlVerdict("AddressRefused", "the host name stands for an address that is not allowed: a loopback address")
 UNKNOWN = UrlVerdict("NameUnknown", "the host name cannot be resolved")
 EXTENDED: dict[str, Any] = {"extenders": [{"urlPrefix": OTHER}, {"urlPrefix": URL, "filterVerb": "filter"}]}
-NOT_ASKED = "spec.extenders: are not asked yet, and decisions without them would be others: take them out"
+NEEDS_OPT_IN = "spec.extenders: set spec.callExtenders: true to let the workers call them"
 
 
 def test_a_name_that_leads_to_a_special_address_is_refused_with_its_field_beside_all_else() -> None:
@@ -22,7 +23,7 @@ def test_a_name_that_leads_to_a_special_address_is_refused_with_its_field_beside
     cluster.settle()
     accepted = cluster.condition("dense", "Accepted")
     assert (accepted["status"], accepted["reason"]) == ("False", "AddressRefused")
-    assert accepted["message"] == f"spec.extenders[1].urlPrefix: {REFUSED.message}; {NOT_ASKED}"
+    assert accepted["message"] == f"spec.extenders[1].urlPrefix: {REFUSED.message}; {NEEDS_OPT_IN}"
     assert cluster.files == {}
 
 
@@ -35,11 +36,11 @@ def test_a_name_that_cannot_be_resolved_has_a_reason_of_its_own() -> None:
     first, second = (
         f"spec.extenders[{index}].urlPrefix: {verdict.message}" for index, verdict in enumerate((UNKNOWN, REFUSED))
     )
-    assert accepted["message"] == f"{first}; {second}; {NOT_ASKED}"
+    assert accepted["message"] == f"{first}; {second}; {NEEDS_OPT_IN}"
     # It is found later.
     cluster.urls = {OTHER: UrlVerdict(), URL: UrlVerdict()}
     cluster.settle()
-    assert cluster.condition("dense", "Accepted")["message"] == NOT_ASKED
+    assert cluster.condition("dense", "Accepted")["message"] == NEEDS_OPT_IN
 
 
 def test_a_status_waits_for_a_look_up_and_what_runs_does_not() -> None:
@@ -59,22 +60,50 @@ def test_a_status_waits_for_a_look_up_and_what_runs_does_not() -> None:
     assert "Accepted=False/AddressRefused@1" in cluster.shown("wide")
 
 
-class Undemanding(Compiler):
-    """Knows how to ask extenders: whatever it is given without them is good with them, too."""
-
-    def compile(self, spec: Any) -> Compiled:
-        return COMPILER.compile({name: value for name, value in spec.items() if name != "extenders"})
-
-    def configuration(self, members: Any) -> dict[str, Any]:
-        return COMPILER.configuration(members)
-
-
 def test_a_url_alone_is_reason_enough_to_refuse_a_profile() -> None:
-    """Also once extenders are asked."""
-    found = [observed(profile(spec=EXTENDED))]
-    (verdict,) = choose(found, {}, Undemanding(), {URL: REFUSED})
+    found = [observed(profile(spec={**EXTENDED, "callExtenders": True}))]
+    (verdict,) = choose(found, {}, COMPILER, {URL: REFUSED})
     assert verdict.running is None
     assert str(verdict.refusal) == f"spec.extenders[1].urlPrefix: {REFUSED.message}"
-    (verdict,) = choose(found, {}, Undemanding(), {URL: UrlVerdict()})
+    (verdict,) = choose(found, {}, COMPILER, {URL: UrlVerdict()})
     assert verdict.refusal is None
     assert verdict.running is not None
+
+
+def extenders_in(cluster: Cluster, group: str = "default") -> list[dict[str, Any]] | None:
+    return json.loads(cluster.files[group].text)["configuration"].get("extenders")
+
+
+def test_a_stored_profile_with_extenders_starts_only_when_its_owner_opts_in() -> None:
+    """Earlier releases refused it, so an upgrade must not put it to work."""
+    cluster = Cluster(profile(spec=EXTENDED))
+    cluster.urls = {OTHER: UrlVerdict(), URL: UrlVerdict()}
+    cluster.settle()
+    assert "Accepted=False/Invalid@1" in cluster.shown("dense")
+    assert cluster.files == {}
+    cluster.edit("dense", callExtenders=True)
+    cluster.settle()
+    assert cluster.condition("dense", "Accepted")["status"] == "True"
+    assert extenders_in(cluster) == EXTENDED["extenders"]
+
+
+def test_a_refused_edit_that_added_extenders_stays_refused() -> None:
+    cluster = Cluster(profile(spec=PACK))
+    cluster.urls = {OTHER: UrlVerdict(), URL: UrlVerdict()}
+    cluster.settle()
+    cluster.edit("dense", **EXTENDED)
+    cluster.settle()
+    assert "Degraded=True/OlderConfigurationRuns@2" in cluster.shown("dense")
+    assert extenders_in(cluster) is None
+
+
+def test_a_profile_does_not_bring_its_extenders_to_the_others_of_its_group() -> None:
+    opted_in = {**EXTENDED, "callExtenders": True}
+    apart = {**opted_in, "workers": {"group": "gpu"}}
+    cluster = Cluster(profile(spec=PACK), profile("wide", spec=opted_in), profile("apart", spec=apart))
+    cluster.urls = {OTHER: UrlVerdict(), URL: UrlVerdict()}
+    cluster.settle()
+    refusal = cluster.condition("wide", "Accepted")
+    assert refusal["reason"] == "GroupConflict"
+    assert refusal["message"].startswith("spec.extenders: must be those of dense")
+    assert (extenders_in(cluster), extenders_in(cluster, "gpu")) == (None, EXTENDED["extenders"])

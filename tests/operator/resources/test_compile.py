@@ -262,7 +262,7 @@ REFUSED = [
     ),
     (
         {"extenders": [{"urlPrefix": "https://extender.mon.svc/", "filterVerb": "filter"}]},
-        "spec.extenders: are not asked yet, and decisions without them would be others: take them out",
+        "spec.extenders: set spec.callExtenders: true to let the workers call them",
     ),
     (
         {"extenders": [{"urlPrefix": "https://extender.mon.svc/"}, {"urlPrefix": "https://169.254.169.254/latest"}]},
