@@ -123,7 +123,7 @@ class Attempts(Bindings):
         """A plugin raised while a node was chosen: the pod must not stay in flight, nor hold its room."""
         scheduler = self._s
         if self._begun is not None:
-            self._give_back(self._begun)
+            self._give_back(self._begun, now)
         message = f"{type(failure).__name__}: {failure}"
         self._fail(pod, scheduler.profiles[pod.scheduler_name], Failure(rejected=False, message=message), now)
 
@@ -150,6 +150,7 @@ class Attempts(Bindings):
                     diagnosis.post_filter_message, nominated = f"preemption: {reason}", CLEAR
                 else:
                     evictions = self._preempt(pod.info, profile, result)
+        self._releases.begin(failure.state, now)
         self._fail(pod, profile, fit_failure(diagnosis, nominated), now)
         # Upstream deletes victims in the background: its first write on behalf of the pod is the pod's own status.
         if profile.preemption is not None:
@@ -208,6 +209,7 @@ class Attempts(Bindings):
             if cycle.answered(effect_id, outcome):
                 self._resume(cycle, now)
             return
+        self._releases.effect_done(effect_id, outcome, now)
         executor = self._preemptions.pop(effect_id, None)
         if executor is not None:
             step = executor.effect_done(effect_id, outcome, self._s.next_id)

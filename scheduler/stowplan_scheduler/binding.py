@@ -32,6 +32,7 @@ from stowplan_scheduler.queue import SECOND, QueuedPodInfo, earlier
 from .failure import Failure, refusal, truncated
 from .failure_handler import FailureHandler
 from .preparations import Preparations, Preparing
+from .releases import Releases
 
 if TYPE_CHECKING:
     from .scheduler import Scheduler
@@ -73,6 +74,7 @@ class Bindings(FailureHandler):
         self.waiting: dict[str, Binding] = {}
         """The bindings that wait on Permit, by UID. To look at only."""
         self.preparations: Preparations[Binding] = Preparations(scheduler.cache, scheduler.pods)
+        self._releases = Releases(scheduler)
         self._begun: Binding | None = None
         """What the running attempt has assumed."""
 
@@ -93,12 +95,12 @@ class Bindings(FailureHandler):
         self._begun = binding = Binding(pod, assumed, node_name, profile, state)
         refused = self._reserve(binding)
         if refused is not None:
-            self._give_back(binding)
+            self._give_back(binding, now)
             self._fail(pod, profile, refusal(refused, "Reserve"), now)
             return
         refused = self._permit(binding, now)
         if refused is not None:
-            self._give_back(binding)
+            self._give_back(binding, now)
             self._fail(pod, profile, refusal(refused, "Permit"), now)
             return
         if binding.waits:
@@ -123,9 +125,10 @@ class Bindings(FailureHandler):
                 return status.of(plugin.name)
         return None
 
-    def _give_back(self, binding: Binding) -> None:
+    def _give_back(self, binding: Binding, now: int) -> None:
         """Unreserve and forget the pod, whatever a plugin raises."""
         self._unreserve(binding)
+        self._releases.begin(binding.state, now)
         self.waiting.pop(binding.assumed.uid, None)
         if self._s.cache.is_assumed_pod(binding.assumed):
             self._s.cache.forget_pod(binding.assumed)
@@ -238,6 +241,8 @@ class Bindings(FailureHandler):
             preparation = plugin.preparation(binding.state)
             self.preparations.by_uid[uid] = Preparing(binding, effect.pod, uid, plugin.name, preparation, effect.id)
             effect = preparation.effect(effect)
+            if preparation.event is not None:
+                self._event(binding.assumed, "Normal", preparation.event[0], "Scheduling", preparation.event[1])
             if pod.status.nominated_node_name != binding.node_name:
                 # Tells node autoscalers that the pod has a node, and that the node is needed.
                 name = binding.node_name
@@ -282,7 +287,9 @@ class Bindings(FailureHandler):
         """The answer to the Bind or PreBind effect of a binding."""
         preparing = self.preparations.by_uid.get(binding.assumed.uid)
         if preparing is not None and outcome.is_done:
-            self.preparations.written(preparing, now)
+            preparing.preparation.written(outcome)
+            if (status := self.preparations.written(preparing, now)) is not None:
+                self._prepared(preparing, status, now)
         elif preparing is not None:
             self._prepared(self.preparations.by_uid.pop(preparing.uid), error(outcome.message), now)
         elif outcome.from_extender and binding.call is not None and binding.call.extender.ignorable:
@@ -336,7 +343,7 @@ class Bindings(FailureHandler):
     def _binding_failed(self, binding: Binding, failure: Failure, now: int, wakes: Wakes | None = None) -> None:
         """Give back and requeue; others may use the room (upstream handleBindingCycleError)."""
         queue, assumed = self._s.queue, binding.assumed
-        self._give_back(binding)
+        self._give_back(binding, now)
         if not failure.rejected:
             queue.move_all_to_active_or_backoff(ASSIGNED_POD_DELETE, assumed.pod, None, now)
         self._fail(binding.pod, binding.profile, failure, now)

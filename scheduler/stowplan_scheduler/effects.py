@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from stowplan_scheduler.objects import PersistentVolume, PersistentVolumeClaim, Pod
+from stowplan_scheduler.objects import PersistentVolume, PersistentVolumeClaim, Pod, ResourceClaim
+from stowplan_scheduler.objects.devices import AllocationResult
 
 if TYPE_CHECKING:
     from stowplan_scheduler.extender import ExtenderCall
@@ -43,6 +44,25 @@ class AskExtender(Effect, frozen=True, kw_only=True):
     call: ExtenderCall
 
 
+class RequestMapping(msgspec.Struct, frozen=True, rename="camel"):
+    """An entry of a pod's status.extendedResourceClaimStatus.requestMappings."""
+
+    container_name: str
+    resource_name: str
+    request_name: str
+
+
+class ClaimWrite(msgspec.Struct, frozen=True):
+    """Reserve a resource claim for a pod, and give it `allocation` if that is set (`devices.claims.reserved`).
+
+    With `mappings` the claim stands for extended resources: it is created first, and named in the pod's status.
+    """
+
+    claim: ResourceClaim
+    allocation: AllocationResult | None = None
+    mappings: tuple[RequestMapping, ...] = ()
+
+
 class PreBind(Effect, frozen=True, kw_only=True):
     """Prepare what a PreBind plugin asked for before binding.
 
@@ -50,6 +70,8 @@ class PreBind(Effect, frozen=True, kw_only=True):
     the selected-node annotation. Each is the version that the scheduler saw, changed; a write must fail if that version
     is no longer the current one. Outcome: done once all are written, or failed with the text of the first error. The
     scheduler itself then waits until it sees the claims bound.
+
+    DynamicResources asks for `resource_claims`, with the same outcome.
     """
 
     pod: Pod
@@ -57,6 +79,7 @@ class PreBind(Effect, frozen=True, kw_only=True):
     plugin: str
     volumes: tuple[PersistentVolume, ...] = ()
     claims: tuple[PersistentVolumeClaim, ...] = ()
+    resource_claims: tuple[ClaimWrite, ...] = ()
 
 
 class PatchPodStatus(Effect, frozen=True, kw_only=True):
@@ -84,10 +107,17 @@ class DeleteVictim(Effect, frozen=True, kw_only=True):
 
 
 class ReleaseClaim(Effect, frozen=True, kw_only=True):
-    """Deallocate a resource claim so that it can be allocated elsewhere."""
+    """Take a pod's reservation off a resource claim, and deallocate the claim unless another pod uses it.
+
+    `keep_allocation`: only the reservation goes. `delete`: the claim goes, finalizer and all. It must not overtake a
+    PreBind of the same pod. Outcome: done (also if the claim is gone), or failed with a text.
+    """
 
     namespace: str
     name: str
+    pod_uid: str = ""
+    keep_allocation: bool = False
+    delete: bool = False
 
 
 class RecordEvent(Effect, frozen=True, kw_only=True):
@@ -142,6 +172,7 @@ class Outcome(msgspec.Struct, frozen=True):
 
     `in_memory`: a victim that never reached the API server was given up. `missing`: the object was gone already.
     `body`: an extender's reply. `from_extender`: the failure is the extender's, so `ignorable` applies to it.
+    `version`: the newest resource version of the resource claims concerned, if the caller's watch can skip versions.
     """
 
     result: Result = Result.DONE
@@ -150,6 +181,7 @@ class Outcome(msgspec.Struct, frozen=True):
     missing: bool = False
     body: bytes = b""
     from_extender: bool = False
+    version: int = 0
 
     @property
     def is_done(self) -> bool:

@@ -22,7 +22,7 @@ from stowplan_scheduler.framework.cluster_event import (
 from stowplan_scheduler.framework.pod_info import PodInfo
 from stowplan_scheduler.gangs import LABEL
 from stowplan_scheduler.kinds import KINDS, kind_of
-from stowplan_scheduler.objects import Node, Pod
+from stowplan_scheduler.objects import DeviceTaintRule, Node, Pod
 from stowplan_scheduler.queue import QueuedPodInfo, node_update_events, pod_update_events
 
 if TYPE_CHECKING:
@@ -171,6 +171,8 @@ class EventHandlers:
     def _wake(self, action: Action, old: Any, new: Any, now: int) -> None:
         cls: type = type(old or new)
         kind = kind_of(cls)
+        if cls is DeviceTaintRule:
+            action = Action.UPDATE  # of the slices that it applies to, whether it comes or goes
         if kind is not None and kind.resource is not None:
             self._queue.move_all_to_active_or_backoff(ClusterEvent(kind.resource, action), old, new, now)
 

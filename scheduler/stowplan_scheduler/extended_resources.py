@@ -40,6 +40,10 @@ class ServedResources:
     def __bool__(self) -> bool:
         return bool(self._class_of)
 
+    def class_of(self, resource: str) -> DeviceClass:
+        """The class that serves a resource. Raises KeyError."""
+        return self._class_of[resource]
+
     def put(self, device_class: DeviceClass, old: DeviceClass | None = None) -> None:
         """A class was added, or changed from `old`."""
         self.version += 1

@@ -32,6 +32,8 @@ ApiObject = (
     | api.PersistentVolumeClaim
     | api.DeviceClass
     | api.ResourceSlice
+    | api.DeviceTaintRule
+    | api.ResourceClaim
     | api.PodGroup
     | api.PriorityClass
 )
@@ -102,6 +104,21 @@ KINDS: Final = (
         namespaced=True,
         resource=Resource.POD_GROUP,
         optional=True,
+    ),
+    WatchedKind(
+        api.DeviceTaintRule,
+        "deviceTaintRules",
+        _DEVICES,
+        versions=("v1", "v1beta2", "v1alpha3"),
+        resource=Resource.RESOURCE_SLICE,
+    ),
+    WatchedKind(
+        api.ResourceClaim,
+        "resourceClaims",
+        _DEVICES,
+        versions=("v1", "v1beta2"),
+        namespaced=True,
+        resource=Resource.RESOURCE_CLAIM,
     ),
     WatchedKind(api.Node, "nodes"),
     WatchedKind(api.Pod, "pods", namespaced=True),

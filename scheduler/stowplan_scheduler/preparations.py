@@ -1,4 +1,4 @@
-"""Pods whose PreBind takes time: their writes are under way, or they are checked every second until those take effect.
+"""Pods whose PreBind takes time: their writes are under way, or they are checked regularly until those take effect.
 
 Follows BindPodVolumes of pkg/scheduler/framework/plugins/volumebinding/binder.go of Kubernetes v1.37.2.
 """
@@ -46,10 +46,17 @@ class Preparations(Generic[B]):
         self._checks: list[tuple[int, int, str]] = []
         """A heap of (time, effect, UID). Entries of pods that were given up stay until their time."""
 
-    def written(self, one: Preparing[B], now: int) -> None:
-        """The effect is done: the wait begins."""
+    def written(self, one: Preparing[B], now: int) -> Status | None:
+        """The effect is done: the wait begins. Returns how it ended, if it has already."""
         one.deadline = now + one.preparation.timeout_seconds * SECOND
-        heapq.heappush(self._checks, (min(now + SECOND, one.deadline), one.effect_id, one.uid))
+        if one.preparation.checks_at_once:
+            return self._look(one, one.deadline, now)
+        self._check_later(one, one.deadline, now)
+        return None
+
+    def _check_later(self, one: Preparing[B], deadline: int, now: int) -> None:
+        at = min(now + one.preparation.check_seconds * SECOND, deadline)
+        heapq.heappush(self._checks, (at, one.effect_id, one.uid))
 
     def next_check(self) -> int | None:
         """When a pod is due to be checked."""
@@ -63,15 +70,22 @@ class Preparations(Generic[B]):
             one = self.by_uid.get(uid)
             if one is None or one.effect_id != effect_id or one.deadline is None:
                 continue
-            status = self._check(one)
-            if status.code is Code.WAIT and now < one.deadline:
-                heapq.heappush(self._checks, (min(now + SECOND, one.deadline), effect_id, uid))
-                continue
-            del self.by_uid[uid]
-            if not status.is_success:
-                status = error(f"{one.preparation.activity}: {status.message or 'context deadline exceeded'}")
-            found.append((one, status))
+            if (status := self._look(one, one.deadline, now)) is not None:
+                found.append((one, status))
         return found
+
+    def _look(self, one: Preparing[B], deadline: int, now: int) -> Status | None:
+        status = self._check(one)
+        if status.code is Code.WAIT:
+            if now < deadline:
+                self._check_later(one, deadline, now)
+                return None
+            one.preparation.timed_out()
+        del self.by_uid[one.uid]
+        if status.is_success:
+            return status
+        text, activity = status.message or "context deadline exceeded", one.preparation.activity
+        return error(f"{activity}: {text}" if activity else text)
 
     def _check(self, one: Preparing[B]) -> Status:
         name = one.pod.spec.node_name

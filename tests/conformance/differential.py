@@ -11,7 +11,7 @@ ones are dropped, in ``evaluate`` mode their unstable fields are not compared. T
 always the same in every run: where ours differs they are asked again, and if they contradict themselves, nobody is
 judged by that scenario (``MOST_UNSETTLED`` of them at most).
 
-Exit codes: 0 nothing differs (unsupported scenarios are counted, not judged), 1 something differs, 2 bad use,
+Exit codes: 0 nothing differs, 1 something differs or is unsupported, 2 bad use,
 3 no oracle.
 """
 
@@ -142,12 +142,12 @@ def main(argv: list[str] | None = None) -> int:
 
 
 def compare(mode: str, path: Path, program: Path) -> bool:
-    """Prints the report of golden lines; false if something differs. Only scheduler modes may leave scenarios out."""
+    """Prints the report of golden lines; false if something differs."""
     report = comparer().check(comparer_mode(mode), comparer().load(path, comparer_mode(mode)), our_command(mode))
     comparer().print_report(report)
     print(report.summary(mode), flush=True)
     if mode not in CONTROLLER_MODES:
-        return bool(report.ok(allow_unsupported=report.total))
+        return bool(report.ok())
     chance = unsettled(program, mode, path, [name for name, _ in report.different])
     if chance:
         print(f"answered in several ways by upstream, too: {', '.join(chance)}", flush=True)

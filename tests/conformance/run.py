@@ -3,9 +3,7 @@
     python tests/conformance/run.py [--mode MODE]... [--shared] [--tag T] [--limit N]
 
 The modes evaluate, run and config ask ``python -m stowplan_scheduler.conformance``. Their recorded answers are those
-under ``golden/``; with ``--shared`` those of ``$STOWPLAN_SHARED/conformance``. A scenario of theirs may be left
-unanswered only if a pod of it uses resource claims or a resource that a device class serves; whether one does
-is read off the scenario here, not believed.
+under ``golden/``; with ``--shared`` those of ``$STOWPLAN_SHARED/conformance``. Every scenario must be answered.
 
 The modes hpa, cluster and workloads ask ``python -m stowplan_autoscaling.conformance``; every scenario of theirs must
 be answered. The answers of workloads are under ``golden/``, those of hpa, cluster and the supply modes in the shared
@@ -23,7 +21,6 @@ import argparse
 import os
 import subprocess
 import sys
-from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -47,58 +44,13 @@ SHARED_ONLY = {
 
 WIDTH = 34  # of the column of tags
 
-DEVICE_CLASS_PREFIX = "deviceclass.resource.kubernetes.io/"
-
-
-# ---- which scenarios may be left unanswered --------------------------------------------------------------------------
-
-
-def may_be_left_out(scenario: Mapping[str, Any]) -> bool:
-    """Whether a pod of the scenario uses resource claims or a resource that a device class serves."""
-    served = _served_resources(scenario)
-    return any(_uses_devices(pod.get("spec") or {}, served) for pod in _pods(scenario))
-
-
-def _pods(scenario: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
-    yield from (scenario.get("objects") or {}).get("pods") or ()
-    yield from scenario.get("nominated") or ()
-    if scenario.get("pod"):
-        yield scenario["pod"]
-    for step in scenario.get("steps") or ():
-        if step["kind"] == "Pod":
-            yield step["object"]
-
-
-def _served_resources(scenario: Mapping[str, Any]) -> frozenset[str]:
-    """The extended resources that device classes name; every class serves one under its own name, too."""
-    found = set()
-    for device_class in (scenario.get("objects") or {}).get("deviceClasses") or ():
-        found.add(DEVICE_CLASS_PREFIX + device_class["metadata"]["name"])
-        found.add((device_class.get("spec") or {}).get("extendedResourceName") or "")
-    return frozenset(found)
-
-
-def _uses_devices(spec: Mapping[str, Any], served: frozenset[str]) -> bool:
-    if spec.get("resourceClaims"):
-        return True
-    return any(_names_of_resources(container) & served for container in _containers(spec))
-
-
-def _containers(spec: Mapping[str, Any]) -> Iterable[Mapping[str, Any]]:
-    return (*(spec.get("containers") or ()), *(spec.get("initContainers") or ()))
-
-
-def _names_of_resources(container: Mapping[str, Any]) -> set[str]:
-    resources = container.get("resources") or {}
-    return {*(resources.get("requests") or ()), *(resources.get("limits") or ())}
-
 
 # ---- comparing -------------------------------------------------------------------------------------------------------
 
 
 @dataclass(slots=True)
 class Comparison:
-    """One mode's report of the comparer, and the scenarios that were left unanswered without need."""
+    """One mode's report of the comparer, and the scenarios that were left unanswered."""
 
     mode: str
     report: Any
@@ -106,7 +58,7 @@ class Comparison:
 
     @property
     def ok(self) -> bool:
-        """Nothing differs, is missing or was needlessly left out."""
+        """Nothing differs, is missing or was left out."""
         return bool(self.report.ok(allow_unsupported=self.report.total)) and not self.needless
 
 
@@ -145,11 +97,8 @@ def compare_mode(mode: str, path: Path, tag: str | None = None, limit: int | Non
     cases = comparer().load(path, comparer_mode(mode), tag, None, limit)
     if not cases:
         raise ValueError(f"{path}: no scenarios selected")
-    scenarios = {case.id: case.scenario for case in cases}
     report = comparer().check(comparer_mode(mode), cases, our_command(mode))
-    excused = mode in SCHEDULER_MODES
-    needless = [(name, what) for name, what in report.unsupported if not (excused and may_be_left_out(scenarios[name]))]
-    return Comparison(mode, report, needless)
+    return Comparison(mode, report, list(report.unsupported))
 
 
 def compare_supply(mode: str, path: Path, limit: int | None = None) -> bool:

@@ -17,8 +17,8 @@ from support.recorded import comparer
 
 SEED = int(os.environ.get("STOWPLAN_SEED") or 20_261)
 COUNTS = {"evaluate": 300, "run": 150}
-ANSWERED = {"evaluate": 240, "run": 140}
-"""At least so many must be left without those that need devices: a shrunken comparison must not pass unnoticed."""
+ANSWERED = {"evaluate": 300, "run": 140}
+"""At least so many must be compared: a shrunken comparison must not pass unnoticed."""
 
 LEAVES_A_PIPE_OPEN = pytest.mark.filterwarnings("ignore:unclosed file:ResourceWarning")
 """The comparer is kept as it was when the answers were recorded; it leaves closing its pipe to the interpreter."""
@@ -35,5 +35,5 @@ def test_fresh_scenarios_are_decided_like_upstream(oracle: Path, tmp_path: Path,
     command = [sys.executable, "-m", "stowplan_scheduler.conformance", mode]
     report = comparer().check(mode, comparer().load(path, mode), command)
     assert report.different == [], f"seed {SEED}"
-    assert report.ok(allow_unsupported=report.total)
+    assert report.ok()
     assert report.identical >= ANSWERED[mode]

@@ -1,4 +1,4 @@
-"""The volume plugins against the real scheduler, on the scenarios of `gen_storage.py`."""
+"""Volumes and devices against the real scheduler, on the scenarios of `gen_storage.py` and `gen_devices.py`."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from conformance.gen_storage import generate
+from conformance import gen_devices, gen_storage
 from support.recorded import comparer
 
 SEED = int(os.environ.get("STOWPLAN_SEED") or 20_261)
@@ -18,9 +18,18 @@ SEED = int(os.environ.get("STOWPLAN_SEED") or 20_261)
 @pytest.mark.oracle
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:unclosed file:ResourceWarning")
-@pytest.mark.parametrize(("mode", "count"), [("evaluate", 200), ("run", 100)])
-def test_storage_is_decided_like_upstream(oracle, tmp_path, mode, count):
-    scenarios = "".join(json.dumps(generate(mode, SEED, number)) + "\n" for number in range(count))
+@pytest.mark.parametrize(
+    ("maker", "mode", "count"),
+    [
+        (gen_storage, "evaluate", 200),
+        (gen_storage, "run", 100),
+        (gen_devices, "evaluate", 150),
+        (gen_devices, "run", 40),
+    ],
+    ids=["storage-evaluate", "storage-run", "devices-evaluate", "devices-run"],
+)
+def test_decisions_are_those_of_upstream(oracle, tmp_path, maker, mode, count):
+    scenarios = "".join(json.dumps(maker.generate(mode, SEED, number)) + "\n" for number in range(count))
     solve = [str(oracle), mode, "-golden", "-repeat", "8"]
     answers = subprocess.run(solve, check=True, input=scenarios, text=True, stdout=subprocess.PIPE).stdout
     lines = [json.loads(line) for line in answers.splitlines()]

@@ -12,11 +12,11 @@ from typing import Any
 
 import pytest
 
-from conformance.run import compare_mode, golden_path, may_be_left_out
+from conformance.run import compare_mode, golden_path
 
 SAMPLE = 12
-SUPPORTED = {"evaluate": 1380, "run": 304, "config": 37}
-"""So many scenarios of each mode need no devices, and must be answered."""
+SUPPORTED = {"evaluate": 1500, "run": 304, "config": 37}
+"""So many scenarios of each mode must be answered."""
 
 LEAVES_A_PIPE_OPEN = pytest.mark.filterwarnings("ignore:unclosed file:ResourceWarning")
 """The comparer is kept as it was when the answers were recorded; it leaves closing its pipe to the interpreter."""
@@ -65,24 +65,3 @@ def test_our_answers_are_the_recorded_ones(mode: str) -> None:
     assert comparison.needless == []
     assert report.identical >= SUPPORTED[mode]
     assert comparison.ok
-
-
-@pytest.mark.parametrize(
-    ("spec", "allowed"),
-    [
-        ({"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "c"}}]}, False),
-        ({"volumes": [{"name": "v", "configMap": {"name": "c"}}]}, False),
-        ({"volumes": [{"name": "v", "csi": {"driver": "d"}}]}, False),
-        ({"resourceClaims": [{"name": "r"}]}, True),
-        ({"containers": [{"resources": {"requests": {"example.com/gpu": "1"}}}]}, True),
-        ({"initContainers": [{"resources": {"limits": {"deviceclass.resource.kubernetes.io/c": "1"}}}]}, True),
-        ({"containers": [{"resources": {"requests": {"example.com/other": "1"}}}]}, False),
-    ],
-)
-def test_only_devices_excuse_a_missing_answer(spec: dict[str, Any], allowed: bool) -> None:
-    """Otherwise an answer that differs could be hidden by declaring it unsupported."""
-    classes = [{"metadata": {"name": "c"}, "spec": {"extendedResourceName": "example.com/gpu"}}]
-    scenario = {"objects": {"deviceClasses": classes, "pods": [{"spec": {}}]}, "pod": {"spec": spec}}
-    assert may_be_left_out(scenario) is allowed
-    step = {"kind": "Pod", "op": "create", "object": {"spec": spec}}
-    assert may_be_left_out({"objects": {"deviceClasses": classes}, "steps": [step]}) is allowed

@@ -28,6 +28,7 @@ from integration.scheduling_load import node, pod, pods_of, wait_bound
 from integration.worker_process import FAST_LEASE, WorkerProcess, worker_configuration
 from stowplan_operator.api.rights import OPERATOR, WORKER, Right
 from stowplan_operator.handlers.names import NODE_POOL, SIMULATION
+from support import devices
 from support.storage import HOSTNAME, claim, storage_class, uses, volume
 
 pytestmark = pytest.mark.rig
@@ -170,6 +171,7 @@ def test_a_worker_uses_every_right_of_its_role_and_asks_for_no_other(
         until(lambda: api.all("v1", "PersistentVolume", "")[0]["status"]["phase"] == "Available", "the volume is free")
         sure(api.create(pod("stores", "dense", cpu="10m", volumes=uses("small", "big"))))
         until(lambda: seen(audit, "patch", "persistentvolumeclaims"), "the claims are being bound")
+        allocate_devices(api, audit)
         assert audit.denied(WORKER_ACCOUNT) == set()
         assert uncovered(granted, audit.used(WORKER_ACCOUNT)) == set()
         # Whoever is told that a pod is bound already asks for it. Both bind it; sometimes the worker is the second.
@@ -177,7 +179,8 @@ def test_a_worker_uses_every_right_of_its_role_and_asks_for_no_other(
         numbers = count()
         until(lambda: collide(api, f"raced-{next(numbers)}") and seen(audit, "get", "pods"), "two bind one pod")
         assert worker.stop() == 0
-    assert unused(granted, audit.used(WORKER_ACCOUNT)) == set()
+    # The API server checks resourceclaims/binding within a write of the status, so no request names it.
+    assert {grant[2] for grant in unused(granted, audit.used(WORKER_ACCOUNT))} == {"resourceclaims/binding"}
 
 
 def test_an_operator_uses_every_right_of_its_roles_and_asks_for_no_other(
@@ -247,6 +250,29 @@ def worker_objects(api: KubeApi) -> set[str]:
 
 
 PRIORITY = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass"}
+
+
+def allocate_devices(api: KubeApi, audit: RightsAudit) -> None:
+    """A claim is allocated. One for an extended resource is created, and deleted when its device fails."""
+    slow = {"bindingConditions": ["Attached"], "bindingFailureConditions": ["Failed"]}
+    for each in (devices.device_class(extendedResourceName=devices.RESOURCE), devices.gpus("n1", **slow)):
+        sure(api.create(each))
+    # Its parameters are sent with spaces, which only an update preserves.
+    spec = devices.wanting()
+    spec["devices"]["config"] = [{"opaque": {"driver": devices.DRIVER, "parameters": {"mode": "fast"}}}]
+    sure(api.create(devices.resource_claim("gpu", spec)))
+    sure(api.create(pod("claims", "dense", cpu="10m", resourceClaims=devices.named("gpu"))))
+    extended = pod("extended", "dense", cpu="10m")
+    extended["spec"]["containers"][0]["resources"]["limits"] = {devices.RESOURCE: "1"}
+    sure(api.create(extended))
+    until(lambda: "extendedResourceClaimStatus" in sure(api.read(extended))["status"], "its claim is made")
+    until(lambda: seen(audit, "update", "resourceclaims"), "the other claim has its finalizer")
+    name = sure(api.read(extended))["status"]["extendedResourceClaimStatus"]["resourceClaimName"]
+    (result,) = sure(api.read(devices.resource_claim(name)))["status"]["allocation"]["devices"]["results"]
+    failed = {"type": "Failed", "status": "True", "reason": "Broken", "lastTransitionTime": "2026-01-01T00:00:00Z"}
+    status = {field: result[field] for field in ("driver", "pool", "device")} | {"conditions": [failed]}
+    sure(api.patch(devices.resource_claim(name), {"status": {"devices": [status]}}, subresource="status"))
+    until(lambda: seen(audit, "delete", "resourceclaims"), "its claim is deleted")
 
 
 def seen(audit: RightsAudit, verb: str, resource: str) -> bool:

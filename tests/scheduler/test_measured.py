@@ -157,14 +157,15 @@ def test_a_pod_that_fits_nowhere_ends_in_post_filter() -> None:
 
 
 def test_a_pod_that_pre_filter_refuses_visits_no_node() -> None:
-    """Claims of devices are not decided here."""
+    """Here because its claims cannot be watched."""
     world = World(node("n").build())
+    world.scheduler.stores.devices.unavailable = "no access"
     plain = pod("p").build()
     world.add(replace(plain, spec=replace(plain.spec, resource_claims=(PodResourceClaim(name="gpu"),))))
     world.cycle()
     assert world.watch.take_points()[1:] == [
         ("PreFilter", "UnschedulableAndUnresolvable"),
-        ("PostFilter", "UnschedulableAndUnresolvable"),
+        ("PostFilter", "Unschedulable"),
     ]
 
 

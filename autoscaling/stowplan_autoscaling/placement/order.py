@@ -8,7 +8,6 @@ from typing import Final
 from msgspec.structs import replace
 
 from stowplan_scheduler.objects import DEFAULT_NAMESPACE, Pod, PodStatus, controller_of
-from stowplan_scheduler.plugins.volumes_and_devices import unsupported_feature
 
 MIRROR_ANNOTATION: Final = "kubernetes.io/config.mirror"
 """Marks the API server's image of a pod that a kubelet runs from a file."""
@@ -40,7 +39,7 @@ def keeps_its_node(pod: Pod, profiles: Container[str]) -> bool:
         belongs_to_node(pod)
         or pod.is_terminating
         or pod.spec.scheduler_name not in profiles
-        or unsupported_feature(pod) is not None
+        or bool(pod.spec.resource_claims)
     )
 
 

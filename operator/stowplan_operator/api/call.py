@@ -31,6 +31,7 @@ class Call(msgspec.Struct, frozen=True):
     body: bytes | None = None
     content_type: str = JSON
     timeout: float | None = None
+    accept: str = JSON
 
 
 class Reply(msgspec.Struct, frozen=True, kw_only=True):

@@ -92,7 +92,7 @@ class ApiClient:
         connector = aiohttp.TCPConnector(limit=limit, ssl=self._connection.ssl_context)
         return aiohttp.ClientSession(
             connector=connector,
-            headers={"User-Agent": self._user_agent, "Accept": "application/json"},
+            headers={"User-Agent": self._user_agent},
             # Cookies of a proxy in between are not ours to keep.
             cookie_jar=aiohttp.DummyCookieJar(),
         )
@@ -164,7 +164,7 @@ class ApiClient:
         return URL(f"{self._connection.server}{call.path}{query}", encoded=True)
 
     def _options(self, call: Call, header: str) -> dict[str, Any]:
-        headers = {}
+        headers = {"Accept": call.accept}
         if call.body is not None:
             headers["Content-Type"] = call.content_type
         if header:

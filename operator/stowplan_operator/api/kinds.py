@@ -61,6 +61,7 @@ def _watched(kind: WatchedKind, field_selector: str = "") -> Resource:
 NODES: Final = _watched(BY_NAME["Node"])
 VOLUMES: Final = _watched(BY_NAME["PersistentVolume"])
 CLAIMS: Final = _watched(BY_NAME["PersistentVolumeClaim"])
+RESOURCE_CLAIMS: Final = _watched(BY_NAME["ResourceClaim"])
 PODS: Final = _watched(BY_NAME["Pod"], "status.phase!=Succeeded,status.phase!=Failed")
 """Pods that have not ended: what kube-scheduler's informer selects (NewInformerFactory, pkg/scheduler/scheduler.go)."""
 

@@ -15,7 +15,7 @@ from typing import Any, Final
 
 import msgspec
 
-from .kinds import WATCHED
+from .kinds import RESOURCE_CLAIMS, WATCHED
 
 
 class Scope(StrEnum):
@@ -44,6 +44,11 @@ class Right(msgspec.Struct, frozen=True, kw_only=True, order=True):
         named = f" {self.name}" if self.name else ""
         where = {Scope.CLUSTER: "", Scope.OWN: " in the own namespace", Scope.DEFAULT: " in namespace default"}
         return f"{self.verb} {what}{named}{where[self.scope]}"
+
+    @property
+    def is_for_devices(self) -> bool:
+        """Whether only pods with devices need it; a worker schedules all others without."""
+        return self.group == RESOURCE_CLAIMS.group
 
     def attributes(self, own_namespace: str) -> dict[str, Any]:
         """The resourceAttributes of a SelfSubjectAccessReview."""
@@ -78,6 +83,11 @@ WORKER: Final[tuple[Right, ...]] = (
     *_rights(Scope.CLUSTER, "", "pods", "patch", subresource="status"),
     # Binding a claim: a volume's claimRef, or the node for which a volume is to be provisioned.
     *_rights(Scope.CLUSTER, "", "persistentvolumes persistentvolumeclaims", "patch"),
+    # Allocating devices. Claims are created and deleted for extended resources only. From Kubernetes 1.36 on, the API
+    # server asks for the subresource `binding` when a status write changes the allocation or the consumers.
+    *_rights(Scope.CLUSTER, RESOURCE_CLAIMS.group, "resourceclaims", "get create update patch delete"),
+    *_rights(Scope.CLUSTER, RESOURCE_CLAIMS.group, "resourceclaims", "patch", subresource="status"),
+    *_rights(Scope.CLUSTER, RESOURCE_CLAIMS.group, "resourceclaims", "patch", subresource="binding"),
     # Victims of preemption.
     *_rights(Scope.CLUSTER, "", "pods", "delete"),
     *_rights(Scope.CLUSTER, "events.k8s.io", "events", "create patch"),

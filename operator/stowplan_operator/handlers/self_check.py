@@ -75,4 +75,5 @@ async def _rights(client: ApiClient, namespace: str, rights: Sequence[Right]) ->
     found = await review(client, namespace, rights)
     if found.failure is not None:
         return f"its rights cannot be checked: {found.failure.message}"
-    return may_not("the operator", found.denied) if found.denied else ""
+    denied = tuple(right for right in found.denied if not right.is_for_devices)
+    return may_not("the operator", denied) if denied else ""

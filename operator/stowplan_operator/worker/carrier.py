@@ -17,10 +17,11 @@ from stowplan_operator.api import pods, volumes
 from stowplan_operator.api.call import Call, Caller, Reply
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.events import EventRecord, EventWriter, ObjectReference
-from stowplan_scheduler.objects import PodCondition
+from stowplan_scheduler.effects import ClaimWrite, ReleaseClaim
+from stowplan_scheduler.objects import Pod, PodCondition
 from stowplan_scheduler.timestamps import NANOSECONDS, format_time
 
-from . import requests
+from . import requests, resource_claims
 from .extender_calls import ExtenderCalls
 from .metrics import WorkerMetrics
 from .requests import (
@@ -29,6 +30,7 @@ from .requests import (
     Answer,
     BindPod,
     CallExtender,
+    ChangeClaim,
     DeletePod,
     EmitEvent,
     PatchPod,
@@ -45,10 +47,18 @@ _CALL_TYPES: Final = {
     DeletePod: "pod_deletion",
     ReadPod: "pod_read",
     PatchStorage: "volume_binding",
+    ChangeClaim: "claim_allocation",
 }
 """Values of the label call_type; the first two are upstream's."""
 
-_METHODS: Final = {BindPod: "POST", PatchPod: "PATCH", DeletePod: "DELETE", ReadPod: "GET", PatchStorage: "PATCH"}
+_METHODS: Final = {
+    BindPod: "POST",
+    PatchPod: "PATCH",
+    DeletePod: "DELETE",
+    ReadPod: "GET",
+    PatchStorage: "PATCH",
+    ChangeClaim: "PATCH",
+}
 
 
 class Carrier:
@@ -146,6 +156,11 @@ class Carrier:
                 return await pods.delete(client, request.key, request.uid)
             case PatchStorage():
                 return await volumes.write(client, request.changed)
+            case ChangeClaim(change=ClaimWrite() as write, pod=Pod() as pod):
+                now = format_time(self._wall() // NANOSECONDS * NANOSECONDS)
+                return await resource_claims.reserve(_Fenced(client, self._may_write), write, pod, now)
+            case ChangeClaim(change=ReleaseClaim() as effect):
+                return await resource_claims.release(_Fenced(client, self._may_write), effect)
             case _:
                 raise TypeError(f"nobody carries out a {type(request).__name__}")
 
@@ -183,6 +198,19 @@ class _Weighed:
         return await self._client.call(call)
 
 
+class _Fenced:
+    """The client for a request of several calls: none leaves once this worker has lost its Lease."""
+
+    def __init__(self, client: Caller, may_write: Callable[[], bool]) -> None:
+        self._client = client
+        self._may_write = may_write
+
+    async def call(self, call: Call) -> Reply:
+        if not self._may_write():
+            return Reply(status=UNKNOWN, message="this worker does not lead any more")
+        return await self._client.call(call)
+
+
 def _answer(request: Request, reply: Reply) -> Answer:
     pod = None
     if isinstance(request, ReadPod) and reply.is_success:
@@ -192,7 +220,10 @@ def _answer(request: Request, reply: Reply) -> Answer:
             # As good as no answer: what the pod is like is still not known.
             return Answer(id=request.id, status=UNKNOWN, message=f"pod {request.key} cannot be read: {error}")
     retry_after = int(reply.retry_after or 0)
-    return Answer(id=request.id, status=reply.status, message=reply.message, pod=pod, retry_after=retry_after)
+    version = resource_claims.version_in(reply) if isinstance(request, ChangeClaim) else 0
+    return Answer(
+        id=request.id, status=reply.status, message=reply.message, pod=pod, retry_after=retry_after, version=version
+    )
 
 
 def event_record(request: EmitEvent) -> EventRecord:

@@ -15,7 +15,7 @@ from typing import Any, Final, Protocol
 from stowplan_operator.api.call import Call
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.decode import WatchEvent
-from stowplan_operator.api.kinds import WATCHED, Resource
+from stowplan_operator.api.kinds import RESOURCE_CLAIMS, WATCHED, Resource
 from stowplan_operator.api.reflector import Reflector
 from stowplan_operator.api.store import Change, ChangeType, ObjectStore, number_of
 
@@ -23,12 +23,9 @@ from .machine import BARRIER_KINDS
 
 log = logging.getLogger("stowplan.worker")
 
-_LATE_GROUP: Final = "resource.k8s.io"
-"""An API group that clusters before Kubernetes 1.34 do not serve in this version; they have no devices to claim."""
-
-
 _PAUSE: Final = 1.0
-"""Seconds between questions to an API server that is not there yet."""
+_LONGEST_PAUSE: Final = 30.0
+"""Seconds between questions about a device kind: while the API server is not there, and at most while it refuses."""
 
 
 class Sink(Protocol):
@@ -48,9 +45,17 @@ class Informers:
         *,
         kinds: Sequence[Resource] = WATCHED,
         clock: Callable[[], float] = time.monotonic,
+        on_devices: Callable[[str], None] = lambda _: None,
     ) -> None:
-        """`kinds` in the order in which the sink is to be told of what is there at the start."""
+        """`kinds` in the order in which the sink is to be told of what is there at the start.
+
+        `on_devices` is told why the kinds of dynamic resource allocation cannot be watched, and "" once they can.
+        """
         self._client = client
+        self._on_devices = on_devices
+        self._absent: dict[str, str] = {}
+        """The device kinds that are not watched, and what that means for pods with claims ("" if nothing)."""
+        self._devices: str | None = None
         self._sink = sink
         self._kinds = {resource.kind: resource for resource in kinds}
         self._stores = {kind: ObjectStore() for kind in self._kinds}
@@ -90,36 +95,45 @@ class Informers:
 
     async def run(self) -> None:
         """List and watch for ever."""
-        await self._leave_out_what_is_not_served()
         async with asyncio.TaskGroup() as group:
             for kind, reflector in self._reflectors.items():
-                group.create_task(reflector.run(), name=f"reflector of {kind}")
+                group.create_task(self._watch(self._kinds[kind], reflector), name=f"reflector of {kind}")
 
     def refresh(self, version: int) -> None:
         """Read anew what a leader before us may have changed up to `version`, unless that is known already.
 
         A list that is under way begins again: it may show an older state.
         """
-        for kind in BARRIER_KINDS:
-            reflector = self._reflectors[kind]
-            if number_of(reflector.version) < version:
+        for kind in (*BARRIER_KINDS, RESOURCE_CLAIMS.kind):
+            reflector = self._reflectors.get(kind)
+            if reflector is not None and number_of(reflector.version) < version:
                 reflector.refresh()
 
-    async def _leave_out_what_is_not_served(self) -> None:
-        late = [resource for resource in self._kinds.values() if resource.group == _LATE_GROUP]
-        if not late:
-            return
-        question = Call("GET", f"/apis/{_LATE_GROUP}/{late[0].version}")
-        told = ""
-        while (reply := await self._client.call(question)).is_unknown or reply.status >= 500:
-            if reply.message != told:
-                told = reply.message
-                log.warning("the API server does not answer", extra={"error": told})
-            await asyncio.sleep(_PAUSE)
-        if reply.status == 404:
-            for resource in late:
-                del self._reflectors[resource.kind]
-                self._is_listed(resource.kind)
+    async def _watch(self, resource: Resource, reflector: Reflector) -> None:
+        """Device kinds are optional: clusters before 1.34 do not serve them, and an older ClusterRole lacks some."""
+        kind, pause = resource.kind, _PAUSE
+        while resource.group == RESOURCE_CLAIMS.group:
+            reply = await self._client.call(Call("GET", resource.path(), (("limit", "1"),)))
+            if reply.status in {403, 404}:
+                self._reflectors.pop(kind, None)
+                self._absent[kind] = _why_absent(resource, reply.status)
+                if not self._told:
+                    self._is_listed(kind)
+                self._tell_devices()
+            elif not reply.is_unknown and reply.status < 500:
+                break
+            await asyncio.sleep(pause)
+            pause = min(2 * pause, _LONGEST_PAUSE) if kind in self._absent else _PAUSE
+        self._reflectors[kind] = reflector
+        await reflector.run()
+
+    def _tell_devices(self) -> None:
+        reason = next((self._absent[kind] for kind in reversed(self._kinds) if self._absent.get(kind)), "")
+        if self._told and reason != self._devices:
+            self._devices = reason
+            if reason:
+                log.warning("pods that need devices will stay pending", extra={"error": reason})
+            self._on_devices(reason)
 
     # ---- the reflectors' handler -----------------------------------------------------------------
 
@@ -130,6 +144,8 @@ class Informers:
             self._sink.take(kind, changes, number_of(version))
         else:
             self._is_listed(kind)
+        self._absent.pop(kind, None)
+        self._tell_devices()
 
     def changed(self, kind: str, type: str, object: Any, version: str) -> None:
         """One object changed."""
@@ -151,3 +167,10 @@ class Informers:
         for each in self._kinds:
             store = self._stores[each]
             self._sink.take(each, [Change(ChangeType.ADDED, None, object) for object in store], store.version)
+
+
+def _why_absent(resource: Resource, status: int) -> str:
+    if status == 403:
+        return f"the scheduler may not list {resource.plural}.{resource.group}: apply its ClusterRole again"
+    # Clusters before 1.37 have devices, but no taint rules.
+    return "" if resource.kind == "DeviceTaintRule" else f"the cluster does not serve {resource.api_version}"

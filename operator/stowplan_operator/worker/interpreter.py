@@ -35,6 +35,7 @@ from .requests import (
     Answer,
     BindPod,
     CallExtender,
+    ChangeClaim,
     DeletePod,
     EmitEvent,
     PatchPod,
@@ -192,16 +193,18 @@ class Interpreter:
             case PreBind():
                 return self._prepare(effect)
             case ReleaseClaim():
-                return Outcome(Result.FAILED, "Stowplan releases no resource claims")
+                if not self.leading:
+                    return Outcome(Result.FAILED, NOT_LEADING)
+                self.writes.release(effect)
         return None
 
     def _prepare(self, effect: PreBind) -> Outcome | None:
         if not self._preparing(effect):
-            text = f'running PreBind plugin "{effect.plugin}": Stowplan prepares nothing but volumes before binding'
+            text = f'running PreBind plugin "{effect.plugin}": Stowplan prepares only volumes and devices'
             return Outcome(Result.FAILED, text)
         if not self.leading:
             return Outcome(Result.FAILED, NOT_LEADING)
-        if not effect.volumes and not effect.claims:
+        if not (effect.volumes or effect.claims or effect.resource_claims):
             return DONE
         self.writes.prepare(effect)
         return None
@@ -329,7 +332,7 @@ class Interpreter:
     def _tell_asked(self, request: Request, now: int) -> None:
         if isinstance(request, EmitEvent):
             return
-        assert isinstance(request, BindPod | CallExtender | ReadPod | PatchPod | DeletePod | PatchStorage)
+        assert isinstance(request, BindPod | CallExtender | ReadPod | PatchPod | DeletePod | PatchStorage | ChangeClaim)
         scheduler = self._scheduler
         known = (
             scheduler.pods.of_key(request.key) if isinstance(request, ReadPod) else scheduler.pods.of_uid(request.uid)

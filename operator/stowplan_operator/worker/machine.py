@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING, Final
 from stowplan_scheduler.cache.errors import CacheError
 from stowplan_scheduler.effects import Observe
 from stowplan_scheduler.events import WATCHED, Event, ObjectAdded, ObjectDeleted, ObjectUpdated, TimerFired
+from stowplan_scheduler.framework.cluster_event import Action, ClusterEvent, Resource
 from stowplan_scheduler.objects import Pod
 from stowplan_scheduler.quantity import QuantityError
 from stowplan_scheduler.queue import Place
@@ -89,6 +90,7 @@ class WorkerMachine:
         self._now = start
         self._draining = False
         self._barrier = 0
+        self._barrier_kinds: tuple[str, ...] = BARRIER_KINDS
         self._versions: dict[str, int] = {}
         self._pending: dict[str, str] = {}
         """Pods that have no node as far as we have seen, of whatever scheduler: UID to scheduler name."""
@@ -232,6 +234,14 @@ class WorkerMachine:
             self._look_for_freshness()
         return self._flush(now)
 
+    def devices_changed(self, unavailable: str, now: int) -> None:
+        """Why the device kinds cannot be watched; "" once they are. Claims then count for the barrier, too."""
+        self.scheduler.stores.devices.unavailable = unavailable
+        self._barrier_kinds = BARRIER_KINDS if unavailable else (*BARRIER_KINDS, "ResourceClaim")
+        self._look_for_freshness()
+        event = ClusterEvent(Resource.RESOURCE_SLICE, Action.ADD)
+        self.scheduler.queue.move_all_to_active_or_backoff(event, None, None, now)
+
     def answered(self, answer: Answer, now: int) -> list[Request]:
         """A request was answered. Answers to requests that were settled otherwise mean nothing."""
         self._interpreter.answered(answer, now)
@@ -348,7 +358,7 @@ class WorkerMachine:
     # ---- cycles ----------------------------------------------------------------------------------
 
     def _look_for_freshness(self) -> None:
-        self._is_fresh = self.synced and all(self._versions[kind] >= self._barrier for kind in BARRIER_KINDS)
+        self._is_fresh = self.synced and all(self._versions[kind] >= self._barrier for kind in self._barrier_kinds)
 
     def _may_try(self) -> bool:
         """Whether the next pod may be tried."""

@@ -11,7 +11,7 @@ from typing import Any, Final, Protocol
 
 import msgspec
 
-from stowplan_scheduler.effects import Outcome
+from stowplan_scheduler.effects import ClaimWrite, Outcome, ReleaseClaim
 from stowplan_scheduler.extender import ExtenderCall
 from stowplan_scheduler.objects import PersistentVolume, PersistentVolumeClaim, Pod, PodCondition
 
@@ -108,6 +108,14 @@ class PatchStorage(Request, frozen=True, kw_only=True):
     changed: PersistentVolume | PersistentVolumeClaim
 
 
+class ChangeClaim(Request, frozen=True, kw_only=True):
+    """Reserve a resource claim for `pod`, or release one. It takes several calls, and may be repeated."""
+
+    uid: str
+    change: ClaimWrite | ReleaseClaim
+    pod: Pod | None = None
+
+
 class EmitEvent(Request, frozen=True, kw_only=True):
     """Write an event of events.k8s.io/v1 sometime; no answer. `note` has at most 1024 bytes."""
 
@@ -133,6 +141,8 @@ class Answer(msgspec.Struct, frozen=True, kw_only=True):
     message: str = ""
     pod: Pod | None = None
     retry_after: int = 0
+    version: int = 0
+    """The resource version at which a ChangeClaim left its claim."""
     outcome: Outcome | None = None
     """Of a call to an extender."""
 

@@ -132,7 +132,7 @@ class Worker:
         self._events = EventWriter(
             self._client, "stowplan-worker", instance, writers=EVENT_WRITERS, queued=EVENTS_QUEUED
         )
-        self._informers = Informers(self._client, self)
+        self._informers = Informers(self._client, self, on_devices=self._devices_changed)
         self._extenders = ExtenderCalls(self._client, options.urls, self._metrics)
         self._extenders.configure(loaded.scheduler.extenders)
         self._carrier = Carrier(
@@ -258,6 +258,10 @@ class Worker:
             raise self._carrier.failure
 
     # ---- what happens ----------------------------------------------------------------------------
+
+    def _devices_changed(self, unavailable: str) -> None:
+        self._machine.devices_changed(unavailable, self._clock())
+        self._wake.set()
 
     def take(self, kind: str, changes: Sequence[Change], version: int) -> None:
         """The informers' changes."""

@@ -64,7 +64,11 @@ class SelfCheck:
             if self._lease.enabled and await is_missing(self._client, self._lease.namespace, self._lease.name):
                 namespace = self._lease.namespace
                 return f"there is no namespace {namespace} for its Lease: kubectl create namespace {namespace}"
-            return _lacks(found.denied) if found.denied else ""
+            if denied := tuple(right for right in found.denied if not right.is_for_devices):
+                return _lacks(denied)
+            if found.denied:
+                log.warning("devices cannot be allocated", extra={"error": may_not("the worker", found.denied)})
+            return ""
         if found.failure.is_unknown or found.failure.status >= 500:
             return f"the API server {self._client.connection.server} does not answer: {found.failure.message}"
         if found.failure.status == 401:

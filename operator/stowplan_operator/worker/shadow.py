@@ -36,7 +36,6 @@ from stowplan_scheduler.framework.scoring import total_scores
 from stowplan_scheduler.framework.search import nodes_to_find
 from stowplan_scheduler.framework.selection import TieBreak
 from stowplan_scheduler.objects import Pod, controller_of
-from stowplan_scheduler.plugins.volumes_and_devices import DynamicResources
 from stowplan_scheduler.profiles import build_profiles
 
 from .settings import MachineSettings, Mode
@@ -263,9 +262,9 @@ def _is_unschedulable(pod: Pod) -> bool:
 
 
 def _is_refusal(failure: FitFailure) -> bool:
-    """Whether the pod was turned away for what it uses, and not for want of a node (see volumes_and_devices.py)."""
+    """Whether the pod was turned away because its claims are not known here, and not for want of a node."""
     diagnosis = failure.diagnosis
-    return bool(diagnosis.pre_filter_message) and diagnosis.absent.plugin == DynamicResources.name
+    return bool(diagnosis.pre_filter_message) and diagnosis.absent.plugin == "DynamicResources"
 
 
 def _fullness(node: NodeInfo, pod: PodInfo) -> int:

@@ -1,7 +1,8 @@
 """The claims of pods that shadows will decide about, as they were before the other scheduler chose a node.
 
 A scheduler has a WaitForFirstConsumer claim bound before it binds the pod. A shadow that decides when the pod is bound
-would find the volume in the chosen node's zone, and could hardly disagree. So it is shown the claim unbound.
+would find the volume in the chosen node's zone, and could hardly disagree. So it is shown the claim unbound. The same
+goes for resource claims, which are allocated before their pod is bound.
 """
 
 from __future__ import annotations
@@ -9,6 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from msgspec.structs import replace
+
+from stowplan_scheduler.devices.claims import claim_names
 from stowplan_scheduler.framework.cluster import Stores
 from stowplan_scheduler.objects import (
     SELECTED_NODE,
@@ -19,6 +23,7 @@ from stowplan_scheduler.objects import (
     StorageClass,
     claim_keys,
 )
+from stowplan_scheduler.objects.devices import ResourceClaim, ResourceClaimStatus
 
 
 class EarlierClaims:
@@ -57,7 +62,7 @@ class EarlierClaims:
     def rewound(self, pod: Pod) -> Iterator[None]:
         """Within this, the stores show the pod's claims and their volumes as they were."""
         stores = self._stores
-        present: list[PersistentVolume | PersistentVolumeClaim | None] = []
+        present: list[PersistentVolume | PersistentVolumeClaim | ResourceClaim | None] = []
         for key in dict.fromkeys(claim_keys(pod)):
             claim = self._claims.get(key)
             if claim is not None and key in stores.of(PersistentVolumeClaim):
@@ -66,6 +71,12 @@ class EarlierClaims:
                 volume = stores.of(PersistentVolume).get(name)
                 if volume is not None:
                     present.append(stores.remove(volume) if before is None else stores.put(before))
+        for name in claim_names(pod):
+            used = stores.of(ResourceClaim).get(f"{pod.metadata.namespace}/{name}")
+            if used is not None and [each.uid for each in used.status.reserved_for] == [pod.metadata.uid]:
+                present.append(stores.put(replace(used, status=ResourceClaimStatus())))
+        if (extended := stores.devices.extended_claims.get(pod.metadata.uid)) is not None:
+            present.append(stores.remove(extended))
         try:
             yield
         finally:

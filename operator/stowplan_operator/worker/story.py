@@ -11,9 +11,10 @@ from enum import StrEnum
 
 import msgspec
 
+from stowplan_scheduler.effects import ClaimWrite, ReleaseClaim
 from stowplan_scheduler.objects import Pod
 
-from .requests import Answer, BindPod, CallExtender, PatchPod, PatchStorage, ReadPod, Request
+from .requests import Answer, BindPod, CallExtender, ChangeClaim, PatchPod, PatchStorage, ReadPod, Request
 from .settings import ProfileSettings
 
 
@@ -147,6 +148,10 @@ class Teller:
                 what, node = "read back", ""
             case PatchPod():
                 what, node = _patch_text(request), request.nominated_node_name or ""
+            case ChangeClaim(change=ClaimWrite() as write):
+                what, node = f"reserve ResourceClaim {write.claim.metadata.name}", ""
+            case ChangeClaim(change=ReleaseClaim() as effect):
+                what, node = f"release ResourceClaim {effect.name}", ""
             case PatchStorage():
                 what, node = f"patch {type(request.changed).__name__} {request.changed.metadata.name}", ""
             case _:

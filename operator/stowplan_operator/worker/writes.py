@@ -18,10 +18,19 @@ from typing import Final
 
 import msgspec
 
-from stowplan_scheduler.effects import DONE, DeleteVictim, Outcome, PatchPodStatus, PreBind, Result
+from stowplan_scheduler.effects import (
+    DONE,
+    ClaimWrite,
+    DeleteVictim,
+    Outcome,
+    PatchPodStatus,
+    PreBind,
+    ReleaseClaim,
+    Result,
+)
 from stowplan_scheduler.objects import PersistentVolume, PersistentVolumeClaim, Pod, PodCondition
 
-from .requests import UNKNOWN, Answer, DeletePod, PatchPod, PatchStorage, Request
+from .requests import UNKNOWN, Answer, ChangeClaim, DeletePod, PatchPod, PatchStorage, Request
 from .retries import MAX_TRIES, delay
 
 DISRUPTION_TARGET: Final = "DisruptionTarget"
@@ -83,20 +92,29 @@ class Eviction(Job, eq=False):
 
 
 class StorageWrites(Job, eq=False):
-    """The volumes and claims of a PreBind effect, written one after the other."""
+    """The volumes, claims and resource claims of an effect, written one after the other."""
 
-    effect: PreBind
-    left: list[PersistentVolume | PersistentVolumeClaim]
+    effect: PreBind | ReleaseClaim
+    left: list[PersistentVolume | PersistentVolumeClaim | ClaimWrite | ReleaseClaim]
+    version: int = 0
+    """The newest resource version of a resource claim that was written."""
+    followers: list[StorageWrites] = []
+    """Releases of the same pod, which wait for this job to end."""
 
     def request(self, request_id: int) -> Request:
         """What is to be sent next."""
-        return PatchStorage(id=request_id, uid=self.effect.pod.metadata.uid, changed=self.left[0])
+        effect, change = self.effect, self.left[0]
+        if isinstance(effect, ReleaseClaim):
+            return ChangeClaim(id=request_id, uid=effect.pod_uid, change=effect)
+        if isinstance(change, ClaimWrite | ReleaseClaim):
+            return ChangeClaim(id=request_id, uid=effect.pod.metadata.uid, change=change, pod=effect.pod)
+        return PatchStorage(id=request_id, uid=effect.pod.metadata.uid, changed=change)
 
 
 class EvictionDone(msgspec.Struct, frozen=True):
-    """The answer to a DeleteVictim or PreBind effect."""
+    """The answer to a DeleteVictim, PreBind or ReleaseClaim effect."""
 
-    effect: DeleteVictim | PreBind
+    effect: DeleteVictim | PreBind | ReleaseClaim
     outcome: Outcome
 
 
@@ -174,7 +192,18 @@ class PodWrites:
 
     def prepare(self, effect: PreBind) -> None:
         """A pod's volumes and claims are to be written."""
-        job = self._by_effect[effect.id] = StorageWrites(effect, [*effect.volumes, *effect.claims])
+        job = self._by_effect[effect.id] = StorageWrites(
+            effect, [*effect.volumes, *effect.claims, *effect.resource_claims]
+        )
+        self._ready.append(job)
+
+    def release(self, effect: ReleaseClaim) -> None:
+        """A resource claim is to be given up, after the write for the same pod that is in flight."""
+        job = self._by_effect[effect.id] = StorageWrites(effect, [effect])
+        for sent in self._by_request.values():
+            if isinstance(sent, StorageWrites) and _uid_of(sent.effect) == effect.pod_uid:
+                sent.followers.append(job)
+                return
         self._ready.append(job)
 
     # ---- answers -----------------------------------------------------------------------------------
@@ -218,11 +247,11 @@ class PodWrites:
 
     def _written(self, job: StorageWrites, answer: Answer, now: int, *, leading: bool) -> EvictionDone | None:
         """A conflict is final: the choice rests on a version that is gone. The pod is then tried again."""
-        if answer.is_success:
+        if answer.is_success or (answer.status == 404 and isinstance(job.effect, ReleaseClaim)):
             del job.left[0]
-            job.tries = 0
+            job.tries, job.version = 0, max(job.version, answer.version)
             if not job.left:
-                return self._end(job, DONE)
+                return self._end(job, Outcome(version=job.version))
             if leading:
                 self._ready.append(job)
                 return None
@@ -238,6 +267,8 @@ class PodWrites:
     def _end(self, job: Eviction | StorageWrites, outcome: Outcome) -> EvictionDone:
         job.is_dropped = True
         del self._by_effect[job.effect.id]
+        if isinstance(job, StorageWrites):
+            self._ready.extend(job.followers)
         return EvictionDone(job.effect, outcome)
 
     def gone(self, uid: str) -> list[EvictionDone]:
@@ -271,7 +302,7 @@ class PodWrites:
             job = self._ready.popleft()
             if job.is_dropped:
                 continue
-            if not isinstance(job, Wish) and not is_wanted(job.effect):
+            if not isinstance(job, Wish) and not isinstance(job.effect, ReleaseClaim) and not is_wanted(job.effect):
                 why = NOT_WANTED if isinstance(job, Eviction) else "the pod does not wait any more"
                 ended.append(self._end(job, Outcome(Result.FAILED, why)))
                 continue
@@ -285,6 +316,10 @@ class PodWrites:
     def wake_at(self) -> int | None:
         """When the next wait ends."""
         return self._waiting[0][0] if self._waiting else None
+
+
+def _uid_of(effect: PreBind | ReleaseClaim) -> str:
+    return effect.pod_uid if isinstance(effect, ReleaseClaim) else effect.pod.metadata.uid
 
 
 def _is_worth_repeating(answer: Answer) -> bool:

@@ -14,10 +14,10 @@ from stowplan_scheduler.events import ObjectAdded
 from stowplan_scheduler.framework.cycle_state import CycleState
 from stowplan_scheduler.framework.diagnosis import SchedulingError
 from stowplan_scheduler.framework.pod_info import PodInfo
-from stowplan_scheduler.framework.runtime import FitFailure, Profile
+from stowplan_scheduler.framework.runtime import FitFailure, Profile, RuleBroke
 from stowplan_scheduler.framework.scoring import score_table
 from stowplan_scheduler.framework.search import Search
-from stowplan_scheduler.framework.status import Status
+from stowplan_scheduler.framework.status import Code, Status
 from stowplan_scheduler.objects import Pod, PriorityClass
 from stowplan_scheduler.scheduler import Scheduler
 
@@ -27,7 +27,6 @@ from .scenario import (
     First,
     Unsupported,
     admit,
-    check_supported,
     configuration,
     decode,
     with_uid,
@@ -40,7 +39,6 @@ def evaluate(scenario: dict[str, Any]) -> dict[str, Any]:
     """The result line of one scenario."""
     identifier = scenario["id"]
     try:
-        check_supported(scenario)
         return {"id": identifier, **_Evaluation(scenario).result()}
     except Unsupported as missing:
         return {"id": identifier, "unsupported": str(missing)}
@@ -113,7 +111,10 @@ class _Evaluation:
         verdicts = search.verdicts(rows)
         for row, verdict in zip(rows.tolist(), verdicts.tolist(), strict=True):
             if verdict:
-                result["filter"][table.infos[row].name] = _described(profile.status(verdict))
+                status = profile.status(verdict)
+                if status.code is Code.ERROR:
+                    status = msgspec.structs.replace(status, reasons=(str(RuleBroke(status, row)),))
+                result["filter"][table.infos[row].name] = _described(status)
         feasible = rows[verdicts == 0]
         result["feasible"] = [table.infos[row].name for row in feasible]
         if len(feasible) > 1:

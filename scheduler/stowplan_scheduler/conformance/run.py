@@ -15,6 +15,7 @@ from typing import Any
 import msgspec
 
 from stowplan_scheduler.config import configuration_error_text
+from stowplan_scheduler.devices.claims import ClaimError, released, reserved
 from stowplan_scheduler.effects import (
     DONE,
     AttemptFailed,
@@ -25,6 +26,7 @@ from stowplan_scheduler.effects import (
     PatchPodStatus,
     PreBind,
     RecordEvent,
+    ReleaseClaim,
     Result,
 )
 from stowplan_scheduler.events import EffectDone, ObjectAdded, ObjectDeleted, ObjectUpdated, TimerFired
@@ -39,7 +41,6 @@ from .scenario import (
     First,
     Unsupported,
     admit,
-    check_supported,
     configuration,
     decode,
     with_uid,
@@ -57,7 +58,6 @@ def run(scenario: dict[str, Any]) -> dict[str, Any]:
     """The result line of one scenario."""
     identifier = scenario["id"]
     try:
-        check_supported(scenario)
         return {"id": identifier, **_Run(scenario).result()}
     except Unsupported as missing:
         return {"id": identifier, "unsupported": str(missing)}
@@ -167,6 +167,8 @@ class _Run:
                 return self._bind(effect)
             case PreBind():
                 return self._pre_bind(effect)
+            case ReleaseClaim():
+                return self._release(effect)
             case PatchPodStatus():
                 return self._patch(effect)
             case DeleteVictim():
@@ -202,6 +204,19 @@ class _Run:
         """Volumes and claims are written. Only the scenario's steps bind them."""
         effects = [e for volume in effect.volumes for e in self._store("PersistentVolume", volume)]
         effects += [e for claim in effect.claims for e in self._store("PersistentVolumeClaim", claim)]
+        for write in effect.resource_claims:
+            claim = self.objects.get(("ResourceClaim", write.claim.key), write.claim if write.mappings else None)
+            try:
+                effects += self._store("ResourceClaim", reserved(claim, write, effect.pod))
+            except ClaimError as refusal:
+                return effects + self._done(effect, Outcome(Result.FAILED, str(refusal)))
+        return effects + self._done(effect, DONE)
+
+    def _release(self, effect: ReleaseClaim) -> list[Effect]:
+        kind, key = "ResourceClaim", f"{effect.namespace}/{effect.name}"
+        effects = []
+        if (claim := self.objects.get((kind, key))) is not None:
+            effects = self._remove(kind, key) if effect.delete else self._store(kind, released(claim, effect))
         return effects + self._done(effect, DONE)
 
     def _patch(self, effect: PatchPodStatus) -> list[Effect]:

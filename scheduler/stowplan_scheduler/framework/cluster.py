@@ -8,6 +8,7 @@ from typing import Any, Final, TypeVar
 
 from stowplan_scheduler.cache.node_table import NodeTable
 from stowplan_scheduler.cache.snapshot import Snapshot
+from stowplan_scheduler.devices.index import DEVICE_KINDS, DeviceIndex
 from stowplan_scheduler.extended_resources import ServedResources
 from stowplan_scheduler.kinds import KINDS, ApiObject, kind_of
 from stowplan_scheduler.objects import (
@@ -38,7 +39,8 @@ class Stores:
     """Objects by key ("namespace/name", or the name): `of(TheType)` for any watched kind, some also as attributes.
 
     `version` moves with every change of any of them, `namespace_version` with changes of namespaces. `served` follows
-    the device classes, `storage` the storage kinds. Change them with `put` and `remove`.
+    the device classes, `storage` the storage kinds, `devices` those of dynamic resource allocation. Change them with
+    `put` and `remove`.
     """
 
     namespaces: dict[str, Namespace] = field(default_factory=dict)
@@ -53,6 +55,7 @@ class Stores:
     version: int = 0
     namespace_version: int = 0
     storage: StorageIndex = field(default_factory=StorageIndex)
+    devices: DeviceIndex = field(default_factory=DeviceIndex)
     _by_type: dict[type, dict[str, Any]] = field(init=False, repr=False)
 
     def __post_init__(self) -> None:
@@ -106,7 +109,10 @@ class Stores:
         self.version += 1
         if isinstance(old or new, Namespace):
             self.namespace_version += 1
-        self.storage.changed(old, new)
+        if isinstance(old or new, DEVICE_KINDS):
+            self.devices.changed(old, new)
+        else:
+            self.storage.changed(old, new)
 
     def csi_node(self, node: Node) -> CSINode | None:
         """The CSINode of a node, or the one that it would have if it existed."""

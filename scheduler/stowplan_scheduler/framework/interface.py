@@ -34,7 +34,7 @@ from .status import SUCCESS, Code, Status
 if TYPE_CHECKING:
     from stowplan_scheduler.cache.node_info import NodeInfo
     from stowplan_scheduler.cache.node_view import NodeView
-    from stowplan_scheduler.effects import PreBind
+    from stowplan_scheduler.effects import Outcome, PreBind
     from stowplan_scheduler.objects import Node
     from stowplan_scheduler.preemption.choice import Candidate
 
@@ -253,6 +253,17 @@ class Preparation(ABC):
     activity: ClassVar[str]
     """What stands in front of the errors of the wait."""
     timeout_seconds: int
+    check_seconds: ClassVar[int] = 1
+    checks_at_once: ClassVar[bool] = False
+    """Whether `check` is first asked as soon as the writes are done."""
+    event: tuple[str, str] | None = None
+    """Reason and note of an event for the pod."""
+
+    def written(self, outcome: Outcome) -> None:  # noqa: B027 - optional
+        """The writes are done."""
+
+    def timed_out(self) -> None:  # noqa: B027 - optional
+        """The wait has ended without an answer."""
 
     @abstractmethod
     def effect(self, bare: PreBind) -> PreBind:
@@ -260,7 +271,7 @@ class Preparation(ABC):
 
     @abstractmethod
     def check(self, node: Node) -> Status:
-        """Asked every second after the writes: Success, Wait or an error. `node`: the pod's, as it is now."""
+        """Asked every `check_seconds` after the writes: Success, Wait or an error. `node`: the pod's, as it is now."""
 
 
 class PreparingPlugin(PreBindPlugin):

@@ -5,8 +5,6 @@ from __future__ import annotations
 from .cluster import (
     DaemonSet,
     Deployment,
-    DeviceClass,
-    DeviceClassSpec,
     Job,
     JobSpec,
     Namespace,
@@ -17,13 +15,20 @@ from .cluster import (
     ReplicaSet,
     ReplicationController,
     ReplicationControllerSpec,
-    ResourceSlice,
-    ResourceSliceSpec,
     Service,
     ServiceSpec,
     StatefulSet,
     StatefulSetSpec,
     WorkloadSpec,
+)
+from .devices import (
+    DeviceClass,
+    DeviceClassSpec,
+    DeviceTaintRule,
+    ResourceClaim,
+    ResourceClaimTemplate,
+    ResourceSlice,
+    ResourceSliceSpec,
 )
 from .meta import (
     ABSENT_LIST,
@@ -134,6 +139,7 @@ __all__ = [
     "Deployment",
     "DeviceClass",
     "DeviceClassSpec",
+    "DeviceTaintRule",
     "ImageVolumeSource",
     "Job",
     "JobSpec",
@@ -180,6 +186,8 @@ __all__ = [
     "ReplicaSet",
     "ReplicationController",
     "ReplicationControllerSpec",
+    "ResourceClaim",
+    "ResourceClaimTemplate",
     "ResourceMap",
     "ResourceRequirements",
     "ResourceSlice",

@@ -103,9 +103,9 @@ IN_TREE: Final[Mapping[str, PluginFactory]] = MappingProxyType(
         "VolumeZone": _bare("plugins.volumes.zone", "VolumeZone"),
         "PodTopologySpread": _with_stores("plugins.pod_topology_spread.plugin", "PodTopologySpread"),
         "InterPodAffinity": _with_stores("plugins.inter_pod_affinity.plugin", "InterPodAffinity"),
-        "DynamicResources": _bare("plugins.volumes_and_devices", "DynamicResources"),
+        "DynamicResources": _with_stores("plugins.dynamic_resources.plugin", "DynamicResources"),
         "DefaultPreemption": _with_handle("preemption.default_preemption", "DefaultPreemption"),
-        "NodeResourcesBalancedAllocation": _with_args(
+        "NodeResourcesBalancedAllocation": _with_stores(
             "plugins.node_resources.balanced_allocation", "NodeResourcesBalancedAllocation"
         ),
         "ImageLocality": _bare("plugins.image_locality", "ImageLocality"),

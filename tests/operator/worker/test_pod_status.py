@@ -11,7 +11,7 @@ from stowplan_scheduler.objects import Pod, PodCondition, PodResourceClaim
 from support.builders import node
 from support.machines import SECOND, Desk, of, settings, small, the, waiting
 
-REFUSED = "0/1 nodes are available: the pod uses resource claims, which Stowplan does not decide yet."
+REFUSED = "0/1 nodes are available: the cluster has no devices."
 
 
 def with_condition(pod: Pod, condition: PodCondition) -> Pod:
@@ -71,9 +71,11 @@ def test_what_the_pod_says_already_is_not_written_again() -> None:
     assert of(PatchPod, desk.settle(desk.now + 5 * SECOND)) == [], "the patch before is still under way"
 
 
-def test_a_pod_that_is_not_decided_yet_says_so_in_plain_words_and_is_never_bound() -> None:
+def test_a_pod_whose_claims_cannot_be_watched_says_so_and_is_never_bound() -> None:
     pod = replace(waiting(), spec=replace(waiting().spec, resource_claims=(PodResourceClaim(name="gpu"),)))
-    desk = Desk(small(), pod)
+    desk = Desk(small())
+    desk.machine.devices_changed("the cluster has no devices", desk.now)
+    desk.see(pod)
     requests = desk.tick()
     condition = the(PatchPod, requests).condition
     assert condition is not None

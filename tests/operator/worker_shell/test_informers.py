@@ -103,34 +103,42 @@ def test_a_new_list_is_told_as_what_is_different() -> None:
 
 
 class OldCluster:
-    """An API server without the group resource.k8s.io, which is not up at first; it answers nothing else."""
+    """An API server that is not up at first, and then refuses the device kinds with a status."""
 
-    def __init__(self) -> None:
-        self.replies = [Reply(status=404), Reply(status=503), Reply(status=0)]
+    def __init__(self, status: int) -> None:
+        self.status = status
+        self.replies = [Reply(status=503), Reply(status=0)]
 
     async def call(self, call: Call) -> Reply:
-        assert call.path == "/apis/resource.k8s.io/v1"
-        return self.replies.pop()
-
-    def stream(self, call: Call) -> None:
-        raise RuntimeError("stop here")
+        assert call.path.startswith("/apis/resource.k8s.io/v1/")
+        return self.replies.pop() if self.replies else Reply(status=self.status)
 
 
-def test_kinds_of_a_group_that_is_not_served_are_not_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(
+    ("status", "reason"),
+    [
+        (404, "the cluster does not serve resource.k8s.io/v1"),
+        (403, "the scheduler may not list resourceclaims.resource.k8s.io: apply its ClusterRole again"),
+    ],
+)
+def test_device_kinds_that_are_refused_are_not_waited_for(
+    monkeypatch: pytest.MonkeyPatch, status: int, reason: str
+) -> None:
     monkeypatch.setattr("stowplan_operator.worker.informers._PAUSE", 0)
-    sink = Sink()
-    client: Any = OldCluster()
-    made = Informers(client, sink)
+    client: Any = OldCluster(status)
+    told: list[str] = []
+    made = Informers(client, Sink(), kinds=[r for r in WATCHED if r.group == "resource.k8s.io"], on_devices=told.append)
 
     async def run() -> None:
-        try:
-            await made.run()
-        except* RuntimeError:
-            pass
+        task = asyncio.create_task(made.run())
+        for _ in range(20):
+            await asyncio.sleep(0)
+        task.cancel()
 
     asyncio.run(run())
-    assert not {"DeviceClass", "ResourceSlice"} & set(made.waiting_for)
-    assert set(made.ages()) == {resource.kind for resource in WATCHED} - {"DeviceClass", "ResourceSlice"}
+    assert made.synced
+    assert told == [reason]
+    assert made.ages() == {}
 
 
 class Reflected:

@@ -31,7 +31,6 @@ GPU = "example.com/gpu"
 FPGA = "example.com/fpga"
 IMPLICIT = "deviceclass.resource.kubernetes.io/gpus"
 SLICE = ResourceSlice(metadata=ObjectMeta(name="s"), spec=ResourceSliceSpec(driver="gpu.example.com", node_name="none"))
-REFUSAL = "the pod uses an extended resource served by a device class, which Stowplan does not decide yet"
 CONFIG = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
 SECOND = 1_000_000_000
 
@@ -48,7 +47,7 @@ def mixed_world(*classes: DeviceClass) -> World:
         [node("two").capacity(gpu="2").build(), node("zero").capacity(gpu="0").build(), node("without").build()]
     )
     for device_class in classes:
-        world.cluster.stores.served.put(device_class)
+        world.cluster.stores.put(device_class)
     return world
 
 
@@ -183,7 +182,7 @@ def test_other_extended_resources_must_at_least_be_listed() -> None:
             node("neither").build(),
         ]
     )
-    world.cluster.stores.served.put(gpus())
+    world.cluster.stores.put(gpus())
     asking = wanting(**{GPU: "1", FPGA: "1"})
     assert world.passing(fit(world, FPGA), asking) == ["both", "listed", "unlisted", "neither"]
     verdicts = world.verdicts(DynamicResources(), asking)
@@ -191,31 +190,21 @@ def test_other_extended_resources_must_at_least_be_listed() -> None:
     assert verdicts[2].code is Code.UNSCHEDULABLE_AND_UNRESOLVABLE
 
 
-def test_pod_is_refused_where_devices_of_slices_would_have_to_be_chosen() -> None:
-    """Not if every node has the resource itself."""
+def test_more_devices_than_a_claim_can_hold_are_an_error() -> None:
+    """Upstream's allocator gives up above 32, whatever devices there are."""
     world = mixed_world(gpus())
-    world.cluster.stores.resource_slices["s"] = SLICE
-    assert DynamicResources().pre_filter(world.info(wanting(gpu="1")), world.cluster).status.message == REFUSAL
-    equipped = World([node("a").capacity(gpu="2").build(), node("b").capacity(gpu="1").build()])
-    equipped.cluster.stores.served.put(gpus())
-    equipped.cluster.stores.resource_slices["s"] = SLICE
-    assert equipped.passing(DynamicResources(), wanting(gpu="1")) == ["a", "b"]
+    assert world.verdicts(DynamicResources(), wanting(gpu="32"))[1].message == "cannot allocate all claims"
+    assert (
+        "adding 33 devices exceeds the claim limit of 32"
+        in world.verdicts(DynamicResources(), wanting(gpu="33"))[1].message
+    )
 
 
-def test_more_devices_than_a_claim_can_hold_are_refused() -> None:
-    """Upstream's allocator gives up with an error above 32, whatever devices there are."""
-    world = mixed_world(gpus())
-    plugin = DynamicResources()
-    assert plugin.pre_filter(world.info(wanting(gpu="32")), world.cluster).status.is_success
-    assert plugin.pre_filter(world.info(wanting(gpu="33")), world.cluster).status.message == REFUSAL
-
-
-def test_resource_in_the_overhead_is_refused() -> None:
-    """Upstream asks for no device then, and the node passes."""
-    world = mixed_world(gpus())
+def test_resource_in_the_overhead_needs_no_device() -> None:
+    """As upstream."""
     plain = wanting(cpu="1")
     asking = replace(plain, spec=replace(plain.spec, overhead={GPU: "1"}))
-    assert DynamicResources().pre_filter(world.info(asking), world.cluster).status.message == REFUSAL
+    assert mixed_world(gpus()).passing(DynamicResources(), asking) == ["two", "zero", "without"]
 
 
 @pytest.mark.parametrize(
@@ -234,8 +223,8 @@ def test_resource_in_the_overhead_is_refused() -> None:
 )
 def test_changes_that_may_help(resource: Resource, action: Action, heard: bool) -> None:
     """As upstream; none has a hint of its own."""
-    registrations = DynamicResources().events()
-    assert any(r.event.matches(ClusterEvent(resource, action)) for r in registrations) is heard
+    registrations = [r for r in DynamicResources().events() if r.event.matches(ClusterEvent(resource, action))]
+    assert bool(registrations) is heard
     assert all(r.hint is None for r in registrations)
 
 
@@ -265,7 +254,7 @@ def test_classes_and_slices_that_come_change_the_answer() -> None:
     scheduler.receive(ObjectAdded(gpus()), 10 * SECOND)
     assert message_of(scheduler, 20 * SECOND) == f"0/1 nodes are available: 1 cannot allocate all claims.{preempted}"
     scheduler.receive(ObjectAdded(SLICE), 30 * SECOND)
-    assert message_of(scheduler, 40 * SECOND).startswith(f"0/1 nodes are available: {REFUSAL}.")
+    assert message_of(scheduler, 40 * SECOND) == f"0/1 nodes are available: 1 cannot allocate all claims.{preempted}"
     scheduler.receive(ObjectDeleted(SLICE), 50 * SECOND)
     scheduler.receive(ObjectUpdated(gpus(resource=FPGA)), 50 * SECOND)
     assert message_of(scheduler, 60 * SECOND) == f"0/1 nodes are available: 1 Insufficient example.com/gpu.{preempted}"

@@ -12,11 +12,9 @@ from stowplan_scheduler.objects import (
     OpaqueSource,
     PersistentVolumeClaimVolumeSource,
     Pod,
-    PodResourceClaim,
     Volume,
 )
 from stowplan_scheduler.plugins.volumes_and_devices import (
-    RESOURCE_CLAIMS,
     DynamicResources,
     NodeVolumeLimits,
     VolumeBinding,
@@ -41,12 +39,6 @@ def using(*volumes: Volume) -> Pod:
     """A pod with these volumes."""
     plain = pod("p").build()
     return replace(plain, spec=replace(plain.spec, volumes=volumes))
-
-
-def claiming() -> Pod:
-    """A pod with a resource claim."""
-    plain = pod("p").build()
-    return replace(plain, spec=replace(plain.spec, resource_claims=(PodResourceClaim(name="c"),)))
 
 
 @pytest.mark.parametrize(
@@ -82,15 +74,6 @@ def test_dynamic_resources_scores_zero_and_stays_zero_when_normalized() -> None:
     """The default normalisation of nothing but 0 is 0, not 100: it is not reversed."""
     world = World([node("a").build(), node("b").build()])
     assert world.scores(DynamicResources(), pod("p").build()) == [0, 0]
-
-
-def test_resource_claims_are_refused_in_the_cycle_and_not_at_the_door() -> None:
-    """A pod held back before the queue would wait without anyone being told why."""
-    info = info_of(claiming())
-    assert DynamicResources().pre_enqueue(info).is_success
-    status = DynamicResources().pre_filter(info, World().cluster).status
-    assert status.message == "the pod uses resource claims, which Stowplan does not decide yet"
-    assert unsupported_feature(claiming()) == RESOURCE_CLAIMS
 
 
 def test_nothing_is_reserved_or_prepared() -> None:

@@ -21,12 +21,13 @@ from stowplan_scheduler.framework.interface import (
 from stowplan_scheduler.framework.status import SKIP
 
 from .allocation import Scored, scored_resources
+from .devices import scores_devices, with_devices
 
 if TYPE_CHECKING:
     from stowplan_scheduler.cache.node_table import Int64s
     from stowplan_scheduler.cache.node_view import NodeView
     from stowplan_scheduler.config.plugin_args import NodeResourcesBalancedAllocationArgs
-    from stowplan_scheduler.framework.cluster import Cluster
+    from stowplan_scheduler.framework.cluster import Cluster, Stores
     from stowplan_scheduler.framework.cluster_event import EventRegistration
     from stowplan_scheduler.framework.pod_info import PodInfo
 
@@ -49,14 +50,19 @@ class NodeResourcesBalancedAllocation(ScorePlugin):
     score_by_amounts: ClassVar[bool] = True
     in_range: ClassVar[bool] = True
 
-    def __init__(self, args: NodeResourcesBalancedAllocationArgs) -> None:
-        """`args` are validated and defaulted."""
+    def __init__(self, args: NodeResourcesBalancedAllocationArgs, stores: Stores | None = None) -> None:
+        """`args` are validated and defaulted; `stores` knows the devices that serve extended resources."""
         super().__init__()
+        self._stores = stores
         self._resources = tuple((r.name, r.weight) for r in args.resources)
 
     def events(self) -> tuple[EventRegistration, ...]:
         """It rejects nobody."""
         return ()
+
+    def reads_cluster(self, pod: PodInfo) -> bool:
+        """Devices are no part of a row."""
+        return scores_devices(self._stores, self._resources, pod.shape.balanced)
 
     def score_key(self, pod: PodInfo) -> Hashable:
         """The amounts of the configured resources."""
@@ -73,6 +79,7 @@ class NodeResourcesBalancedAllocation(ScorePlugin):
     def score(self, state: object, view: NodeView) -> Scores:
         """How much the balance improves: 50 + (50 + S(with pod) - S(without)) // 2."""
         resources = cast("Scored", state)
+        view = with_devices(view, resources.names, self._stores)
         capacity = view.allocatable(resources.names)
         used = view.requested(resources.names)
         has_two = len(resources.names) == 2 and view.all_have(resources.names)

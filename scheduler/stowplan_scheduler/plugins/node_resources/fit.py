@@ -30,6 +30,7 @@ from stowplan_scheduler.resources import Resource, is_extended_resource
 
 from . import hints
 from .allocation import Scored, scored_resources
+from .devices import scores_devices, with_devices
 from .strategies import Strategy, least_allocated, most_allocated, requested_to_capacity_ratio
 
 if TYPE_CHECKING:
@@ -78,6 +79,10 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
     def events(self) -> tuple[EventRegistration, ...]:
         """See hints."""
         return hints.events(self._stores)
+
+    def reads_cluster(self, pod: PodInfo) -> bool:
+        """Devices are no part of a row."""
+        return scores_devices(self._stores, self._resources, pod.shape.score)
 
     # ---- filter ------------------------------------------------------------------------------
 
@@ -165,7 +170,8 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
 
     def score(self, state: object, view: NodeView) -> Scores:
         """The strategy's score, 0..100."""
-        return self._strategy(cast("Scored", state), view)
+        scored = cast("Scored", state)
+        return self._strategy(scored, with_devices(view, scored.names, self._stores))
 
 
 def _key(request: Resource) -> Hashable:

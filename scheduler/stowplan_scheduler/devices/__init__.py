@@ -1,0 +1,1 @@
+"""Dynamic resource allocation without the scheduling framework: which devices exist, which are taken, which fit."""
