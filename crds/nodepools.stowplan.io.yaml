@@ -25,6 +25,21 @@ spec:
     subresources:
       status: {}
     additionalPrinterColumns:
+    - name: MODE
+      type: string
+      jsonPath: .spec.mode
+    - name: NODES
+      type: integer
+      jsonPath: .status.nodes
+    - name: PENDING
+      type: integer
+      jsonPath: .status.pendingPods
+    - name: COST/H
+      type: string
+      jsonPath: .status.costPerHour
+    - name: READY
+      type: string
+      jsonPath: .status.conditions[?(@.type=="Ready")].status
     - name: MACHINE
       type: string
       jsonPath: .spec.machines[0].name
@@ -34,15 +49,20 @@ spec:
     - name: MAX
       type: integer
       jsonPath: .spec.max
-    - name: READY
-      type: string
-      jsonPath: .status.conditions[?(@.type=="Ready")].status
     - name: AGE
       type: date
       jsonPath: .metadata.creationTimestamp
     - name: REASON
       type: string
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      priority: 1
+    - name: DESIRED
+      type: integer
+      jsonPath: .status.desiredNodes
+      priority: 1
+    - name: SAVINGS/H
+      type: string
+      jsonPath: .status.recommendation.savingsPerHour
       priority: 1
     - name: CAPACITY
       type: string
@@ -60,7 +80,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: object
-        description: 'Nodes that come and go: which machines, how many, at which price, how fast.'
+        description: 'An autoscaled group of nodes: instance types, size limits, prices, and how it is scaled.'
         required:
         - spec
         properties:
@@ -78,6 +98,83 @@ spec:
             required:
             - machines
             properties:
+              mode:
+                description: Recommend only reports what it would do. Scale sets the replicas of `target`. Kwok creates and
+                  deletes fake nodes. The operator's flags must allow Scale and Kwok.
+                type: string
+                enum:
+                - Recommend
+                - Scale
+                - Kwok
+                default: Recommend
+              target:
+                description: What mode Scale scales. Other modes ignore it.
+                type: object
+                required:
+                - apiVersion
+                - kind
+                - name
+                properties:
+                  apiVersion:
+                    description: Such as cluster.x-k8s.io/v1beta2.
+                    type: string
+                    maxLength: 317
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?/v[a-z0-9]+$
+                  kind:
+                    description: Such as MachineDeployment.
+                    type: string
+                    maxLength: 63
+                    pattern: ^[A-Za-z][A-Za-z0-9]*$
+                  namespace:
+                    description: Empty for a cluster-scoped kind.
+                    type: string
+                    maxLength: 63
+                    pattern: ^$|^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                  name:
+                    description: Name of the object.
+                    type: string
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+              nodeSelector:
+                description: 'Labels of the nodes that count as the pool''s in mode Recommend, and with targets other than
+                  Cluster API''s. It never allows a drain. Empty: nodes whose stowplan.io/node-pool or karpenter.sh/nodepool
+                  is the pool''s name.'
+                type: object
+                additionalProperties:
+                  type: string
+                maxProperties: 16
+              autoscaling:
+                description: Timing and thresholds.
+                type: object
+                properties:
+                  scaleDownUnneededTime:
+                    description: How long a node must be unneeded before it is removed.
+                    type: string
+                    maxLength: 64
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    default: 10m
+                  scaleDownDelayAfterAdd:
+                    description: No node is removed for this long after the pool grew.
+                    type: string
+                    maxLength: 64
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    default: 10m
+                  scaleDownUtilizationThreshold:
+                    description: A node can be unneeded while its pods request at most this share of it.
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                    x-kubernetes-int-or-string: true
+                    default: '0.5'
+                    maxLength: 64
+                  maxNodeProvisionTime:
+                    description: 'Start-up timeout: a node that has not come by then is given up, and the pool backs off.'
+                    type: string
+                    maxLength: 64
+                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    default: 15m
+                default: {}
               machines:
                 description: Kinds of machines that nodes of the pool are made of. The Cluster Autoscaler takes one per pool.
                 type: array
@@ -549,8 +646,11 @@ spec:
             - rule: '!has(self.max) || (has(self.initial) ? self.initial : (has(self.min) ? self.min : 0)) <= self.max'
               message: initial must be at most max
               fieldPath: .initial
+            - rule: '!has(self.mode) || self.mode != ''Scale'' || has(self.target)'
+              message: target is required in mode Scale
+              fieldPath: .target
           status:
-            description: Whether it could be simulated.
+            description: What the pool has and does.
             type: object
             properties:
               observedGeneration:
@@ -559,7 +659,7 @@ spec:
                 minimum: 0
                 format: int64
               conditions:
-                description: 'Ready and Accepted: it can be simulated.'
+                description: Ready (it runs), Accepted, Degraded and Paused.
                 type: array
                 items:
                   description: One thing that is so, is not so, or is not known (metav1.Condition).
@@ -604,3 +704,52 @@ spec:
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
+              nodes:
+                description: Nodes of the pool, including those that are starting or leaving.
+                type: integer
+                minimum: 0
+                format: int64
+              readyNodes:
+                description: Nodes that are Ready and not being removed.
+                type: integer
+                minimum: 0
+                format: int64
+              desiredNodes:
+                description: The size that the pool has requested, or recommends.
+                type: integer
+                minimum: 0
+                format: int64
+              pendingPods:
+                description: Unschedulable pods that would fit on a new node of the pool.
+                type: integer
+                minimum: 0
+                format: int64
+              costPerHour:
+                description: Price of all its nodes.
+                type: string
+                maxLength: 32
+              recommendation:
+                description: Only in mode Recommend.
+                type: object
+                properties:
+                  add:
+                    description: Nodes that it would add.
+                    type: integer
+                    minimum: 0
+                    format: int64
+                  remove:
+                    description: Nodes that it would remove.
+                    type: integer
+                    minimum: 0
+                    format: int64
+                  nodes:
+                    description: The first of the nodes that it would remove.
+                    type: array
+                    items:
+                      type: string
+                    maxItems: 20
+                    x-kubernetes-list-type: atomic
+                  savingsPerHour:
+                    description: Price of those removed minus price of those added.
+                    type: string
+                    maxLength: 32

@@ -107,3 +107,42 @@ subjects:
 - kind: ServiceAccount
   name: stowplan-operator
   namespace: stowplan-system
+---
+# What NodePools read, in every mode. Modes Scale and Kwok need more: see docs/node-pools.md.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: stowplan-operator-pools
+  labels:
+    app.kubernetes.io/name: stowplan-operator
+rules:
+- apiGroups: [""]
+  resources: [namespaces, nodes, persistentvolumeclaims, persistentvolumes, pods, replicationcontrollers]
+  verbs: [list, watch]
+- apiGroups: [apps]
+  resources: [daemonsets, replicasets, statefulsets]
+  verbs: [list, watch]
+- apiGroups: [batch]
+  resources: [jobs]
+  verbs: [list, watch]
+- apiGroups: [policy]
+  resources: [poddisruptionbudgets]
+  verbs: [list, watch]
+- apiGroups: [storage.k8s.io]
+  resources: [csidrivers, csinodes, csistoragecapacities, storageclasses, volumeattachments]
+  verbs: [list, watch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: stowplan-operator-pools
+  labels:
+    app.kubernetes.io/name: stowplan-operator
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: stowplan-operator-pools
+subjects:
+- kind: ServiceAccount
+  name: stowplan-operator
+  namespace: stowplan-system

@@ -12,7 +12,7 @@ from typing import Final
 
 import msgspec
 
-from .call import Call, Reply, encode
+from .call import Call, Caller, Reply, encode
 from .client import ApiClient
 from .kinds import LEASES
 from .rights import Right
@@ -28,7 +28,7 @@ class Review(msgspec.Struct, frozen=True, kw_only=True):
     failure: Reply | None = None
 
 
-async def review(client: ApiClient, namespace: str, rights: Sequence[Right]) -> Review:
+async def review(client: Caller, namespace: str, rights: Sequence[Right]) -> Review:
     """Which of these rights we do not have. `namespace`: our own."""
     slots = asyncio.Semaphore(_AT_ONCE)
 

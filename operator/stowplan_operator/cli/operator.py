@@ -13,10 +13,12 @@ from typing import TYPE_CHECKING
 import click
 
 from stowplan_operator.net import UrlRules
+from stowplan_operator.pools.settings import PoolSettings
 
 from .application import BadInput, Failure
 from .live_options import bind_option, cluster_options, connection_of, log_options
 from .options import duration, host_and_port
+from .pool_options import pool_options
 from .simulation_options import simulation_options
 from .url_options import url_options
 
@@ -63,6 +65,7 @@ class ClusterFailure(Failure):
     help="Folder for the files of child workers, for this operator alone. Default: a new one, removed at the end.",
 )  # fmt: skip
 @url_options
+@pool_options
 @simulation_options
 @bind_option("127.0.0.1:10271")
 @click.option(
@@ -100,6 +103,7 @@ def operator(
     worker_pod: str = "",
     pod_name: str = "",
     simulations: SimulationSettings | None = None,
+    pools: PoolSettings | None = None,
 ) -> None:
     """Watch SchedulerProfiles, NodePools and Simulations, and keep a worker running for each group of profiles.
 
@@ -181,6 +185,7 @@ def operator(
             pod_name=pod_name,
             worker_arguments=tuple(arguments),
             urls=urls,
+            pools=pools or PoolSettings(),
             simulations=simulations or SimulationSettings(),
         )
         await run_operator(Operator(connection, options, third_party), (signal.SIGTERM, signal.SIGINT))

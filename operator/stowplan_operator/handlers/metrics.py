@@ -15,6 +15,7 @@ from stowplan_scheduler import __version__
 from .conditions import conditions_of
 from .names import KINDS
 from .objects import Objects
+from .pool_metrics import PoolMetrics
 
 _BUCKETS: Final = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5)
 
@@ -40,6 +41,7 @@ class OperatorMetrics:
             **made,
         )
         self.writes = Counter("stowplan_operator_status_writes", "Status that was written, by kind.", ["kind"], **made)
+        self.pools = PoolMetrics(self.registry)
         self.registry.register(_Conditions(objects))
         ProcessCollector(registry=self.registry)
 

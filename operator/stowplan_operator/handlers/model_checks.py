@@ -16,15 +16,9 @@ import sys
 from collections.abc import Mapping
 from typing import Any, Final
 
-from pydantic import ValidationError
-
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
-from stowplan_autoscaling.loading.load import check_simulation, parse_simulation
-from stowplan_autoscaling.loading.pool_loading import pools_of
-from stowplan_autoscaling.loading.pool_types import Catalog, InstanceTypes
-from stowplan_autoscaling.prices import NO_PRICES
-from stowplan_autoscaling.spec.errors import field_error
-from stowplan_operator.resources.node_pool import NodePool, as_simulated
+from stowplan_autoscaling.loading.load import check_simulation
+from stowplan_operator.pools.definition import checked
 from stowplan_operator.simulations.files import OwnFiles
 
 from .choosing import ProblemError
@@ -32,9 +26,6 @@ from .names import API_VERSION, NODE_POOL, SIMULATION
 
 MEMORY_BYTES: Final = 2 << 30
 """A simulation of 5,000 nodes and 100,000 pods takes less."""
-
-_POOL: Final = "spec.nodePools[0]"
-_MACHINES: Final = "spec.instanceTypes"
 
 
 class NoFiles(OwnFiles):
@@ -45,7 +36,7 @@ def check_model(kind: str, name: str, spec: Mapping[str, Any]) -> None:
     """Raises ProblemError that names the field."""
     try:
         if kind == NODE_POOL:
-            _check_node_pool(name, spec)
+            checked(name, spec)
         else:
             check_simulation(_document(SIMULATION, name, spec), NoFiles())
     except FieldError as error:
@@ -68,45 +59,6 @@ def _problem(error: InputError) -> ProblemError:
 
 def _document(kind: str, name: str, spec: Mapping[str, Any]) -> dict[str, Any]:
     return {"apiVersion": API_VERSION, "kind": kind, "metadata": {"name": name}, "spec": spec}
-
-
-def _check_node_pool(name: str, spec: Mapping[str, Any]) -> None:
-    """A pool is good if one of the two engines could use it, in a Simulation that has nothing else."""
-    try:
-        pool = NodePool.model_validate(_document(NODE_POOL, name, spec))
-        simulated = as_simulated(pool)
-    except ValidationError as error:
-        raise field_error(error, NodePool) from None
-    # Only the Cluster Autoscaler keeps a minimum; all else that pools can have, Karpenter has.
-    engine = "clusterAutoscaler" if pool.spec.min else "karpenter"
-    value = _document(
-        SIMULATION,
-        name,
-        {
-            "duration": "1h",
-            "cluster": {},
-            "supply": {engine: {}},
-            "provider": pool.spec.provider.model_dump(by_alias=True, mode="json", exclude_unset=True),
-            "nodePools": [simulated.model_dump(by_alias=True, mode="json", exclude_unset=True)],
-            "instanceTypes": [
-                machine.model_dump(by_alias=True, mode="json", exclude_unset=True) for machine in pool.spec.machines
-            ],
-        },
-    )
-    try:
-        alone = parse_simulation(value).spec
-        pools_of(alone, InstanceTypes(alone, Catalog(), NO_PRICES, ()))
-    except FieldError as error:
-        raise FieldError(_of_node_pool(error.field), error.message) from None
-
-
-def _of_node_pool(field: str) -> str:
-    """The field of the custom resource for one of the simulation around it."""
-    if field.startswith(f"{_POOL}.instanceTypes"):
-        return "spec.machines"
-    if field.startswith(_POOL):
-        return f"spec{field.removeprefix(_POOL)}"
-    return field.replace(_MACHINES, "spec.machines", 1)
 
 
 def main() -> None:

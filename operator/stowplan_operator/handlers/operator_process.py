@@ -24,6 +24,7 @@ from stowplan_operator.api.events import EventWriter
 from stowplan_operator.api.lease_runner import Leadership, LeaseRunner, new_identity
 from stowplan_operator.api.rights import OPERATOR, WORKER
 from stowplan_operator.net import DEFAULT_RULES, UrlRules
+from stowplan_operator.pools.settings import PoolSettings
 from stowplan_operator.serving import Pages, PageServer
 from stowplan_scheduler.config.defaults import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.framework.handle import PluginFactory
@@ -71,6 +72,7 @@ class OperatorOptions:
     worker_arguments: tuple[str, ...] = ()
     urls: UrlRules = DEFAULT_RULES
     """Which URLs profiles may have."""
+    pools: PoolSettings = field(default_factory=PoolSettings)
     simulations: SimulationSettings = field(default_factory=SimulationSettings)
     listening: Callable[[int], None] | None = None
     """Told the port once the server listens."""
@@ -200,6 +202,7 @@ class Operator:
                 namespace=options.namespace,
                 groups=GroupSettings(namespace=options.namespace, runtime=options.runtime, lease=options.lease),
                 may_write=self._may_write,
+                pools=options.pools,
                 urls=options.urls,
             ),
             self._runtime,

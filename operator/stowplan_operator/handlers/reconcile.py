@@ -21,8 +21,8 @@ from .accepted import Accepted, Memory
 from .choosing import Compiler, Verdict, choose
 from .figures import NAMES, figures_due_at
 from .groups import GroupPlan, GroupSettings, plan_groups
-from .model_status import ModelVerdict, VerdictKey, model_status, verdict_key
-from .names import NODE_POOL, PROFILE, PROFILE_CONDITIONS, SIMULATION, SUCCEEDED
+from .model_status import ModelVerdict, VerdictKey
+from .names import PROFILE, PROFILE_CONDITIONS, SIMULATION, SUCCEEDED
 from .observed import Observed, WorkerReport, entries
 from .profile_status import Surroundings, profile_status
 from .simulations.planning import SimulationPlan, Work
@@ -49,12 +49,11 @@ class Situation:
     """All that the operator knows."""
 
     profiles: Sequence[Observed] = ()
-    node_pools: Sequence[Observed] = ()
     simulations: Sequence[Observed] = ()
     memory: Memory = field(default_factory=dict)
     reports: Sequence[WorkerReport] = ()
     verdicts: Mapping[VerdictKey, ModelVerdict] = field(default_factory=dict)
-    """On node pools and simulations; those without one are waited for."""
+    """On simulations; those without one are waited for."""
     urls: UrlVerdicts = field(default_factory=dict)
     """On URLs in profiles; those that are being looked up are waited for, which takes seconds."""
     runs: Known = field(default_factory=Known)
@@ -104,13 +103,6 @@ def reconcile(situation: Situation, compiler: Compiler, settings: GroupSettings,
         later = figures_due_at(profile)
         if later is not None and later > now and verdict.running is not None:
             due.append(later)
-    for each in situation.node_pools:
-        found = situation.verdicts.get(verdict_key(NODE_POOL, each))
-        if found is None or each.is_deleting:
-            continue
-        status = model_status(each, found, now)
-        if differs(status, each.status):
-            statuses.append(_write(NODE_POOL, each, status))
     for each, status in simulating.statuses(situation.verdicts):
         if differs(status, each.status):
             statuses.append(_write(SIMULATION, each, status))

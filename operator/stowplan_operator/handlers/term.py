@@ -13,7 +13,7 @@ import math
 import random
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Final
 
@@ -22,6 +22,7 @@ from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.errors import ApiError
 from stowplan_operator.api.events import EventWriter
 from stowplan_operator.net import DEFAULT_RULES, UrlRules
+from stowplan_operator.pools.settings import PoolSettings
 from stowplan_operator.resources.url_checks import urls_in
 
 from .choosing import Compiler
@@ -33,6 +34,7 @@ from .memory_store import MemoryStore
 from .metrics import OperatorMetrics
 from .model_checking import ModelChecking
 from .names import KINDS, NODE_POOL, PROFILE, SIMULATION
+from .node_pools import NodePools
 from .objects import Objects
 from .observed import text
 from .reconcile import Desired, Situation, reconcile
@@ -69,6 +71,7 @@ class TermSettings:
     may_write: Callable[[], bool]
     urls: UrlRules = DEFAULT_RULES
     list_seconds: float = LIST_SECONDS
+    pools: PoolSettings = field(default_factory=PoolSettings)
 
 
 class Term:
@@ -99,6 +102,15 @@ class Term:
         self._writer = StatusWriter(client, events, objects)
         self._leases = GroupLeases(client, settings.namespace)
         self._models = ModelChecking(self._wake.set)
+        self._pools = NodePools(
+            client,
+            events,
+            objects,
+            metrics.pools,
+            settings.pools,
+            namespace=settings.namespace,
+            may_write=self._may_go_on,
+        )
         self._simulations = simulations
         if simulations is not None:
             simulations.changed = self._wake.set
@@ -143,6 +155,7 @@ class Term:
         """Act until `stop`. Raises KopfEndedError."""
         beside = [
             asyncio.create_task(self._models.run(), name="checks of models"),
+            asyncio.create_task(self._pools.run(), name="node pools"),
             asyncio.create_task(self._memory.watch(), name="watch of the memory"),
         ]
         try:
@@ -219,14 +232,13 @@ class Term:
                 self._objects.seen(each.kind, each.value)
 
     def _desired(self) -> Desired:
-        models = [(kind, each) for kind in (NODE_POOL, SIMULATION) for each in self._objects.of(kind)]
+        self._pools.want(self._objects.of(NODE_POOL), self._runtime.reports())
         # A Simulation that runs is checked by its run.
-        self._models.want((kind, each) for kind, each in models if kind != SIMULATION or not asks_to_run(each))
+        self._models.want((SIMULATION, each) for each in self._objects.of(SIMULATION) if not asks_to_run(each))
         profiles = self._objects.of(PROFILE)
         self._urls.want(url for each in profiles if not each.is_deleting for _, url in urls_in(each.spec))
         situation = Situation(
             profiles=profiles,
-            node_pools=self._objects.of(NODE_POOL),
             simulations=self._objects.of(SIMULATION),
             memory=self._memory.memory,
             reports=self._runtime.reports(),

@@ -166,6 +166,12 @@ def _node_pool_only() -> tuple[Rule, ...]:
     message = "labels that say which machine, zone or pool a node is of cannot be set"
     rule = f"self.all(k, !(k in {_RESTRICTED}))"
     return (
+        Rule(
+            at="spec",
+            rule="!has(self.mode) || self.mode != 'Scale' || has(self.target)",
+            message="target is required in mode Scale",
+            field=".target",
+        ),
         Rule(at="spec.labels", rule=rule, message=message),
         Rule(at="spec.machines[].labels", rule=rule, message=message),
         *(

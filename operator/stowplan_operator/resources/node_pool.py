@@ -1,7 +1,7 @@
 """The kind NodePool (always nodepools.stowplan.io: Karpenter has one of this name): a pool outside of any Simulation.
 
-Its fields are those of a pool in a Simulation's spec.nodePools, with the machines themselves where that has their
-names, and with who rents them out. `as_simulated` turns one into the other.
+It has the fields of a pool in a Simulation's spec.nodePools, with the instance types inline, plus what the operator
+needs to run it. `as_simulated` turns one into the other.
 """
 
 from __future__ import annotations
@@ -9,14 +9,23 @@ from __future__ import annotations
 from copy import copy
 from typing import Annotated, Any, Final, Literal
 
-from stowplan_autoscaling.spec.base import FromList, Labels, Names, Part, needed, option
+from stowplan_autoscaling.spec.base import FromList, Labels, Names, Part, needed, option, parts
 from stowplan_autoscaling.spec.cluster import Amounts, Taint
 from stowplan_autoscaling.spec.node_pools import CapacityType, Disruption, InstanceType, ProviderSpec
 from stowplan_autoscaling.spec.node_pools import NodePool as SimulatedPool
+from stowplan_autoscaling.spec.values import Duration, PositiveDuration, Share
 
-from .envelope import ModelStatus, ObjectMeta
+from .envelope import Conditions, ObjectMeta, observed_generation
+from .names import DNS_LABEL, DNS_SUBDOMAIN
 
 KIND: Final = "NodePool"
+
+RECOMMEND: Final = "Recommend"
+SCALE: Final = "Scale"
+KWOK: Final = "Kwok"
+
+LISTED_NODES: Final = 20
+"""Most node names in status."""
 
 
 def _as_simulated(name: str) -> Any:
@@ -24,9 +33,55 @@ def _as_simulated(name: str) -> Any:
     return copy(SimulatedPool.model_fields[name])
 
 
+class ScaleTarget(Part):
+    """An object with a scale subresource whose replicas are nodes."""
+
+    api_version: str = needed(
+        "Such as cluster.x-k8s.io/v1beta2.", pattern=r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?/v[a-z0-9]+$", max_length=317
+    )
+    kind: str = needed("Such as MachineDeployment.", pattern=r"^[A-Za-z][A-Za-z0-9]*$", max_length=63)
+    namespace: str = option("", "Empty for a cluster-scoped kind.", pattern=f"^$|{DNS_LABEL}", max_length=63)
+    name: str = needed("Name of the object.", pattern=DNS_SUBDOMAIN, max_length=253)
+
+    @property
+    def group(self) -> str:
+        """The API group."""
+        return self.api_version.partition("/")[0]
+
+    def __str__(self) -> str:
+        return f"{self.kind} {self.namespace}/{self.name}" if self.namespace else f"{self.kind} {self.name}"
+
+
+class Autoscaling(Part):
+    """Timing and thresholds. Names and defaults are those of a Simulation's spec.supply.clusterAutoscaler."""
+
+    scale_down_unneeded_time: Duration = option("10m", "How long a node must be unneeded before it is removed.")
+    scale_down_delay_after_add: Duration = option("10m", "No node is removed for this long after the pool grew.")
+    scale_down_utilization_threshold: Share = option(
+        "0.5", "A node can be unneeded while its pods request at most this share of it."
+    )
+    max_node_provision_time: PositiveDuration = option(
+        "15m", "Start-up timeout: a node that has not come by then is given up, and the pool backs off."
+    )
+
+
 class NodePoolSpec(Part):
     """The pool."""
 
+    mode: Literal["Recommend", "Scale", "Kwok"] = option(
+        RECOMMEND,
+        "Recommend only reports what it would do. Scale sets the replicas of `target`. Kwok creates and deletes fake "
+        "nodes. The operator's flags must allow Scale and Kwok.",
+    )
+    target: ScaleTarget | None = option(None, "What mode Scale scales. Other modes ignore it.")
+    node_selector: Labels = option(
+        {},
+        "Labels of the nodes that count as the pool's in mode Recommend, and with targets other than Cluster API's. "
+        "It never allows a drain. Empty: nodes whose stowplan.io/node-pool or karpenter.sh/nodepool is the pool's "
+        "name.",
+        max_length=16,
+    )
+    autoscaling: Autoscaling = option({}, "Timing and thresholds.")
     machines: Annotated[tuple[InstanceType, ...], FromList] = needed(
         "Kinds of machines that nodes of the pool are made of. The Cluster Autoscaler takes one per pool.",
         min_length=1,
@@ -47,14 +102,36 @@ class NodePoolSpec(Part):
     provider: ProviderSpec = option({}, "Whoever rents out the machines: how long they take to come, and how they go.")
 
 
+class Recommendation(Part):
+    """What a pool in mode Recommend would do now."""
+
+    add: int = option(0, "Nodes that it would add.", ge=0)
+    remove: int = option(0, "Nodes that it would remove.", ge=0)
+    nodes: Names = parts("The first of the nodes that it would remove.", max_length=LISTED_NODES)
+    savings_per_hour: str = option("", "Price of those removed minus price of those added.", max_length=32)
+
+
+class NodePoolStatus(Part):
+    """What the pool has and does. The figures are absent while it does not run."""
+
+    observed_generation: int = observed_generation()
+    conditions: Conditions = parts("Ready (it runs), Accepted, Degraded and Paused.", max_length=16)
+    nodes: int | None = option(None, "Nodes of the pool, including those that are starting or leaving.", ge=0)
+    ready_nodes: int | None = option(None, "Nodes that are Ready and not being removed.", ge=0)
+    desired_nodes: int | None = option(None, "The size that the pool has requested, or recommends.", ge=0)
+    pending_pods: int | None = option(None, "Unschedulable pods that would fit on a new node of the pool.", ge=0)
+    cost_per_hour: str | None = option(None, "Price of all its nodes.", max_length=32)
+    recommendation: Recommendation | None = option(None, "Only in mode Recommend.")
+
+
 class NodePool(Part):
-    """Nodes that come and go: which machines, how many, at which price, how fast."""
+    """An autoscaled group of nodes: instance types, size limits, prices, and how it is scaled."""
 
     api_version: Literal["stowplan.io/v1alpha1"] = needed("stowplan.io/v1alpha1.")
     kind: Literal["NodePool"] = needed("NodePool.")
     metadata: ObjectMeta = needed("Name and other metadata of Kubernetes.")
     spec: NodePoolSpec = needed("The pool.")
-    status: ModelStatus = option({}, "Whether it could be simulated.")
+    status: NodePoolStatus = option({}, "What the pool has and does.")
 
 
 def as_simulated(pool: NodePool) -> SimulatedPool:

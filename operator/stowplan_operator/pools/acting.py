@@ -1,0 +1,223 @@
+"""Carries out the engine's decisions for pools in modes Scale and Kwok, and undoes what was left half-done."""
+
+from __future__ import annotations
+
+import logging
+from collections import Counter
+from collections.abc import Callable, Mapping
+from functools import partial
+from http import HTTPStatus
+from typing import Final
+
+from stowplan_autoscaling.kernel import MINUTE
+from stowplan_autoscaling.supply.cluster_autoscaler.cluster_state import TIMEOUT
+from stowplan_autoscaling.supply.cluster_autoscaler.decisions import (
+    AddTaint,
+    DeleteInstances,
+    DeleteNode,
+    IncreaseSize,
+    LoopResult,
+    RemoveTaint,
+)
+from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import InstanceError
+from stowplan_autoscaling.supply.cluster_autoscaler.taints import DELETION_CANDIDATE
+from stowplan_operator.api.call import Caller
+from stowplan_operator.api.errors import ApiError
+from stowplan_scheduler.objects import Node
+
+from .drain import Drain, DrainFailedError
+from .engine import Engine, pool_of
+from .node_marks import Mark, mark_of, set_mark
+from .providers import NotNowError, instance_id
+from .report import (
+    API_ERROR,
+    SCALE_DOWN_FAILED,
+    SCALE_DOWN_STARTED,
+    SCALE_UP_FAILED,
+    SCALED_DOWN,
+    SCALED_UP,
+    PoolError,
+    PoolEvent,
+    node_count,
+)
+from .running import RunningPool
+from .view import ClusterView
+
+log = logging.getLogger("stowplan.operator.pools")
+
+_FAILURES: Final = (ApiError, NotNowError, PoolError)
+_SHUTDOWN_TIME: Final = 15 * MINUTE
+"""How long a released node stays cordoned when its pool can no longer tell whether it is really being deleted."""
+
+
+class Actor:
+    """Acts for all pools. `pools` is the controller's mapping by name."""
+
+    def __init__(
+        self, client: Caller, view: ClusterView, pools: Mapping[str, RunningPool], emit: Callable[[PoolEvent], None]
+    ) -> None:
+        self._client = client
+        self._view = view
+        self._pools = pools
+        self._emit = emit
+        self._released: dict[str, int] = {}
+
+    async def carry_out(self, engine: Engine, result: LoopResult, now: int) -> Counter[str]:
+        """Returns the nodes that were added, by group.
+
+        DecreaseTargetSize needs no case: providers list every replica as an instance, so the engine names them.
+        """
+        added: Counter[str] = Counter()
+        for decision in result.decisions:
+            match decision:
+                case IncreaseSize():
+                    why = f"for {len(result.scale_up.triggered)} pending pods"
+                    added[decision.group] += await self._grow(engine, decision.group, decision.amount, why, now)
+                case DeleteInstances():
+                    await self._give_up(engine, decision, now)
+                case DeleteNode():
+                    await self._start_drain(engine, decision, now)
+                case AddTaint() if decision.taint.key == DELETION_CANDIDATE:
+                    await self._mark_candidate(engine, decision.node, Mark.UNNEEDED, now)
+                case RemoveTaint() if decision.key == DELETION_CANDIDATE:
+                    await self._mark_candidate(engine, decision.node, Mark.NONE, now)
+        state = engine.autoscaler.cluster_state
+        for group in engine.autoscaler.table.groups.values():
+            pool = self._pools[pool_of(group.id)]
+            if pool.definition is None or pool.inventory is None or group.id in added:
+                continue
+            missing = min(pool.definition.spec.min, group.max_size) - pool.inventory.size
+            if missing > 0 and state.backoff.status(group.id, now) is None:
+                state.register_scale_up(group, missing, now)
+                added[group.id] += await self._grow(engine, group.id, missing, "to reach the minimum", now)
+        return added
+
+    async def _grow(self, engine: Engine, group: str, amount: int, why: str, now: int) -> int:
+        pool = self._pools[pool_of(group)]
+        assert pool.provider is not None
+        assert pool.inventory is not None
+        size, pool.grew_at = pool.inventory.size, now
+        try:
+            await pool.provider.grow(size, amount)
+        except _FAILURES as error:
+            if _is_transient(error):
+                # The next scan reads whether it happened.
+                engine.autoscaler.cluster_state.register_scale_up(engine.autoscaler.table.groups[group], -amount, now)
+            else:
+                engine.autoscaler.scale_up_failed(group, amount, InstanceError(message=str(error)), now)
+            self._tell(pool, SCALE_UP_FAILED, f"could not add {node_count(amount)}: {error}")
+            return 0
+        self._tell(pool, SCALED_UP, f"from {size} to {node_count(size + amount)} {why}", amount)
+        return amount
+
+    async def _give_up(self, engine: Engine, decision: DeleteInstances, now: int) -> None:
+        """Instances that never became nodes."""
+        pool, count = self._pools[pool_of(decision.group)], len(decision.instances)
+        assert pool.provider is not None
+        state = engine.autoscaler.cluster_state
+        if state.backoff.status(decision.group, now) is None:
+            state.register_failed_scale_up(decision.group, count, InstanceError(code=TIMEOUT), now)
+        try:
+            await pool.provider.release(decision.instances)
+        except _FAILURES as error:
+            log.warning("overdue instances not removed", extra={"pool": pool.name, "error": error})
+        else:
+            self._tell(pool, SCALE_UP_FAILED, f"gave up {node_count(count)} that did not start in time")
+
+    async def _mark_candidate(self, engine: Engine, name: str, mark: Mark, now: int) -> None:
+        pool = self._pools[pool_of(engine.observer.observation.nodes[name].group or "")]
+        if pool.stopped is None and pool.inventory is not None and pool.inventory.owns and name not in pool.leaving:
+            await self._try_mark(self._view.nodes[name], pool.name, mark, now)
+
+    async def _try_mark(self, node: Node, pool: str, mark: Mark, now: int) -> str:
+        """Returns why it failed, or ""."""
+        try:
+            await set_mark(self._client, self._view, node, pool, mark, now)
+        except _FAILURES as error:
+            log.warning("node not updated", extra={"node": node.metadata.name, "error": error})
+            return str(error)
+        return ""
+
+    # ---- drains ------------------------------------------------------------------------------
+
+    async def _start_drain(self, engine: Engine, decision: DeleteNode, now: int) -> None:
+        pool, node = self._pools[pool_of(decision.group)], self._view.nodes[decision.node]
+        pool.drains[decision.node] = Drain(self._client, node, decision, partial(_objection, engine, decision), now)
+        failure = await self._try_mark(node, pool.name, Mark.DRAINING, now)
+        if failure:
+            self._end_drain(engine, pool, decision.node, failure, now)
+        else:
+            self._tell(pool, SCALE_DOWN_STARTED, f"draining node {decision.node}: {len(decision.evict)} pods to evict")
+
+    async def advance_drains(self, engine: Engine, now: int) -> None:
+        """One step of each. A drain ends at once if its pool has stopped or the node is no longer the pool's."""
+        known = engine.autoscaler.scale_down.actuator.status()
+        for pool in self._pools.values():
+            own = {node.metadata.uid for node in pool.nodes} if pool.drains else set()
+            for name, drain in list(pool.drains.items()):
+                if pool.stopped is not None and pool.stopped.reason == API_ERROR:
+                    continue
+                try:
+                    if pool.stopped is not None or pool.provider is None:
+                        raise DrainFailedError("the pool has stopped")  # noqa: TRY301
+                    if name not in known.empty | known.drained:
+                        raise DrainFailedError("the set of pools has changed")  # noqa: TRY301
+                    if drain.node.metadata.uid not in own or await drain.step(pool.provider, now):
+                        self._end_drain(engine, pool, name, "", now)
+                except DrainFailedError as error:
+                    self._end_drain(engine, pool, name, str(error), now)
+
+    def _end_drain(self, engine: Engine, pool: RunningPool, name: str, failure: str, now: int) -> None:
+        """After a failure `clean_up` uncordons the node."""
+        drain = pool.drains.pop(name)
+        engine.autoscaler.deletion_ended(name, now, deleted=not failure)
+        if failure:
+            pool.failed_drains[name] = now
+            self._tell(pool, SCALE_DOWN_FAILED, f"node {name} stays: {failure}")
+        else:
+            self._released[drain.node.metadata.uid] = now
+            self._tell(pool, SCALED_DOWN, f"removed node {name}")
+
+    # ---- leftovers ---------------------------------------------------------------------------
+
+    async def clean_up(self, now: int) -> None:
+        """Undo every mark that no drain and no deletion accounts for. Needs inventories that were just read."""
+        self._released = {uid: at for uid, at in self._released.items() if at + _SHUTDOWN_TIME > now}
+        unsure: set[str] = set()
+        for pool in self._pools.values():
+            if pool.stopped is not None and pool.stopped.reason == API_ERROR:
+                unsure.add(pool.name)
+            elif pool.provider is not None and pool.inventory is not None:
+                try:
+                    await pool.provider.undo([instance_id(each.node) for each in pool.drains.values()])
+                except _FAILURES as error:
+                    log.warning("deletion mark not removed", extra={"pool": pool.name, "error": error})
+                    unsure.add(pool.name)
+        for node in list(self._view.nodes.values()):
+            name, state = mark_of(node)
+            if state and name not in unsure and not self._is_wanted(node, self._pools.get(name), state):
+                await self._try_mark(node, name, Mark.NONE, now)
+
+    def _is_wanted(self, node: Node, pool: RunningPool | None, state: str) -> bool:
+        if pool is None or pool.provider is None or pool.inventory is None:
+            return node.metadata.uid in self._released
+        if node.metadata.name in pool.leaving:
+            return True
+        if node not in pool.nodes:
+            # Cluster API can delete a Machine before its Node.
+            return node.metadata.uid in self._released
+        return state == Mark.UNNEEDED and pool.stopped is None
+
+    def _tell(self, pool: RunningPool, reason: str, message: str, nodes: int = 1) -> None:
+        self._emit(PoolEvent(pool.name, pool.uid, reason, message, nodes))
+
+
+def _objection(engine: Engine, decision: DeleteNode, now: int) -> str:
+    moves = engine.autoscaler.pods_to_move(decision.node, now)
+    return f"a pod on it cannot be moved ({moves.reason})" if moves is not None and moves.blocking else ""
+
+
+def _is_transient(error: Exception) -> bool:
+    if isinstance(error, ApiError):
+        return error.status in {0, HTTPStatus.TOO_MANY_REQUESTS} or error.status >= HTTPStatus.INTERNAL_SERVER_ERROR
+    return isinstance(error, NotNowError)

@@ -1,0 +1,294 @@
+"""One scan of all pools: read what they have, let the engines decide, act, report.
+
+Every scan starts from what the cluster shows. Only timers live in memory, and losing them delays a scale-down at worst.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from http import HTTPStatus
+from typing import Final
+
+from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.supply.cluster_autoscaler.cluster_state import TIMEOUT
+from stowplan_autoscaling.supply.cluster_autoscaler.decisions import UP_IN_COOLDOWN, IncreaseSize, LoopResult
+from stowplan_operator.api.call import Call, Caller
+from stowplan_operator.api.errors import ApiError
+from stowplan_operator.api.kinds import Resource
+from stowplan_operator.api.pool_rights import KWOK_POOLS, POOL_DRAINS
+from stowplan_operator.api.reviews import may_not, review
+from stowplan_operator.resources.node_pool import KWOK, SCALE
+
+from . import report as words
+from .acting import Actor
+from .definition import define
+from .engine import Engine
+from .kwok import KwokNodes, has_started
+from .providers import counted
+from .report import Figures, PoolError, PoolEvent, PoolReport, node_count
+from .running import PoolObject, RunningPool
+from .scale_target import ScaledObject
+from .settings import SWITCH, PoolSettings
+from .view import ClusterView, Delta
+
+SOON: Final = 2 * SECOND
+"""Time until the next scan while something is under way."""
+
+_CONFIG_MAPS: Final = Resource(kind="ConfigMap", plural="configmaps")
+
+Offload = Callable[[Callable[[], LoopResult]], Awaitable[LoopResult]]
+
+
+class PoolController:
+    """`namespace`: the operator's. `offload` runs an engine's loop, by default in a thread: it can take seconds."""
+
+    def __init__(
+        self,
+        client: Caller,
+        view: ClusterView,
+        settings: PoolSettings,
+        namespace: str,
+        emit: Callable[[PoolEvent], None],
+        offload: Offload = asyncio.to_thread,
+    ) -> None:
+        self._client = client
+        self._view = view
+        self._settings = settings
+        self._namespace = namespace
+        self._emit = emit
+        self._offload = offload
+        self._pools: dict[str, RunningPool] = {}
+        self._engines: dict[bool, Engine] = {}
+        self._actor = Actor(client, view, self._pools, emit)
+        self.reports: dict[str, PoolReport] = {}
+        """By UID."""
+
+    async def scan(self, wanted: Sequence[PoolObject], now: int, *, queued: int = 0) -> int:
+        """One scan of these pools, oldest first; returns the nanoseconds until the next is due.
+
+        `queued`: pods in the queues of the scheduler workers. While some have not been tried yet, no drain starts.
+        """
+        self._want(wanted)
+        soon = min(SOON, self._settings.scan_interval)
+        if self._view.is_behind:
+            return soon // 4
+        deltas = self._view.apply()
+        await self._read()
+        await self._actor.clean_up(now)
+        figures: dict[str, Figures] = {}
+        is_busy = False
+        for acts in (True, False):
+            pools = [
+                each
+                for each in self._pools.values()
+                if each.inventory and each.definition and each.definition.acts == acts
+            ]
+            if not pools:
+                self._engines.pop(acts, None)
+                continue
+            engine, result = await self._decide(pools, deltas, queued, now, acts=acts)
+            if acts:
+                added = await self._actor.carry_out(engine, result, now)
+                is_busy |= any(added.values()) or any(each.drains for each in pools)
+                await self._actor.advance_drains(engine, now)
+            else:
+                added = Counter()
+                for decision in result.decisions:
+                    if isinstance(decision, IncreaseSize):
+                        added[decision.group] += decision.amount
+            is_busy |= result.scale_up.result == UP_IN_COOLDOWN
+            for pool in pools:
+                figures[pool.name] = pool.figures(engine.pending[pool.name], added, set(engine.removable))
+                pool.trouble = _trouble(pool, engine, result, now) or pool.trouble
+                if not acts:
+                    self._advise(pool, figures[pool.name])
+        self._report(figures)
+        return soon if is_busy else self._settings.scan_interval
+
+    def stand_still(self, wanted: Sequence[PoolObject], why: PoolError) -> None:
+        """Report that there can be no scan, as the cluster cannot be watched."""
+        self._want(wanted)
+        for pool in self._pools.values():
+            pool.stopped, pool.trouble = pool.refusal or why, None
+        self._report({})
+
+    # ---- which pools there are -----------------------------------------------------------------
+
+    def _want(self, wanted: Sequence[PoolObject]) -> None:
+        known = {pool.uid: pool for pool in self._pools.values()}
+        pools = [known.get(each.uid) or RunningPool(name=each.name, uid=each.uid) for each in wanted]
+        for pool, each in zip(pools, wanted, strict=True):
+            if pool.generation != each.generation:
+                self._define(pool, each)
+        for pool in known.values():
+            if pool not in pools:
+                self._drop_drains(pool)
+        self._pools.clear()
+        self._pools.update((pool.name, pool) for pool in pools)
+
+    def _define(self, pool: RunningPool, found: PoolObject) -> None:
+        self._drop_drains(pool)
+        pool.generation, pool.has_rights = found.generation, False
+        pool.definition = pool.provider = pool.inventory = pool.refusal = None
+        try:
+            pool.definition = definition = define(found.name, found.uid, found.spec, self._settings)
+        except PoolError as error:
+            pool.refusal = error.with_traceback(None)
+            return
+        if definition.spec.mode == KWOK:
+            pool.provider = KwokNodes(self._client, self._view, definition, self._settings.max_kwok_nodes)
+        elif definition.spec.mode == SCALE:
+            pool.provider = ScaledObject(self._client, self._view, definition, self._settings)
+
+    def _drop_drains(self, pool: RunningPool) -> None:
+        """The next clean-up uncordons their nodes."""
+        for name in pool.drains:
+            if True in self._engines:
+                self._engines[True].autoscaler.scale_down.actuator.ended(name)
+        pool.drains.clear()
+
+    # ---- what they have ------------------------------------------------------------------------
+
+    async def _read(self) -> None:
+        pools = list(self._pools.values())
+        targets: dict[tuple[str, ...], str] = {}
+        for pool in pools:
+            pool.stopped, pool.trouble = pool.refusal, None
+            if pool.definition is not None and pool.definition.spec.mode == SCALE:
+                target = pool.definition.spec.target
+                assert target is not None
+                first = targets.setdefault((target.group, target.kind, target.namespace, target.name), pool.name)
+                if first != pool.name:
+                    self._stop(pool, PoolError(words.TARGET_CONFLICT, f"the older NodePool {first} scales {target}"))
+        running = [pool for pool in pools if pool.stopped is None]
+        await asyncio.gather(*map(self._read_pool, running))
+        self._settle_claims(pool for pool in running if pool.provider is not None)
+        self._settle_claims(pool for pool in running if pool.provider is None)
+        paused = await self._switch() if running else None
+        for pool in running:
+            pool.stopped = pool.stopped or paused
+
+    async def _read_pool(self, pool: RunningPool) -> None:
+        assert pool.definition is not None
+        if pool.provider is None:
+            pool.inventory = counted(pool.definition, self._view)
+            return
+        try:
+            if not pool.has_rights:
+                await self._check_rights(pool)
+            pool.inventory = await pool.provider.read()
+        except ApiError as error:
+            self._stop(pool, PoolError.of(error))
+        except PoolError as error:
+            self._stop(pool, error)
+
+    def _stop(self, pool: RunningPool, why: PoolError) -> None:
+        """Through a passing error the last inventory stays, or other pools would order the same nodes again."""
+        pool.stopped = why
+        if why.reason != words.API_ERROR:
+            self._drop_drains(pool)
+            pool.inventory = None
+
+    async def _check_rights(self, pool: RunningPool) -> None:
+        """Before the first change, so that a missing permission cannot leave one half-done."""
+        assert pool.definition is not None
+        target = pool.definition.spec.target
+        if isinstance(pool.provider, ScaledObject) and target is not None:
+            rights = await pool.provider.rights()
+            found = await review(self._client, target.namespace, rights)
+        else:
+            found = await review(self._client, "", (*POOL_DRAINS, *KWOK_POOLS))
+        if found.failure is not None:
+            raise found.failure.error()
+        if found.denied:
+            missing = may_not("the operator", found.denied).partition(";")[0]
+            raise PoolError(words.FORBIDDEN, missing.replace("the own namespace", "the target's namespace"))
+        pool.has_rights = True
+
+    def _settle_claims(self, pools: Iterable[RunningPool]) -> None:
+        """A node counts in one pool: the oldest that provably owns it, else the oldest that selects it."""
+        claimed: dict[str, str] = {}
+        for pool in sorted(pools, key=lambda each: not (each.inventory and each.inventory.owns)):
+            names = [node.metadata.name for node in pool.nodes]
+            other = next((claimed[name] for name in names if name in claimed), None)
+            if other is not None and pool.provider is not None:
+                self._stop(pool, PoolError(words.TARGET_CONFLICT, f"NodePool {other} has the same nodes"))
+                continue
+            if other is not None and pool.inventory is not None:
+                own = tuple(each for each in pool.inventory.members if each.node and each.node.key not in claimed)
+                shared = node_count(len(names) - len(own))
+                pool.trouble = PoolError(words.NODES_SHARED, f"{shared} left out: the older NodePool {other} has them")
+                pool.inventory = replace(pool.inventory, size=sum(not each.leaving for each in own), members=own)
+            claimed = dict.fromkeys(names, pool.name) | claimed
+
+    async def _switch(self) -> PoolError | None:
+        """Why all pools stand still, if they do. A typo in the value pauses them too."""
+        reply = await self._client.call(Call("GET", _CONFIG_MAPS.path(SWITCH, self._namespace)))
+        if reply.status == HTTPStatus.NOT_FOUND:
+            return None
+        if not reply.is_success:
+            return PoolError.of(reply.error())
+        if (reply.json().get("data") or {}).get("paused", "false").strip().lower() == "false":
+            return None
+        return PoolError(words.PAUSED, f"ConfigMap {self._namespace}/{SWITCH} pauses all pools")
+
+    # ---- deciding and reporting ----------------------------------------------------------------
+
+    async def _decide(
+        self, pools: Sequence[RunningPool], deltas: Iterable[Delta], queued: int, now: int, *, acts: bool
+    ) -> tuple[Engine, LoopResult]:
+        # Taken out while it runs: after an exception the next scan starts with a new one.
+        engine = self._engines.pop(acts, None)
+        if engine is None:
+            engine, deltas = Engine(acts=acts), self._view.everything()
+        waiting = engine.observer.observation.waiting.values()
+        tried = sum(pod.unschedulable or bool(pod.info.pod.spec.scheduling_gates) for pod in waiting)
+        inputs = [pool.input(now, may_shrink=queued <= tried) for pool in pools]
+        nodes = {name: node for name, node in self._view.nodes.items() if has_started(node)}
+        result = await self._offload(partial(engine.run, deltas, nodes, inputs, now))
+        self._engines[acts] = engine
+        return engine, result
+
+    def _advise(self, pool: RunningPool, figures: Figures) -> None:
+        (add, remove), pool.advice = pool.advice, (figures.add, figures.remove)
+        if figures.add and figures.add != add:
+            why = f"for {figures.pending} pending pods" if figures.pending else "to reach the minimum"
+            message = f"would add {node_count(figures.add)} {why}"
+            self._emit(PoolEvent(pool.name, pool.uid, words.WOULD_SCALE_UP, message, figures.add))
+        if figures.remove and figures.remove != remove:
+            message = f"would remove {node_count(len(figures.remove))}, saving {figures.savings:.2f} per hour"
+            self._emit(PoolEvent(pool.name, pool.uid, words.WOULD_SCALE_DOWN, message, len(figures.remove)))
+
+    def _report(self, figures: Mapping[str, Figures]) -> None:
+        self.reports = {
+            pool.uid: PoolReport(
+                name=pool.name,
+                generation=pool.generation,
+                mode="" if pool.definition is None else pool.definition.spec.mode,
+                stopped=pool.stopped,
+                trouble=pool.trouble,
+                figures=figures.get(pool.name),
+                note=pool.note(),
+            )
+            for pool in self._pools.values()
+        }
+
+
+def _trouble(pool: RunningPool, engine: Engine, result: LoopResult, now: int) -> PoolError | None:
+    """What keeps a running pool from growing."""
+    assert pool.definition is not None
+    if not result.healthy:
+        return PoolError(words.CLUSTER_UNHEALTHY, "over 45% of the cluster's nodes are not ready: scaling waits")
+    group = next(iter(pool.definition.groups.values())).id
+    pool.overdue = result.groups[group].long_unregistered
+    backoff = engine.autoscaler.cluster_state.backoff.status(group, now)
+    if backoff is not None and backoff.error.code != TIMEOUT:
+        return PoolError(words.SCALE_UP_FAILED, f"backing off: {backoff.error.message}")
+    if pool.definition.acts and (backoff is not None or pool.overdue):
+        hint = "is the kwok controller running?" if pool.definition.spec.mode == KWOK else "check the target"
+        return PoolError(words.STARTUP_TIMEOUT, f"nodes did not start within maxNodeProvisionTime: {hint}")
+    return None

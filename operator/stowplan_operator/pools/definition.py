@@ -1,0 +1,221 @@
+"""From a NodePool's spec to a pool in the engine's terms, checked as `stowplan simulate` checks it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+import msgspec
+from pydantic import ValidationError
+
+from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.loading.checks.node_labels import check_labels
+from stowplan_autoscaling.loading.pool_loading import pools_of
+from stowplan_autoscaling.loading.pool_types import Catalog, InstanceTypes
+from stowplan_autoscaling.prices import NO_PRICES
+from stowplan_autoscaling.spec.cluster import Taint
+from stowplan_autoscaling.spec.errors import field_error
+from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import NodeGroup
+from stowplan_autoscaling.supply.cluster_autoscaler.options import GroupOptions
+from stowplan_autoscaling.supply.karpenter import node_pools as karpenter
+from stowplan_autoscaling.supply.karpenter.disruption.budgets import allowed
+from stowplan_autoscaling.supply.loops.autoscaler_setup import node_group_of
+from stowplan_autoscaling.supply.pools import (
+    CAPACITY_TYPE_LABEL,
+    INSTANCE_TYPE_LABEL,
+    KARPENTER_POOL_LABEL,
+    POOL_LABEL,
+    MachineType,
+    Pool,
+)
+from stowplan_operator.resources.envelope import API_VERSION
+from stowplan_operator.resources.node_pool import KIND, KWOK, RECOMMEND, SCALE, NodePool, NodePoolSpec, as_simulated
+from stowplan_scheduler.names import ZONE_LABEL
+from stowplan_scheduler.objects import Node
+from stowplan_scheduler.quantity import parse_quantity
+
+from .report import INVALID, MODE_NOT_ALLOWED, TARGET_NOT_ALLOWED, PoolError
+from .settings import PoolSettings
+
+KWOK_KEY: Final = "kwok.x-k8s.io/node"
+"""With the value "fake": the annotation by which kwok finds its nodes, and their taint."""
+
+EMPTY: Final = "Empty"
+UNDERUTILIZED: Final = "Underutilized"
+
+_DEFAULT_MAX: Final = 1000
+_TRUSTED_DOMAINS: Final = ("node-role.kubernetes.io", "node-restriction.kubernetes.io")
+"""Labels that clusters rely on because a node cannot give them to itself."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Definition:
+    """One generation of a valid NodePool. `groups`: the engine's node group for each instance type, by its name."""
+
+    uid: str
+    spec: NodePoolSpec
+    pool: Pool
+    groups: Mapping[str, NodeGroup]
+    budgets: karpenter.NodePool
+
+    @property
+    def name(self) -> str:
+        """The NodePool's name."""
+        return self.pool.name
+
+    @property
+    def acts(self) -> bool:
+        """Whether it changes the cluster."""
+        return self.spec.mode != RECOMMEND
+
+    def selects(self, node: Node) -> bool:
+        """Whether spec.nodeSelector, or its default, matches."""
+        labels = node.metadata.labels
+        if self.spec.node_selector:
+            return self.spec.node_selector.items() <= labels.items()
+        return (labels.get(POOL_LABEL) or labels.get(KARPENTER_POOL_LABEL)) == self.name
+
+    def type_of(self, node: Node | None) -> MachineType:
+        """The instance type that the node's label names; the first one otherwise."""
+        name = None if node is None else node.metadata.labels.get(INSTANCE_TYPE_LABEL)
+        return next((each for each in self.pool.types if each.name == name), self.pool.types[0])
+
+    def price_of(self, node: Node) -> float:
+        """Per hour, of the offer closest to the node's labels."""
+        labels = node.metadata.labels
+        terms, zone = labels.get(CAPACITY_TYPE_LABEL), labels.get(ZONE_LABEL)
+        return max(self.type_of(node).offers, key=lambda each: (each.capacity_type == terms, each.zone == zone)).price
+
+    def room(self, kind: MachineType, sizes: Mapping[str, int]) -> int:
+        """How many more nodes of a type fit within max and limits; negative above them. `sizes`: nodes by type."""
+        room = (_DEFAULT_MAX if self.spec.max is None else self.spec.max) - sum(sizes.values())
+        for resource, limit in self.spec.limits.items():
+            amounts = {each.name: parse_quantity(each.capacity.get(resource, 0)) for each in self.pool.types}
+            if resource == "nodes":
+                amounts = dict.fromkeys(amounts, parse_quantity(1))
+            if amounts[kind.name]:
+                used = sum(amounts[name] * count for name, count in sizes.items())
+                room = min(room, (parse_quantity(limit) - used) // amounts[kind.name])
+        return room
+
+    def allows(self, reason: str) -> bool:
+        """Whether the consolidation policy ever removes a node for this reason."""
+        disruption = self.spec.disruption
+        if disruption.consolidate_after == "Never":
+            return False
+        return reason == EMPTY or disruption.consolidation_policy != "WhenEmpty"
+
+    def budget(self, reason: str, nodes: int, now: int) -> int:
+        """How many of its nodes may be leaving at once for this reason."""
+        return allowed(self.budgets, nodes, reason, now) if self.allows(reason) else 0
+
+
+def define(name: str, uid: str, spec: Mapping[str, Any], settings: PoolSettings) -> Definition:
+    """Raises PoolError if the spec is invalid or asks for more than the settings allow."""
+    try:
+        parsed, pool = checked(name, spec)
+    except FieldError as error:
+        raise PoolError(INVALID, f"{error.field}: {error.message}") from None
+    _check_allowed(parsed, settings)
+    if parsed.mode == KWOK and settings.kwok_taint and not any(_is_kwok_taint(each) for each in parsed.taints):
+        taints = (*parsed.taints, Taint(key=KWOK_KEY, value="fake", effect="NoSchedule"))
+        pool = replace(pool, spec=pool.spec.model_copy(update={"taints": taints}))
+    budgets = tuple(
+        karpenter.Budget(
+            nodes=each.nodes, reasons=each.reasons or None, schedule=each.schedule or None, duration=each.duration
+        )
+        for each in parsed.disruption.budgets
+    )
+    return Definition(
+        uid=uid,
+        spec=parsed,
+        pool=pool,
+        groups={kind.name: _group(pool, kind, parsed) for kind in pool.types},
+        budgets=karpenter.NodePool(name=name, disruption=karpenter.Disruption(budgets=budgets)),
+    )
+
+
+def checked(name: str, spec: Mapping[str, Any]) -> tuple[NodePoolSpec, Pool]:
+    """The spec, and the pool with its instance types and prices. Raises FieldError."""
+    try:
+        resource = NodePool.model_validate(
+            {"apiVersion": API_VERSION, "kind": KIND, "metadata": {"name": name}, "spec": spec}
+        )
+        simulated = as_simulated(resource)
+    except ValidationError as error:
+        raise field_error(error, NodePool) from None
+    parsed = resource.spec
+    _check_mode(parsed)
+    # Without a simulated autoscaler: min (Cluster Autoscaler) and limits (Karpenter) are both supported here.
+    alone = SimulationSpec.model_validate({"duration": "1h", "cluster": {}, "supply": {"none": {}}}).model_copy(
+        update={"provider": parsed.provider, "node_pools": (simulated,), "instance_types": parsed.machines}
+    )
+    try:
+        (pool,) = pools_of(alone, InstanceTypes(alone, Catalog(), NO_PRICES, ()))
+    except FieldError as error:
+        raise FieldError(_own_field(error.field), error.message) from None
+    for kind in pool.types:
+        if not kind.offers:
+            raise FieldError("spec.machines", f"{shown(kind.name)}: has no price for spec.capacityTypes")
+    return parsed, pool
+
+
+def _own_field(field: str) -> str:
+    """The NodePool's field for one of the simulation around it."""
+    if field.startswith("spec.nodePools[0].instanceTypes"):
+        return "spec.machines"
+    return field.replace("spec.nodePools[0]", "spec", 1).replace("spec.instanceTypes", "spec.machines", 1)
+
+
+def _check_mode(spec: NodePoolSpec) -> None:
+    check_labels(spec.node_selector, "spec.nodeSelector")
+    if spec.mode == RECOMMEND:
+        return
+    for field, values in (("machines", spec.machines), ("capacityTypes", spec.capacity_types)):
+        if len(values) > 1:
+            raise FieldError(f"spec.{field}", f"mode {spec.mode} takes exactly one: use one pool for each")
+    if spec.mode == SCALE and spec.target is None:
+        raise FieldError("spec.target", "is required in mode Scale")
+    if spec.mode != KWOK:
+        return
+    for field, labels in (("spec.labels", spec.labels), ("spec.machines[0].labels", spec.machines[0].labels)):
+        for key in labels:
+            if key.partition("/")[0].endswith(_TRUSTED_DOMAINS):
+                raise FieldError(field, f"{shown(key)}: fake nodes cannot have role or node-restriction labels")
+
+
+def _check_allowed(spec: NodePoolSpec, settings: PoolSettings) -> None:
+    if spec.mode == KWOK and not settings.kwok:
+        raise PoolError(MODE_NOT_ALLOWED, "mode Kwok needs the operator flag --allow-kwok-pools")
+    target = spec.target
+    if spec.mode == SCALE and target and not settings.allowed_resources(target.group, target.namespace, target.name):
+        raise not_allowed(spec)
+
+
+def not_allowed(spec: NodePoolSpec) -> PoolError:
+    """The error for a target that the admin has not allowed."""
+    return PoolError(TARGET_NOT_ALLOWED, f"{spec.target} is not listed in the operator flag --allow-scale-target")
+
+
+def _is_kwok_taint(taint: Taint) -> bool:
+    return (taint.key, taint.effect) == (KWOK_KEY, "NoSchedule")
+
+
+def _group(pool: Pool, kind: MachineType, spec: NodePoolSpec) -> NodeGroup:
+    offers = tuple(sorted(kind.offers, key=lambda each: each.price))
+    group = node_group_of(replace(pool, types=(replace(kind, offers=offers),)))
+    template, own = group.template, spec.autoscaling
+    labels = {**template.metadata.labels, **({} if spec.mode == KWOK else spec.node_selector)}
+    return replace(
+        group,
+        id=f"{pool.name}/{kind.name}",
+        template=msgspec.structs.replace(template, metadata=msgspec.structs.replace(template.metadata, labels=labels)),
+        options=GroupOptions(
+            scale_down_utilization_threshold=own.scale_down_utilization_threshold,
+            scale_down_unneeded_time=own.scale_down_unneeded_time,
+            max_node_provision_time=own.max_node_provision_time,
+            max_node_startup_time=own.max_node_provision_time,
+        ),
+    )

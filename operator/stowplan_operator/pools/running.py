@@ -1,0 +1,156 @@
+"""One NodePool as the controller holds it: its definition, provider, and what the last scan found."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any, Final, Protocol
+
+from stowplan_autoscaling.kernel import MINUTE
+from stowplan_autoscaling.supply.cluster_autoscaler.readiness import is_ready
+from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
+from stowplan_scheduler.objects import Node
+
+from .definition import EMPTY, UNDERUTILIZED, Definition
+from .drain import Drain
+from .engine import PoolInput
+from .providers import Inventory, Provider
+from .report import Figures, PoolError, node_count
+
+RETRY_DRAIN_AFTER: Final = 5 * MINUTE
+
+
+class PoolObject(Protocol):
+    """A NodePool as the API server has it."""
+
+    @property
+    def name(self) -> str: ...
+    @property
+    def uid(self) -> str: ...
+    @property
+    def generation(self) -> int: ...
+    @property
+    def spec(self) -> Mapping[str, Any]: ...
+
+
+@dataclass(slots=True, kw_only=True, eq=False)
+class RunningPool:
+    """Nothing here needs to survive a restart.
+
+    `refusal`: why there is no definition. `stopped`, `trouble`: as in PoolReport. `inventory`: the last one read.
+    """
+
+    name: str
+    uid: str
+    generation: int = 0
+    definition: Definition | None = None
+    provider: Provider | None = None
+    refusal: PoolError | None = None
+    stopped: PoolError | None = None
+    trouble: PoolError | None = None
+    inventory: Inventory | None = None
+    has_rights: bool = False
+    grew_at: int | None = None
+    overdue: int = 0
+    """Instances that have exceeded the start-up timeout."""
+    drains: dict[str, Drain] = field(default_factory=dict)
+    failed_drains: dict[str, int] = field(default_factory=dict)
+    """When, by node."""
+    advice: tuple[int, tuple[str, ...]] = (0, ())
+    """What the last events recommended to add and to remove."""
+
+    @property
+    def nodes(self) -> list[Node]:
+        """Its registered nodes."""
+        return [each.node for each in self.inventory.members if each.node is not None] if self.inventory else []
+
+    @property
+    def leaving(self) -> set[str]:
+        """Names of the nodes that are being drained or deleted."""
+        members = self.inventory.members if self.inventory else ()
+        return {each.node.metadata.name for each in members if each.leaving and each.node} | self.drains.keys()
+
+    def input(self, now: int, *, may_shrink: bool) -> PoolInput:
+        """What the engine is told. A stopped pool keeps its size, but its starting nodes still count."""
+        definition, inventory = self.definition, self.inventory
+        assert definition is not None
+        assert inventory is not None
+        if self.stopped is not None:
+            return PoolInput(definition=definition, inventory=replace(inventory, keeps="stopped"), may_grow=False)
+        spare = inventory.size - definition.spec.min - len(self.drains)
+        reasons = (EMPTY, UNDERUTILIZED)
+        if not definition.acts:
+            removals = {reason: spare for reason in reasons if definition.allows(reason)}
+            return PoolInput(definition=definition, inventory=inventory, removals=removals)
+        delay = definition.spec.autoscaling.scale_down_delay_after_add
+        may_shrink = may_shrink and inventory.owns and (self.grew_at is None or self.grew_at + delay <= now)
+        leaving, nodes = self.leaving, len(self.nodes)
+        self.failed_drains = {name: at for name, at in self.failed_drains.items() if at + RETRY_DRAIN_AFTER > now}
+        return PoolInput(
+            definition=definition,
+            inventory=inventory,
+            # Replicas that bring no node cannot be taken back from a target whose instances we do not know.
+            may_grow=inventory.owns or not self.overdue,
+            removals={
+                reason: min(spare, definition.budget(reason, nodes, now) - len(leaving))
+                for reason in reasons
+                if may_shrink
+            },
+            keep=frozenset(leaving | self.failed_drains.keys()),
+        )
+
+    def room(self) -> int:
+        """How many more nodes max and limits allow, of the type that leaves most."""
+        definition, inventory = self.definition, self.inventory
+        assert definition is not None
+        assert inventory is not None
+        sizes = Counter(definition.type_of(each.node).name for each in inventory.members if not each.leaving)
+        sizes[definition.pool.types[0].name] += inventory.size - sizes.total()
+        return max(definition.room(kind, sizes) for kind in definition.pool.types)
+
+    def figures(self, pending: int, added: Mapping[str, int], removable: Collection[str]) -> Figures:
+        """`added`: nodes by group that the scan has added, or would add. `removable`: nodes that it would remove."""
+        definition, inventory = self.definition, self.inventory
+        assert definition is not None
+        assert inventory is not None
+        leaving, nodes, room = self.leaving, self.nodes, self.room()
+        ready = sum(is_ready(node) and node.metadata.name not in leaving for node in nodes)
+        prices = [group.price or 0.0 for group in definition.groups.values() for _ in range(added.get(group.id, 0))]
+        figures = Figures(
+            ready=ready,
+            starting=sum(not each.leaving for each in inventory.members) - ready - len(self.drains),
+            leaving=len(leaving),
+            desired=inventory.size + len(prices),
+            most=inventory.size + room,
+            pending=pending,
+            cost=sum(map(definition.price_of, nodes)),
+        )
+        if definition.acts:
+            return replace(figures, starting=max(0, figures.starting))
+        cheapest = min(group.price or 0.0 for group in definition.groups.values())
+        prices = [*prices, *[cheapest] * (definition.spec.min - inventory.size - len(prices))][: max(0, room)]
+        gone = [node for node in nodes if node.metadata.name in removable]
+        return replace(
+            figures,
+            desired=inventory.size + len(prices) - len(gone),
+            add=len(prices),
+            remove=tuple(sorted(node.metadata.name for node in gone)),
+            savings=sum(map(definition.price_of, gone)) - sum(prices),
+        )
+
+    def note(self) -> str:
+        """Limitations that a reader of the figures should know about."""
+        definition, inventory = self.definition, self.inventory
+        if definition is None or inventory is None:
+            return ""
+        notes = [f"no scale-down: {inventory.keeps}"] if inventory.keeps else []
+        first = definition.pool.types[0].name
+        others = sum(
+            node.metadata.labels.get(INSTANCE_TYPE_LABEL, first) not in definition.groups for node in self.nodes
+        )
+        if others:
+            notes.append(f"{node_count(others)} of instance types not in spec.machines priced as {first}")
+        if not definition.acts and not inventory.members:
+            notes.append("no node matches the pool (see spec.nodeSelector)")
+        return "; ".join(notes)

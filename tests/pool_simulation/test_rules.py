@@ -1,0 +1,209 @@
+"""What a pool honours: size limits, timeouts, budgets, do-not-disrupt, ownership, and the admin's flags."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from pool_simulation.world import AMOUNTS, DELETE_MACHINE, DO_NOT_DISRUPT, SETTINGS, World
+from stowplan_operator.handlers.observed import observed
+from stowplan_operator.handlers.pool_status import pool_status
+from stowplan_operator.pools.settings import AllowedTarget, PoolSettings
+from stowplan_operator.resources.node_pool import NodePoolStatus
+
+both_modes = pytest.mark.parametrize("mode", ["Kwok", "Scale"])
+
+
+def grown(mode, nodes, **spec):
+    world = World()
+    world.pool(mode=mode, **spec)
+    world.demand = 4 * nodes
+    world.run(60)
+    assert len(world.nodes) == nodes
+    return world
+
+
+def reasons(world):
+    return [each.reason for each in world.events]
+
+
+@both_modes
+@pytest.mark.parametrize(
+    ("spec", "nodes"),
+    [({"max": 2}, 2), ({"limits": {"cpu": "15"}}, 3), ({"limits": {"nodes": "1"}}, 1), ({"min": 7}, 7)],
+)
+def test_size_limits(mode, spec, nodes):
+    world = World()
+    world.pool(mode=mode, **spec)
+    world.demand = 20
+    world.run(120)
+    assert len(world.launched) == nodes
+    assert world.report().figures.pending == max(0, 20 - 4 * nodes)
+    world.pods.clear()
+    world.demand = 0
+    world.run(200)
+    assert len(world.nodes) == spec.get("min", 0)
+
+
+@both_modes
+def test_a_pending_pod_gets_a_decision_within_one_scan_interval(mode):
+    world = World()
+    world.pool(mode=mode)
+    world.run(10)
+    world.demand = 1
+    assert world.run(10, lambda: "ScaledUp" in reasons(world))
+
+
+@both_modes
+def test_nodes_that_do_not_start_are_given_up_and_the_pool_backs_off(mode):
+    world = World()
+    world.boot, world.demand = 10**6, 8
+    world.pool(mode=mode, autoscaling={"maxNodeProvisionTime": "1m"})
+    world.run(200)
+    assert (len(world.launched), world.nodes, world.machines) == (2, {}, {})
+    assert world.report().trouble.reason == "StartupTimeout"
+    world.boot = 5
+    world.run(300)
+    assert (len(world.nodes), world.report().trouble) == (2, None)
+
+
+@both_modes
+def test_a_budget_limits_the_nodes_that_leave_at_once(mode):
+    world = grown(mode, 5, disruption={"budgets": [{"nodes": "2"}]})
+    world.keep_pods(0)
+    seen = []
+    assert world.run(200, lambda: seen.append(len(world.cordoned())) or not world.nodes)
+    assert max(seen) == 2
+
+
+def test_a_scheduled_budget_holds_only_in_its_window():
+    """The world starts at 08:00 UTC."""
+    world = grown("Kwok", 1, disruption={"budgets": [{"nodes": "0", "schedule": "0 8 * * *", "duration": "5m"}]})
+    world.keep_pods(0)
+    assert not world.run(230, world.cordoned)
+    assert world.run(40, lambda: not world.nodes)
+
+
+@pytest.mark.parametrize("disruption", [{"consolidateAfter": "Never"}, {"consolidationPolicy": "WhenEmpty"}])
+def test_the_consolidation_policy_keeps_nodes_with_pods(disruption):
+    world = grown("Kwok", 2, disruption=disruption)
+    world.keep_pods(1)
+    assert not world.run(100, world.cordoned)
+
+
+@pytest.mark.parametrize("keeper", ["pod", "node", "emptyDir", "bare"])
+def test_what_must_not_be_disrupted_stays(keeper):
+    world = grown("Kwok", 2)
+    world.keep_pods(1)
+    for each in map(world.touch, (world.nodes if keeper == "node" else world.pods).values()):
+        if keeper == "emptyDir":
+            each["spec"]["volumes"] = [{"name": "scratch", "emptyDir": {}}]
+        elif keeper == "bare":
+            del each["metadata"]["ownerReferences"]
+        else:
+            each["metadata"].setdefault("annotations", {})[DO_NOT_DISRUPT] = "true"
+    assert not world.run(100, world.cordoned)
+
+
+@both_modes
+def test_refused_evictions_end_the_drain_and_uncordon(mode):
+    world = grown(mode, 2)
+    world.refuses_evictions = True
+    world.keep_pods(1)
+    assert world.run(200, lambda: "ScaleDownFailed" in reasons(world))
+    assert "PodDisruptionBudget" in world.events[-1].message
+    (node,) = world.cordoned()
+    assert world.run(10, lambda: node not in world.cordoned())
+    assert len(world.nodes) == 2
+
+
+def test_an_admin_s_cordon_outlasts_an_abandoned_drain():
+    world = grown("Kwok", 1)
+    (node,) = world.nodes.values()
+    world.touch(node)["spec"]["unschedulable"] = True
+    world.keep_pods(0)
+    assert world.run(60, lambda: "ScaleDownStarted" in reasons(world))
+    world.paused = "yes please"
+    world.run(20)
+    assert (node["spec"]["unschedulable"], node["spec"].get("taints")) == (True, None)
+
+
+def test_a_backlog_in_the_workers_queues_delays_drains():
+    world = grown("Kwok", 1)
+    world.keep_pods(0)
+    assert not world.run(60, world.cordoned, queued=5)
+    assert world.run(20, world.cordoned)
+
+
+@both_modes
+def test_labels_and_selectors_never_make_a_node_drainable(mode):
+    world = World()
+    world.add_node("foreign", {"stowplan.io/node-pool": "pool", "team": "a"})
+    world.pool(mode=mode, nodeSelector={"team": "a"})
+    world.run(100)
+    assert world.writes == []
+
+
+@pytest.mark.parametrize("obstacle", ["rollout", "mark"])
+def test_no_scale_down_while_cluster_api_might_delete_another_machine(obstacle):
+    world = grown("Scale", 2)
+    for name, machine in world.machines.items():
+        if obstacle == "rollout":
+            machine["metadata"]["ownerReferences"] = [{"uid": f"set-{name}", "controller": True}]
+        else:
+            world.marks(name)[DELETE_MACHINE] = "yes"
+    world.keep_pods(0)
+    assert not world.run(100, world.cordoned)
+    assert world.report().note.startswith("no scale-down")
+
+
+def test_a_pending_pod_gets_one_node_from_the_pool_of_highest_priority():
+    world = World()
+    world.pool("advice", priority=9)
+    world.pool("low", mode="Scale")
+    world.pool("high", mode="Kwok", priority=5)
+    world.demand = 4
+    world.run(60)
+    assert world.launched == ["kwok-high-0"]
+
+
+def test_recommend_weighs_instance_types_and_writes_nothing():
+    world = World()
+    large = {"name": "large", "capacity": {**AMOUNTS, "cpu": "8"}, "price": "0.8"}
+    world.pool(machines=[{"name": "m", "capacity": AMOUNTS, "price": "0.5"}, large], min=1)
+    for name in ("a", "b", "c"):
+        world.add_node(name, {"karpenter.sh/nodepool": "pool", "node.kubernetes.io/instance-type": "m"})
+    world.run(40)
+    figures = world.report().figures
+    assert (len(figures.remove), figures.savings, figures.cost, figures.desired) == (2, 1.0, 1.5, 1)
+    world.demand = 20
+    world.run(100)
+    status = pool_status(observed({}), world.report(), world.now)
+    NodePoolStatus.model_validate(status)
+    assert status["pendingPods"] == 8
+    assert (status["recommendation"]["add"], status["recommendation"]["savingsPerHour"]) == (1, "-0.80")
+    assert (reasons(world), world.writes) == (["WouldScaleDown", "WouldScaleUp"], [])
+
+
+@pytest.mark.parametrize(("mode", "reason"), [("Kwok", "ModeNotAllowed"), ("Scale", "TargetNotAllowed")])
+def test_by_default_no_pool_may_act(mode, reason):
+    world = World(settings=PoolSettings())
+    world.pool(mode=mode, min=1)
+    world.run(20)
+    assert (world.report().stopped.reason, world.writes) == (reason, [])
+
+
+def test_fake_nodes_are_tainted_and_limited_across_pools():
+    world = World(settings=replace(SETTINGS, kwok_taint=True, max_kwok_nodes=3))
+    world.pool("a", mode="Kwok", min=2)
+    world.pool("b", mode="Kwok", min=2)
+    world.run(60)
+    assert [node["spec"]["taints"][0]["key"] for node in world.nodes.values()] == ["kwok.x-k8s.io/node"] * 3
+    assert "--max-kwok-nodes" in world.report("b").trouble.message
+
+
+@pytest.mark.parametrize("text", ["machinedeployments/fleet/md", "*.apps/fleet/md", "a.b/*/md", "a.b/fleet/", "a.b/md"])
+def test_a_target_flag_names_resource_group_and_namespace_exactly(text):
+    with pytest.raises(ValueError, match=r"RESOURCE\.GROUP/NAMESPACE/NAME"):
+        AllowedTarget.parse(text)
