@@ -1283,6 +1283,10 @@ spec:
                 description: 'Must be true for a profile with extenders: the workers then send pods and nodes to those URLs.'
                 type: boolean
                 default: false
+              scheduleGangs:
+                description: Must be true for a profile that enables the plugin Coscheduling.
+                type: boolean
+                default: false
               rollout:
                 description: What is done with the profile's decisions.
                 type: object

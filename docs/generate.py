@@ -6,13 +6,38 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
+import click
+
 from stowplan_autoscaling.results.findings.reference import findings_text
 from stowplan_autoscaling.spec.measures import measures_text
 from stowplan_autoscaling.spec.schema import reference_text
+from stowplan_operator.cli import cli
+from stowplan_operator.resources.node_pool import NodePool
+from stowplan_operator.resources.reference import profile_reference
 from stowplan_operator.scaling_tests.spec import ScalingTest
+
+
+def _help_texts(context: click.Context) -> str:
+    """The help of a command and of those below it."""
+    command = context.command
+    text = f"## {context.command_path}\n\n```text\n{command.get_help(context)}\n```\n\n"
+    for name in command.list_commands(context) if isinstance(command, click.Group) else ():
+        text += _help_texts(click.Context(command.get_command(context, name), context, name))
+    return text
+
+
+def _commands() -> str:
+    return _help_texts(click.Context(cli, None, "stowplan", terminal_width=100, **cli.context_settings))[:-1]
+
 
 FOLDER: Final = Path(__file__).with_name("reference")
 PAGES: Final[dict[str, tuple[str, Callable[[], str]]]] = {
+    "cli.md": ("Command line", _commands),
+    "scheduler-profile-fields.md": ("SchedulerProfile fields", profile_reference),
+    "node-pool-fields.md": (
+        "NodePool fields",
+        lambda: f"{reference_text(NodePool)}\n{reference_text(NodePool, 'status')}",
+    ),
     "simulation-fields.md": ("Simulation fields", reference_text),
     "scaling-test-fields.md": ("ScalingTest fields", lambda: reference_text(ScalingTest)),
     "findings.md": ("Findings", findings_text),

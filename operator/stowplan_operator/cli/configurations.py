@@ -89,14 +89,14 @@ def _read(path: str, traits: Mapping[str, PluginTraits]) -> KubeSchedulerConfigu
 
 def hint(text: str, traits: Mapping[str, PluginTraits]) -> str:
     """What was expected: the kind of a configuration, or which plugins there are."""
-    from stowplan_scheduler.config import REGISTRY
+    from stowplan_scheduler.config import BUNDLED, REGISTRY
 
     if text.startswith("no kind "):
         return "; a KubeSchedulerConfiguration (kubescheduler.config.k8s.io/v1) is expected"
     unknown = re.search(r'"(\S+)" does not exist', text)
     if unknown is None or "did you mean" in text:
         return ""
-    return f"; known plugins: {', '.join(sorted({*REGISTRY, *traits}))}"
+    return f"; known plugins: {', '.join(sorted({*REGISTRY, *BUNDLED, *traits}))}"
 
 
 def read_text(path: str) -> str:

@@ -24,7 +24,7 @@ from stowplan_scheduler.profiles import plugin_traits
 from .args_checks import args_problems, problem_of
 from .documents import configuration_of, extenders_of, given_fields, profile_document
 from .extender_checks import different_extenders, extender_problems
-from .plugin_checks import plugin_problems
+from .plugin_checks import gang_problems, plugin_problems
 from .problems import ProfileError, ProfileProblem, refuse
 from .scheduler_profile import FIT, SchedulerProfile, SchedulerProfileSpec
 from .spec_checks import spec_problems
@@ -60,7 +60,7 @@ def compile_profile(
     document = profile_document(spec)
     refuse((*spec_problems(spec), *extender_problems(spec, urls), *plugin_problems(spec.plugins, traits), *_args(spec)))
     refuse(_whole(document, traits))
-    refuse(third_party_problems(document, third_party))
+    refuse((*third_party_problems(document, third_party), *gang_problems(spec, traits)))
     return document
 
 

@@ -19,6 +19,7 @@ from stowplan_scheduler.config import (
     default_configuration,
     load_configuration,
 )
+from stowplan_scheduler.gangs import PLUGIN as COSCHEDULING
 
 from .documents import configuration_of, extenders_of, profile_document
 from .envelope import API_VERSION
@@ -112,6 +113,8 @@ def _spec(profile: Mapping[str, Any], configuration: Mapping[str, Any]) -> tuple
                     dropped.append(f"{where}.{name}[{index}].weight: is left out: it has no effect there")
         if not plugin_set["disabled"]:
             del plugin_set["disabled"]
+        if any(entry.get("name") == COSCHEDULING for entry in plugin_set.get("enabled") or ()):
+            spec["scheduleGangs"] = True
     if spec.get("pluginConfig"):
         spec["pluginConfig"] = list(_named(spec["pluginConfig"], "pluginConfig", dropped))
     if configuration.get("extenders"):

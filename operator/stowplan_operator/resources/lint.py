@@ -22,6 +22,7 @@ from .plugin_checks import GATED, is_gated
 from .problems import ProfileProblem
 from .profile_files import ProfileDocument
 from .scheduler_profile import SchedulerProfile
+from .third_party import third_party_problems
 from .together import check_together
 
 
@@ -70,7 +71,7 @@ def lint(
 
 
 def _of_configuration(value: Mapping[str, Any], third_party: Mapping[str, PluginFactory]) -> Iterator[ProfileProblem]:
-    """What kube-scheduler refuses, in its words and as far as it looks, and what is not decided yet."""
+    """What kube-scheduler refuses, in its words and as far as it looks, and what Stowplan does not support."""
     try:
         config = apply_defaults(decode_configuration(value))
     except ConfigurationError as error:
@@ -82,6 +83,10 @@ def _of_configuration(value: Mapping[str, Any], third_party: Mapping[str, Plugin
         # Only what validation says begins with the path of a field.
         has_path = error.stage == "validate"
         yield from (problem_of(text) if has_path else ProfileProblem("", text) for text in error.messages)
+    else:
+        for index, profile in enumerate(value.get("profiles") or ()):
+            for found in third_party_problems(profile or {}, third_party):
+                yield ProfileProblem(found.field.replace("spec", f"profiles[{index}]", 1), found.message)
     yield from _undecided(config, third_party)
 
 

@@ -10,18 +10,22 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from stowplan_autoscaling.inputs.errors import shown
-from stowplan_scheduler.config import REGISTRY, PluginTraits
+from stowplan_scheduler.config import BUNDLED, REGISTRY, PluginTraits
 from stowplan_scheduler.config.missing_plugins import advice_for
 from stowplan_scheduler.config.validation import REMOVED_PLUGINS
+from stowplan_scheduler.gangs import PLUGIN as COSCHEDULING
 from stowplan_scheduler.plugins.registry import IN_TREE
 
 from .problems import ProfileProblem
-from .scheduler_profile import ALL, Plugins
+from .scheduler_profile import ALL, Plugins, SchedulerProfileSpec
 from .spec_checks import plugin_sets
 
-GATED: Final = "not decided yet: upstream has it behind a feature gate that is off"
+GATED: Final = "not supported: kube-scheduler has it behind a feature gate that is off by default"
 
 NO_SUCH_PLUGIN: Final = "there is no such plugin"
+
+NEEDS_GANG_OPT_IN: Final = f"set spec.scheduleGangs: true to use the plugin {COSCHEDULING}"
+"""Earlier releases refused it. A stored profile that names it must not start to bind pods because of an upgrade."""
 
 _MULTI_POINT: Final = "multiPoint"
 
@@ -35,8 +39,15 @@ def plugin_problems(plugins: Plugins | None, third_party: Mapping[str, PluginTra
                 yield ProfileProblem(f"spec.plugins.{point}.enabled[{index}].name", message)
 
 
+def gang_problems(spec: SchedulerProfileSpec, third_party: Mapping[str, PluginTraits]) -> Iterator[ProfileProblem]:
+    """The bundled Coscheduling without the opt-in."""
+    enabled = (entry.name for _, plugin_set in plugin_sets(spec.plugins) for entry in plugin_set.enabled)
+    if COSCHEDULING in enabled and COSCHEDULING not in third_party and not spec.schedule_gangs:
+        yield ProfileProblem("spec.scheduleGangs", NEEDS_GANG_OPT_IN)
+
+
 def is_gated(name: str) -> bool:
-    """Whether upstream has such a plugin, which is not decided yet."""
+    """Whether upstream has such a plugin, and Stowplan does not."""
     return name in REGISTRY and name not in IN_TREE
 
 
@@ -44,9 +55,9 @@ def why_not(name: str, point: str, third_party: Mapping[str, PluginTraits]) -> s
     """Why a plugin cannot be enabled at an extension point; "" if it can."""
     if name in REMOVED_PLUGINS:
         return f"{shown(name)}: Kubernetes has no such plugin any more; NodeVolumeLimits does its work"
-    traits = REGISTRY.get(name) or third_party.get(name)
+    traits = REGISTRY.get(name) or third_party.get(name) or BUNDLED.get(name)
     if traits is None:
-        return f"{shown(name)}: {NO_SUCH_PLUGIN}; {advice_for([name], {*REGISTRY, *third_party})}"
+        return f"{shown(name)}: {NO_SUCH_PLUGIN}; {advice_for([name], {*REGISTRY, *BUNDLED, *third_party})}"
     if is_gated(name) and name not in third_party:
         return f"{shown(name)}: {GATED}"
     if point != _MULTI_POINT and point not in traits.points:

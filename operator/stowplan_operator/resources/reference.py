@@ -1,4 +1,4 @@
-"""The fields of a SchedulerProfile as Markdown tables, for docs/scheduler-profile.md.
+"""The fields of a SchedulerProfile as Markdown tables, for docs/reference.
 
 python -m stowplan_operator.resources reference
 """

@@ -289,6 +289,7 @@ class SchedulerProfileSpec(Part):
     call_extenders: bool = option(
         False, "Must be true for a profile with extenders: the workers then send pods and nodes to those URLs."
     )
+    schedule_gangs: bool = option(False, "Must be true for a profile that enables the plugin Coscheduling.")
     rollout: Rollout = option({}, "What is done with the profile's decisions.")
     workers: Workers = option({}, "The workers that run it.")
 

@@ -10,9 +10,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from stowplan_autoscaling.inputs.errors import shown
+from stowplan_scheduler.gangs import PLUGIN as COSCHEDULING
 
 from .problems import ProfileProblem
 from .scheduler_profile import SchedulerProfile
+from .spec_checks import plugin_sets
 
 
 def check_together(profiles: Iterable[SchedulerProfile]) -> dict[str, tuple[ProfileProblem, ...]]:
@@ -56,11 +58,23 @@ def _workers(profile: SchedulerProfile, group: Sequence[SchedulerProfile]) -> It
             f"must be those of {group[0].name}, because the workers of group {profile.spec.workers.group} have one list"
         )
         yield ProfileProblem("spec.extenders", f"{said}: set the same, or another spec.workers.group")
+    if _queue_sort(profile) != _queue_sort(group[0]):
+        said = f"the workers of group {profile.spec.workers.group} have one queue, which {group[0].name} sorts with"
+        fix = "use that plugin with the same args, or another spec.workers.group"
+        yield ProfileProblem("spec.plugins.queueSort", f"{said} {_queue_sort(group[0])[0]}: {fix}")
     mine, theirs = _settings(profile), _settings(group[0])
     for field, value in mine.items():
         if theirs[field] != value:
             said = f"group {profile.spec.workers.group} has {shown(theirs[field])}, as {group[0].name} says"
             yield ProfileProblem(f"spec.workers.{field}", f"{shown(value)}: {said}: set the same, or another group")
+
+
+def _queue_sort(profile: SchedulerProfile) -> tuple[str, object]:
+    """The plugin and its args. One of another distribution is only seen where queueSort names it."""
+    enabled = {point: [entry.name for entry in each.enabled] for point, each in plugin_sets(profile.spec.plugins)}
+    implied = COSCHEDULING if COSCHEDULING in enabled.get("multiPoint", ()) else "PrioritySort"
+    name = next(iter(enabled.get("queueSort", ())), implied)
+    return name, next((config.args for config in profile.spec.plugin_config if config.name == name), None)
 
 
 def _settings(profile: SchedulerProfile) -> Mapping[str, Any]:

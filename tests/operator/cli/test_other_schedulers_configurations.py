@@ -75,3 +75,41 @@ def test_what_upstream_refuses_in_an_extender_has_its_field():
     extenders = [{"urlPrefix": "https://a.b.svc", "prioritizeVerb": "score"}]
     spec = {"schedulerName": "gpu", "extenders": extenders, "callExtenders": True}
     assert "spec.extenders[0].weight: Invalid value: 0" in run("lint", document=as_profile(spec)).stdout
+
+
+COSCHEDULING = {
+    "schedulerName": "gangs",
+    "plugins": {
+        "multiPoint": {"enabled": [{"name": "Coscheduling"}]},
+        "queueSort": {"enabled": [{"name": "Coscheduling"}], "disabled": [{"name": "*"}]},
+    },
+    "pluginConfig": [{"name": "Coscheduling", "args": {"permitWaitingTimeSeconds": 10}}],
+}
+
+
+def test_a_coscheduling_configuration_passes_lint_and_converts():
+    configuration = {**HEAD, "profiles": [COSCHEDULING]}
+    assert run("lint", document=configuration).exit_code == 0
+    converted = yaml.safe_load(run("convert", "-q", document=configuration).stdout)
+    assert run("lint", document=converted).exit_code == 0
+
+
+def test_a_stored_profile_that_names_coscheduling_stays_refused_until_it_opts_in():
+    assert "set spec.scheduleGangs: true" in run("lint", document=as_profile(COSCHEDULING)).stdout
+
+
+@pytest.mark.parametrize(
+    "wrap", [lambda spec: as_profile({**spec, "scheduleGangs": True}), lambda spec: {**HEAD, "profiles": [spec]}]
+)
+def test_bad_args_of_coscheduling_are_found_by_lint(wrap):
+    spec = {**COSCHEDULING, "pluginConfig": [{"name": "Coscheduling", "args": {"permitWaitingTimeSeconds": -1}}]}
+    (line,) = run("lint", document=wrap(spec)).stdout.splitlines()
+    assert "pluginConfig[0].args: plugin Coscheduling: " in line
+
+
+def test_profiles_of_one_worker_group_must_sort_the_queue_alike():
+    gangs = {**as_profile({**COSCHEDULING, "scheduleGangs": True}), "metadata": {"name": "b"}}
+    listed = {"apiVersion": "v1", "kind": "List", "items": [as_profile({"schedulerName": "plain"}), gangs]}
+    assert "which a sorts with PrioritySort: use that plugin" in run("lint", document=listed).stdout
+    gangs["spec"]["workers"] = {"group": "gangs"}
+    assert run("lint", document=listed).exit_code == 0

@@ -342,9 +342,9 @@ def test_the_same_object_twice_is_a_finding(tmp_path: Path) -> None:
         (
             {"profiles": [{"plugins": {"permit": {"enabled": [{"name": "GangScheduling"}]}}}]},
             (
-                'profiles[0].plugins.permit.enabled[0].name: "GangScheduling": not decided yet: upstream has '
+                'profiles[0].plugins.permit.enabled[0].name: "GangScheduling": not supported: kube-scheduler has '
                 "it behind a "
-                "feature gate that is off"
+                "feature gate that is off by default"
             ),
         ),
         (

@@ -228,9 +228,9 @@ REFUSED = [
     (
         enabled("multiPoint", {"name": "GangScheduling"}),
         (
-            'spec.plugins.multiPoint.enabled[0].name: "GangScheduling": not decided yet: upstream has it behind '
+            'spec.plugins.multiPoint.enabled[0].name: "GangScheduling": not supported: kube-scheduler has it behind '
             "a feature "
-            "gate that is off"
+            "gate that is off by default"
         ),
     ),
     (
