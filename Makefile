@@ -155,6 +155,10 @@ crds: venv ## write crds/ anew from the models in operator/ and autoscaling/, an
 reference: venv ## regenerate docs/reference from the code
 	@$(BIN)/python docs/generate.py
 
+.PHONY: docs
+docs: venv ## build the manual as a site in build/site, and check its links
+	@$(BIN)/python docs/build_site.py build/site
+
 # ---- the real kube-scheduler, controllers and control plane ----------------------------------------------------------------------
 
 .PHONY: oracle

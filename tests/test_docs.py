@@ -1,6 +1,9 @@
 """The manual agrees with the code."""
 
 import runpy
+import shutil
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -12,3 +15,23 @@ GENERATOR = runpy.run_path(str(DOCS / "generate.py"))
 @pytest.mark.parametrize("name", GENERATOR["PAGES"])
 def test_a_generated_page_is_current(name):
     assert (DOCS / "reference" / name).read_text(encoding="utf-8") == GENERATOR["page"](name), "run `make reference`"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("text", "fault"),
+    [
+        ("[a](page.md#two)", None),
+        ("[a](page.md) [b](gone.md)", "gone.md"),
+        ("[a](page.md#three)", "#three"),
+        ("no link", "no link leads here"),
+    ],
+)
+def test_the_site_is_refused_for_a_broken_link_or_a_lost_page(tmp_path, text, fault):
+    (tmp_path / "docs").mkdir()
+    script = shutil.copy(DOCS / "build_site.py", tmp_path / "docs")
+    (tmp_path / "README.md").write_text("# Home\n\n## Documentation\n\n| Start | [first](docs/first.md) |\n")
+    (tmp_path / "docs/first.md").write_text(f"# First\n\n{text}\n")
+    (tmp_path / "docs/page.md").write_text("# Page\n\n## Two\n")
+    done = subprocess.run([sys.executable, script, tmp_path / "site"], capture_output=True, text=True, check=False)
+    assert (done.returncode, (fault or "") in done.stderr) == (int(fault is not None), True), done.stderr

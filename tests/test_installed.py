@@ -1,9 +1,11 @@
 """The wheel works by itself, in an empty directory."""
 
 import os
+import re
 import subprocess
 import sys
 import sysconfig
+from zipfile import ZipFile
 
 import pytest
 import yaml
@@ -83,3 +85,31 @@ def test_init_overwrites_nothing(tmp_path):
 
 def test_the_bare_command_says_what_to_do_first():
     assert "stowplan demo " in CliRunner().invoke(cli, []).output
+
+
+@pytest.mark.slow
+def test_the_tutorial_prints_what_it_says(installed, repository, tmp_path):
+    """A YAML block goes into the file that the text before it names; a text block is in the last command's output."""
+    page = (repository / "docs/tutorial.md").read_text(encoding="utf-8")
+    blocks, output = re.findall(r"(.*?)^```(\w+)\n(.*?)^```$", page, re.DOTALL | re.MULTILINE), ""
+    for before, language, text in blocks:
+        if language == "yaml":
+            with (tmp_path / re.findall(r"`(\w+\.yaml)`", before)[-1]).open("a") as file:
+                file.write(text)
+        elif language == "sh":
+            output = installed(text, tmp_path)
+        else:
+            assert " ".join(text.split()) in " ".join(output.split())
+    assert [language for _, language, _ in blocks].count("text") == 3
+    assert (tmp_path / "out/report.html").is_file()
+
+
+@pytest.mark.slow
+def test_pip_builds_it_from_a_git_url(repository, tmp_path):
+    """The wheel must not need a file that is not committed."""
+    if not (repository / ".git").exists():
+        pytest.skip("needs a Git checkout")
+    pip = [sys.executable, "-m", "pip", "--quiet", "wheel", "--no-deps", "--no-build-isolation", "-w", tmp_path]
+    subprocess.run([*pip, f"git+{repository.as_uri()}"], check=True)
+    with ZipFile(*tmp_path.glob("*.whl")) as wheel:
+        assert "stowplan_operator/examples/bookshop/simulation.yaml" in wheel.namelist()
