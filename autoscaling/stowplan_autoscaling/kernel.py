@@ -289,13 +289,13 @@ class Rest:
 
     def skips(self) -> bool:
         """A round is due. Returns whether it is skipped; if not, the loop has caught up."""
+        kernel = self._kernel
         if not self.holds:
             if self._skipped:
-                self._kernel.catch_up()
+                kernel.catch_up()
             return False
         self.rounds += 1
         if self._redo is not None:
-            kernel = self._kernel
             order = kernel._note_skipped(self, is_first=not self._skipped)  # noqa: SLF001
             self._skipped.append((order, kernel.now, self._redo))
         return True

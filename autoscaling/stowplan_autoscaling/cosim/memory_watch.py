@@ -29,7 +29,7 @@ from stowplan_autoscaling.contention.memory import (
     MONITORING_INTERVAL,
     PRESSURE_TRANSITION,
 )
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.kernel import SECOND, Rest
 from stowplan_scheduler.cache.flags import any_true, true_at
 from stowplan_scheduler.objects import NodeCondition
 
@@ -57,6 +57,7 @@ class MemoryWatch:
         self._loads = loads
         self._kubelets = kubelets
         self._checks = 0
+        self._rest = Rest(world.kernel)
         self._has_limits = False
         self._limits_as_of = -1
         """The version of the roster that this was found out for."""
@@ -82,12 +83,16 @@ class MemoryWatch:
 
     def _check(self) -> None:
         self._plan()
+        if self._rest.skips():
+            return
         if self._short_at:
             self._world.kernel.disturb()
         if self._short_at or self._may_be_short():
             self._loads.look_unless_steady()
             self._kill()
             self._evict()
+        elif self._loads.steady.rest.holds:
+            self._rest.begin(self._loads.steady.rest.until)
 
     def _may_be_short(self) -> bool:
         """By the last look, and by the limits: whether anything is near its bound."""

@@ -43,6 +43,18 @@ class Recommendations:
             slot -= 1
         return slot
 
+    def renew(self, replicas: int, cutoff: int, now: int) -> bool:
+        """Remember a proposal if all are the same as it; returns whether they are. Slots before `cutoff` are free."""
+        known, times, slot = self.replicas, self.times, self._rising
+        if known.count(replicas) != len(known):
+            return False
+        if slot + 1 < len(times) and times[slot] < cutoff <= times[slot + 1]:
+            # The usual case: the oldest one has just expired.
+            times[slot], self._rising = now, slot + 1
+        else:
+            self.put(self.last_before(cutoff), replicas, now)
+        return True
+
     def put(self, slot: int, replicas: int, now: int) -> None:
         """Write into an expired slot, or append where there is none (-1)."""
         times = self.times

@@ -139,7 +139,9 @@ class RepeatingQueue(WorkQueue):
         if found is None or not quiet.takes(found.replicas, now):
             return False
         known.totals, known.found, requests = totals, found, 1
-        if before is None or found.average != before.average or found.utilization != before.utilization:
+        if before is not found and (
+            before is None or found.average != before.average or found.utilization != before.utilization
+        ):
             metrics = (resource_status(metric, found.utilization, found.average),)
             if before is not None or metrics != known.status.current_metrics:
                 known.status = replace(known.status, current_metrics=metrics)

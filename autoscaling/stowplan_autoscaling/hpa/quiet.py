@@ -42,6 +42,10 @@ class Quiet(msgspec.Struct, frozen=True):
     def takes(self, proposal: int, now: int) -> bool:
         """Whether stabilisation makes the same of this proposal; if so, the proposal is remembered."""
         stable, before = self.stable, self.proposal
+        if proposal == stable == before and self.known.renew(
+            proposal, now - max(self.window, self.up_window or 0), now
+        ):
+            return True
         if (proposal == stable) != (before == stable) or (proposal > stable) != (before > stable):
             return False
         if self.up_window is None:

@@ -49,8 +49,6 @@ def stable_between(
 ) -> tuple[int, int]:
     """The same without remembering the proposal, and the slot that it is to be put into."""
     up_cutoff, down_cutoff = now - up_window, now - down_window
-    if recommendations.replicas.count(current) == len(recommendations.replicas) and proposal == current:
-        return current, recommendations.last_before(min(up_cutoff, down_cutoff))
     lowest = highest = proposal
     slot = -1
     for index, (replicas, time) in enumerate(recommendations):

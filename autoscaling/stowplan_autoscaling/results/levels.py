@@ -35,7 +35,12 @@ class Held:
 
     def set(self, seconds: float, value: float) -> None:
         """From now on it is this."""
-        self.follow((seconds,), (value,))
+        last = self._last
+        if self._began is not None and self._minimum <= last <= self._maximum and seconds >= self._since:
+            self._area += (seconds - self._since) * last
+            self._since, self._last = seconds, value
+        else:
+            self.follow((seconds,), (value,))
 
     def follow(self, times: Sequence[float], values: Sequence[float]) -> None:
         """Set it at each of some times, in their order."""
@@ -162,9 +167,14 @@ class Curve:
 
     def follow(self, times: Sequence[float], values: Sequence[float]) -> None:
         """Set it at each of some times, in their order."""
+        areas, width = self._areas, self._width
         for seconds, value in zip(times, values, strict=True):
             if self._last:
-                self._fill(self._areas, seconds)
+                index = int(self._since / width)
+                if index < CURVE_BINS and self._since < seconds <= (index + 1) * width:
+                    areas[index] += (seconds - self._since) * self._last
+                else:
+                    self._fill(areas, seconds)
             self._since, self._last = seconds, value
 
     def _fill(self, areas: list[float], until: float) -> None:

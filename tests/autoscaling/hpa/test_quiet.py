@@ -4,12 +4,20 @@ from __future__ import annotations
 
 from random import Random
 
+import pytest
 from msgspec.structs import replace
 
 from autoscaling.hpa.builders import NOW, SECOND, hpa
 from stowplan_autoscaling.hpa import HorizontalController, HorizontalPodAutoscaler, Scale
 from stowplan_autoscaling.hpa.metric_proposal import resource_status
-from stowplan_autoscaling.hpa.objects import MetricSpec, MetricTarget, ResourceMetricSource
+from stowplan_autoscaling.hpa.objects import (
+    HorizontalPodAutoscalerBehavior,
+    HPAScalingPolicy,
+    HPAScalingRules,
+    MetricSpec,
+    MetricTarget,
+    ResourceMetricSource,
+)
 from stowplan_autoscaling.hpa.sync import Outcome
 
 
@@ -56,15 +64,24 @@ def stored(autoscaler: HorizontalPodAutoscaler, outcome: Outcome) -> HorizontalP
     return replace(autoscaler, status=outcome.status) if outcome.changed else autoscaler
 
 
-def autoscaler_on_cpu() -> HorizontalPodAutoscaler:
+def autoscaler_on_cpu(behavior: HorizontalPodAutoscalerBehavior | None = None) -> HorizontalPodAutoscaler:
     target = MetricTarget(type="Utilization", average_utilization=50)
     metric = MetricSpec(type="Resource", resource=ResourceMetricSource(name="cpu", target=target))
-    return hpa(metric, least=2, most=12)
+    return hpa(metric, least=2, most=12, behavior=behavior)
 
 
-def test_any_series_of_proposals_ends_the_same() -> None:
+def windows(up: int, down: int | None) -> HorizontalPodAutoscalerBehavior:
+    slowly = (HPAScalingPolicy(type="Pods", value=2, period_seconds=45),)
+    return HorizontalPodAutoscalerBehavior(
+        scale_up=HPAScalingRules(stabilization_window_seconds=up),
+        scale_down=HPAScalingRules(stabilization_window_seconds=down, policies=slowly),
+    )
+
+
+@pytest.mark.parametrize("behavior", [None, windows(0, None), windows(120, 60), windows(0, 0)])
+def test_any_series_of_proposals_ends_the_same(behavior: HorizontalPodAutoscalerBehavior | None) -> None:
     for seed in range(20):
-        random, pair, now = Random(seed), Pair(autoscaler_on_cpu()), NOW
+        random, pair, now = Random(seed), Pair(autoscaler_on_cpu(behavior)), NOW
         current = proposal = random.randint(0, 14)
         for _ in range(300):
             now += 15 * SECOND
@@ -74,6 +91,8 @@ def test_any_series_of_proposals_ends_the_same() -> None:
                 current = random.randint(0, 14)
             quick, full = pair.sync(current, proposal, random.randint(1, 3), now)
             assert quick == full
+            remembered = [list(each.history(pair.of_full.key).recommendations) for each in (pair.quick, pair.full)]
+            assert remembered[0] == remembered[1]
             current = current if full.scale_to is None else full.scale_to
         assert pair.repeated > 30, seed
 

@@ -118,7 +118,7 @@ class Shelf:
 
     def catalogue(self, now: int) -> Catalogue:
         """What can be had now."""
-        over = [key for key, until in self._until.items() if until <= now]
+        over = [key for key, until in self._until.items() if until <= now] if self._until else ()
         for key in over:
             del self._until[key]
         if self._catalogue is None or over:
