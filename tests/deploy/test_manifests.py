@@ -11,6 +11,7 @@ import pytest
 import stowplan_scheduler
 from deploy.linter import ESCALATIONS, lint
 from deploy.manifests import OWN_NAMESPACE, Grant, Manifest, documents, grants, listed, name_of, pod_templates, read
+from stowplan_operator.api.pool_rights import POOLS
 from stowplan_operator.api.rights import OPERATOR, WORKER, Right, Scope
 from stowplan_operator.handlers.deployments import DeploymentSettings, objects_of
 from stowplan_operator.handlers.groups import GroupPlan
@@ -78,14 +79,14 @@ def expected(rights: tuple[Right, ...]) -> set[Grant]:
 def test_the_roles_grant_what_the_table_of_rights_says_and_nothing_else(base: list[Manifest]) -> None:
     """The operator holds the workers' rights too, as long as these are its children; the overlay takes them away."""
     assert grants(base, WORKER_ACCOUNT) == expected(WORKER)
-    assert grants(base, OPERATOR_ACCOUNT) == expected(OPERATOR) | expected(WORKER)
+    assert grants(base, OPERATOR_ACCOUNT) == expected(OPERATOR) | expected(POOLS) | expected(WORKER)
     alone = [manifest for manifest in base if manifest["metadata"]["name"] != "stowplan-child-workers"]
-    assert grants(alone, OPERATOR_ACCOUNT) == expected(OPERATOR)
+    assert grants(alone, OPERATOR_ACCOUNT) == expected(OPERATOR) | expected(POOLS)
 
 
 def test_the_table_of_rights_names_nothing_twice() -> None:
     """And an error message can tell its entries apart."""
-    for rights in (OPERATOR, WORKER):
+    for rights in (OPERATOR, WORKER, POOLS):
         assert len(rights) == len(set(rights)) == len({str(right) for right in rights})
 
 

@@ -26,6 +26,7 @@ from integration.operator_process import OperatorProcess, Profiles
 from integration.rights_audit import RightsAudit, uncovered, unused
 from integration.scheduling_load import node, pod, pods_of, wait_bound
 from integration.worker_process import FAST_LEASE, WorkerProcess, worker_configuration
+from stowplan_operator.api.pool_rights import POOLS
 from stowplan_operator.api.rights import OPERATOR, WORKER, Right
 from stowplan_operator.handlers.names import NODE_POOL, SIMULATION
 from support import devices
@@ -78,7 +79,7 @@ def until(is_so: Callable[[], object], what: str) -> None:
 # ---- granted -----------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(("account", "rights"), [(WORKER_ACCOUNT, WORKER), (OPERATOR_ACCOUNT, OPERATOR)])
+@pytest.mark.parametrize(("account", "rights"), [(WORKER_ACCOUNT, WORKER), (OPERATOR_ACCOUNT, (*OPERATOR, *POOLS))])
 def test_an_account_has_each_right_of_the_table_and_is_refused_each_that_is_not_in_it(
     plane: ControlPlane, account: str, rights: tuple[Right, ...]
 ) -> None:
@@ -87,7 +88,7 @@ def test_an_account_has_each_right_of_the_table_and_is_refused_each_that_is_not_
         denied = [str(right) for right in rights if not is_allowed(api, right.attributes(OWN_NAMESPACE))]
         assert denied == []
         held = {json.dumps(right.attributes(OWN_NAMESPACE), sort_keys=True) for right in rights}
-        kinds = {(right.group, right.resource, right.subresource) for right in (*WORKER, *OPERATOR)}
+        kinds = {(right.group, right.resource, right.subresource) for right in (*WORKER, *OPERATOR, *POOLS)}
         for group, resource, part in sorted(kinds | OUT_OF_BOUNDS):
             for verb in ("get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"):
                 fields = {"verb": verb, "group": group, "resource": resource, "subresource": part}
