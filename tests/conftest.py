@@ -97,6 +97,14 @@ def kwok() -> Path:
 
 
 @pytest.fixture(scope="session")
+def metrics_server() -> Path:
+    """The real metrics-server, as ``make oracle`` built it."""
+    from live.peers import METRICS_SERVER
+
+    return _program(METRICS_SERVER, "STOWPLAN_METRICS_SERVER", "metrics-server")
+
+
+@pytest.fixture(scope="session")
 def control_plane(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
     """One real control plane for all tests, without scheduler: etcd, API server, controllers.
 

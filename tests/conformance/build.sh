@@ -27,20 +27,20 @@ module_of() {
         bench) echo "$root/tests/benchmarks/upstream" ;;
         rig) echo "$root/tests/integration/rig" ;;
         karpenter) echo "$root/tests/conformance/karpenter" ;;
-        kwok) ;;
-        *) echo "build.sh: unknown program '$1': one of oracle, controllers, bench, rig, kwok, karpenter" >&2; return 2 ;;
+        kwok | metrics-server) ;;
+        *) echo "build.sh: unknown program '$1': one of oracle, controllers, bench, rig, kwok, metrics-server, karpenter" >&2; return 2 ;;
     esac
 }
 
 # Not a module of this tree: its dependencies have versions of their own. The version is part of the file's name.
-kwok=v0.8.0
-install_kwok() {
-    local file=$out/kwok-$kwok
+install_module() {
+    local name=$1 package=$2 version=$3
+    local file=$out/$name-$version
     if [ ! -x "$file" ]; then
         require_go "$root/tests/integration/rig"
-        echo "build.sh: building kwok $kwok (a minute or two the first time)" >&2
-        (cd "$scratch" && GOBIN=$scratch go install -trimpath -ldflags "-s -w" "sigs.k8s.io/kwok/cmd/kwok@$kwok") || exit 1
-        cp "$scratch/kwok" "$file.new.$$"
+        echo "build.sh: building $name $version (a minute or two the first time)" >&2
+        (cd "$scratch" && GOBIN=$scratch go install -trimpath -ldflags "-s -w" "$package@$version") || exit 1
+        cp "$scratch/$name" "$file.new.$$"
         mv -f "$file.new.$$" "$file"
     fi
     echo "$file"
@@ -62,16 +62,16 @@ require_go() {
     fi
 }
 
-if [ $# -eq 0 ]; then set -- oracle controllers bench rig kwok; fi
+if [ $# -eq 0 ]; then set -- oracle controllers bench rig kwok metrics-server; fi
 for name in "$@"; do module_of "$name" >/dev/null; done
 mkdir -p "$out"
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 for name in "$@"; do
-    if [ "$name" = kwok ]; then
-        install_kwok
-        continue
-    fi
+    case $name in
+        kwok) install_module kwok sigs.k8s.io/kwok/cmd/kwok v0.8.0; continue ;;
+        metrics-server) install_module metrics-server sigs.k8s.io/metrics-server/cmd/metrics-server v0.8.1; continue ;;
+    esac
     module=$(module_of "$name")
     require_go "$module"
     echo "build.sh: building $name (several minutes the first time)" >&2

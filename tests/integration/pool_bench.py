@@ -125,11 +125,13 @@ class PoolBench:
 
 
 @contextlib.contextmanager
-def pool_bench(rig: Path, kwok: Path, repository: Path, folder: Path) -> Iterator[PoolBench]:
+def pool_bench(
+    rig: Path, kwok: Path, repository: Path, folder: Path, flags=None, certificates=None
+) -> Iterator[PoolBench]:
     """API server, controllers, kube-scheduler and kwok, with the shipped manifests and the role for mode Kwok."""
     with (
-        ControlPlane(rig, folder, components=(CONTROLLER_MANAGER, SCHEDULER)) as plane,
-        Peers(plane, kwok.parent) as peers,
+        ControlPlane(rig, folder, components=(CONTROLLER_MANAGER, SCHEDULER), flags=flags or {}) as plane,
+        Peers(plane, kwok.parent, certificates) as peers,
     ):
         peers.start_kwok()
         kubectl = Kubectl(plane)
@@ -137,6 +139,7 @@ def pool_bench(rig: Path, kwok: Path, repository: Path, folder: Path) -> Iterato
         # There is no image: the operator runs as a process.
         kubectl("delete", "deployment/stowplan-operator", "--namespace", NAMESPACE)
         bench = PoolBench(plane, kubeconfig_of(plane, ACCOUNT, NAMESPACE, folder))
+        bench.peers = peers
         with contextlib.closing(bench.api):
             for kind in KINDS:
                 wait_until_served(bench.api, kind)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds the node-side peers of the live check from the Go module proxy: metrics-server, and Karpenter with its kwok
-# provider; kwok itself is left to ../conformance/build.sh, as is the control plane that they live beside (rig).
+# Builds the peers of the live checks from the Go module proxy: Karpenter with its kwok provider, and kube-state-metrics.
+# kwok and metrics-server are left to ../conformance/build.sh, as is the control plane that they live beside (rig).
 #
 #   tests/live/build.sh [--missing] [kwok|metrics-server|karpenter|kube-state-metrics]...   (default: the first three)
 #
@@ -20,8 +20,7 @@ export CGO_ENABLED=0
 # The version is part of the file's name: another one is another program.
 target_of() {
     case $1 in
-        kwok) ;;
-        metrics-server) echo "sigs.k8s.io/metrics-server/cmd/metrics-server v0.8.1" ;;
+        kwok | metrics-server) ;;
         karpenter) echo "sigs.k8s.io/karpenter/kwok v1.15.0" ;;
         kube-state-metrics) echo "k8s.io/kube-state-metrics/v2 v2.20.0" ;;
         *) echo "build.sh: unknown program '$1': one of kwok, metrics-server, karpenter, kube-state-metrics" >&2; return 2 ;;
@@ -43,13 +42,12 @@ missing=no
 if [ "${1:-}" = --missing ]; then missing=yes; shift; fi
 if [ $# -eq 0 ]; then set -- kwok metrics-server karpenter; fi
 for name in "$@"; do target_of "$name" >/dev/null; done
-if [[ " $* " == *" kwok "* ]]; then env -u GOTOOLCHAIN "$root/tests/conformance/build.sh" kwok; fi
 mkdir -p "$out"
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 cd "$scratch" # outside of any module
 for name in "$@"; do
-    if [ "$name" = kwok ]; then continue; fi
+    if [ -z "$(target_of "$name")" ]; then env -u GOTOOLCHAIN "$root/tests/conformance/build.sh" "$name"; continue; fi
     read -r package version <<<"$(target_of "$name")"
     file=$out/$name-$version
     if [ $missing = no ] || [ ! -x "$file" ]; then

@@ -80,7 +80,7 @@ def make_certificates(folder: Path) -> Certificates:
     loopback = f"IP:{HOST}"
     return Certificates(
         kubelets=make("kubelets", "kwok", loopback),
-        metrics=make("metrics", METRICS_SERVICE, f"DNS:{METRICS_SERVICE}", loopback),
+        metrics=make("metrics", METRICS_SERVICE, f"DNS:{METRICS_SERVICE}", "DNS:adapter.kube-system.svc", loopback),
         proxy=make("proxy", "front-proxy-client"),
     )
 
@@ -159,7 +159,7 @@ class Peers:
         """A client of the kubelets that kwok plays."""
         return KubeApi(HOST, self.kubelet_port, token="", authority=self._certificates.kubelets.certificate)
 
-    def start_metrics_server(self) -> None:
+    def start_metrics_server(self, resolution: str = "15s") -> None:
         """Register it as the API metrics.k8s.io; ready when that API is available."""
         serving, kubeconfig = self._certificates.metrics, self._kubeconfig
         self._run(
@@ -170,7 +170,7 @@ class Peers:
             *("--tls-cert-file", str(serving.certificate), "--tls-private-key-file", str(serving.key)),
             *("--kubelet-certificate-authority", str(self._certificates.kubelets.certificate)),
             *("--kubelet-use-node-status-port", "--kubelet-preferred-address-types", "InternalIP"),
-            *("--metric-resolution", "15s"),
+            *("--metric-resolution", resolution),
         )
         with contextlib.closing(self._plane.api) as api:
             service, registration = metrics_api(self.metrics_port, serving.bundle)
@@ -256,27 +256,29 @@ class Peers:
             time.sleep(0.1)
 
 
-def metrics_api(port: int, bundle: str) -> tuple[dict[str, Any], dict[str, Any]]:
-    """The Service and the APIService by which the API server finds metrics-server on a port of this machine."""
-    name = {"name": "metrics-server", "namespace": "kube-system"}
+def metrics_api(
+    port: int, bundle: str, group: str = "metrics.k8s.io", name: str = "metrics-server"
+) -> tuple[dict[str, Any], dict[str, Any]]:
+    """The Service and the APIService by which the API server finds a metrics API on a port of this machine."""
+    named = {"name": name, "namespace": "kube-system"}
     service = {
         "apiVersion": "v1",
         "kind": "Service",
-        "metadata": name,
+        "metadata": named,
         # A name outside of the cluster is the one kind of Service whose address the API server takes as it is.
         "spec": {"type": "ExternalName", "externalName": "localhost", "ports": [{"port": port}]},
     }
     registration = {
         "apiVersion": "apiregistration.k8s.io/v1",
         "kind": "APIService",
-        "metadata": {"name": "v1beta1.metrics.k8s.io"},
+        "metadata": {"name": f"v1beta1.{group}"},
         "spec": {
-            "group": "metrics.k8s.io",
+            "group": group,
             "version": "v1beta1",
             "groupPriorityMinimum": 100,
             "versionPriority": 100,
             "caBundle": bundle,
-            "service": {**name, "port": port},
+            "service": {**named, "port": port},
         },
     }
     return service, registration

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.hpa.batch import asks_only_resources
 from stowplan_autoscaling.hpa.defaults import default_hpa
+from stowplan_autoscaling.hpa.fixed_width import MIN_INT64
 from stowplan_autoscaling.hpa.loop import SCALABLE
 from stowplan_autoscaling.hpa.metrics import PodMetric
 from stowplan_autoscaling.hpa.objects import (
@@ -525,4 +526,5 @@ def _amounts(metric: MetricSpec, status: MetricStatus) -> tuple[float | None, fl
 
 
 def _or_none(amount: int | None, unit: int) -> float | None:
-    return None if amount is None else amount / unit
+    """An average over no replicas is MIN_INT64 in the HPA's status."""
+    return None if amount is None or amount == MIN_INT64 else amount / unit
