@@ -3345,6 +3345,12 @@ spec:
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                      extenderCall:
+                        description: 'Virtual time of one call to an extender. A call that is longer than its httpTimeout
+                          fails. Default: 5ms.'
+                        type: string
+                        maxLength: 64
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
               faults:
                 description: What goes wrong.
                 type: array

@@ -1,19 +1,23 @@
 """Runs the scheduler core on the virtual cluster: watches, cycles that take time, and the effects.
 
 One cycle at a time. A pod is popped as soon as there is one and the last cycle has ended; the decision falls `cycle`
-later, on the state of that moment. Bindings and deletions happen at the moment of the decision.
+later, on the state of that moment. Bindings and deletions happen at the moment of the decision. Each call to an
+extender adds its time: the cycle stays open for filter, prioritize and preempt, and a bind comes that much later.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.extenders import ExtenderFunction, SimulatedExtenders
 from stowplan_autoscaling.kernel import Timer
 from stowplan_scheduler.effects import (
     DONE,
+    AskExtender,
     Bind,
     DeleteVictim,
     Effect,
@@ -41,6 +45,7 @@ from .storage import write_bindings
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.kernel import Kernel
+    from stowplan_scheduler.extender import ExtenderCall
     from stowplan_scheduler.framework.runtime import Decision
     from stowplan_scheduler.queue import QueuedPodInfo
     from stowplan_scheduler.scheduler import Scheduler
@@ -60,7 +65,8 @@ class SchedulerProcess:
     """One scheduler with its watches.
 
     `cycle`: time from the pop to the decision, in nanoseconds. `on_effect` is told of effects, for reports.
-    `on_decision` is told (pod, decision) of each attempt; None where no node was chosen.
+    `on_decision` is told (pod, decision) of each attempt; None where no node was chosen. `extenders` answer
+    for those of the configuration, each call after `extender_call` nanoseconds.
     """
 
     def __init__(
@@ -72,6 +78,8 @@ class SchedulerProcess:
         cycle: int,
         on_effect: Listener | None = None,
         on_decision: Callable[[QueuedPodInfo, Decision | None], None] | None = None,
+        extenders: Mapping[str, ExtenderFunction] | None = None,
+        extender_call: int = 0,
     ) -> None:
         self._kernel = kernel
         self._server = server
@@ -79,9 +87,14 @@ class SchedulerProcess:
         self._cycle = cycle
         self._on_effect = on_effect
         self._on_decision = on_decision
+        self._extenders = SimulatedExtenders(
+            extenders or {}, lambda: server.all("Pod").values(), lambda: server.all("Node").values()
+        )
+        self._extender_call = extender_call
         self._timer: Timer | None = None
         self._doers: dict[type[Effect], Callable[[Any], Outcome | None]] = {
-            Bind: self._bind,
+            AskExtender: lambda effect: self._call(effect, effect.call),
+            Bind: lambda effect: self._call(effect, effect.call) if effect.call else self._bind(effect),
             PreBind: self._prepare,
             PatchPodStatus: self._patch,
             DeleteVictim: self._delete,
@@ -138,14 +151,32 @@ class SchedulerProcess:
             self._kernel.at(self._kernel.now + self._cycle, self._decide)
 
     def _decide(self) -> None:
-        pod, self._trying = self._trying, None
-        if pod is None:
-            return
-        effects = self._scheduler.finish_cycle(pod, self._kernel.now)
-        if self._on_decision is not None:
-            self._on_decision(pod, self._scheduler.attempts.last_decision)
+        if self._trying is not None:
+            self._go_on(self._trying, self._scheduler.finish_cycle(self._trying, self._kernel.now))
+
+    def _go_on(self, pod: QueuedPodInfo, effects: list[Effect]) -> None:
+        """The cycle has ended, or waits for an extender."""
+        attempts = self._scheduler.attempts
+        if attempts.open_cycle is None:
+            self._trying = None
+            if self._on_decision is not None:
+                self._on_decision(pod, attempts.last_decision)
         self._carry_out(effects)
         self._look()
+
+    # ---- extenders ---------------------------------------------------------------------------
+
+    def _call(self, effect: Effect, call: ExtenderCall) -> None:
+        self._kernel.at(self._kernel.now + min(self._extender_call, call.timeout), partial(self._reply, effect, call))
+
+    def _reply(self, effect: Effect, call: ExtenderCall) -> None:
+        is_late = self._extender_call > call.timeout
+        outcome = call.no_reply("the answer did not come in time") if is_late else self._extenders.answer(call)
+        if isinstance(effect, Bind):
+            self._tell(EffectDone(effect.id, self._bind(effect) if outcome.is_done else outcome))
+            self._look()
+        elif self._trying is not None:
+            self._go_on(self._trying, self._scheduler.receive(EffectDone(effect.id, outcome), self._kernel.now))
 
     # ---- effects -----------------------------------------------------------------------------
 

@@ -152,6 +152,8 @@ class Assembly:
             self.server,
             scheduler,
             cycle=spec.controllers.scheduler.attempt,
+            extenders=simulation.extenders,
+            extender_call=spec.controllers.scheduler.extender_call,
             on_effect=self.attempts.effect,
             on_decision=self.attempts.decided,
         )

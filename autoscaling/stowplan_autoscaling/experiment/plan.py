@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise, permutations
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.extenders import ExtenderFunction
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
 from stowplan_autoscaling.spec.candidates import Candidate, Goal
@@ -39,6 +40,7 @@ class Plan:
     loaded: Mapping[str, LoadedSimulation]
     cells: tuple[Cell, ...]
     third_party: Mapping[str, PluginFactory] = field(default_factory=dict)
+    extenders: Mapping[str, ExtenderFunction] = field(default_factory=dict)
 
     @property
     def first(self) -> LoadedSimulation:
@@ -71,6 +73,7 @@ class Plan:
             duration=self.duration,
             candidate=cell.candidate,
             third_party=self.third_party,
+            extenders=self.extenders,
         )
         if found.files != first.files:
             message = "a file has changed while the comparison ran; the same command begins with what it says now"
@@ -85,12 +88,13 @@ def plan_of(
     seed: int | None = None,
     duration: int | None = None,
     third_party: Mapping[str, PluginFactory] | None = None,
+    extenders: Mapping[str, ExtenderFunction] | None = None,
 ) -> Plan:
     """Reads a simulation with its candidates. `seeds`: how many, `seed`: the first one, instead of those of the file.
 
-    `duration` in nanoseconds. Raises InputError.
+    `duration` in nanoseconds. `extenders`: as of `load_simulation`. Raises InputError.
     """
-    whole = load_simulation(source, seed=seed, duration=duration, third_party=third_party)
+    whole = load_simulation(source, seed=seed, duration=duration, third_party=third_party, extenders=extenders)
     spec = whole.spec
     if not spec.candidates:
         message = (
@@ -107,7 +111,7 @@ def plan_of(
     numbers = tuple(range(spec.seed, spec.seed + count))
     loaded = {
         candidate.name: load_simulation(
-            source, seed=seed, duration=duration, candidate=candidate.name, third_party=third_party
+            source, seed=seed, duration=duration, candidate=candidate.name, third_party=third_party, extenders=extenders
         )
         for candidate in spec.candidates
     }
@@ -130,6 +134,7 @@ def plan_of(
         loaded=loaded,
         cells=tuple(Cell(index, name, number) for index, (name, number) in enumerate(pairs)),
         third_party=third_party or {},
+        extenders=extenders or {},
     )
 
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from pydantic import ValidationError
 
+from stowplan_autoscaling.extenders import ExtenderFunction
 from stowplan_autoscaling.inputs.amounts import DECIMAL_MARKS
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
@@ -47,6 +48,7 @@ from stowplan_scheduler.config import (
 from .autoscaler_groups import not_simulated, with_node_groups
 from .checks import references, totals
 from .checks.annotations import ignored_annotations
+from .extenders import with_extenders
 from .loads import Clock, Load, job_of
 from .manifests import Files, Manifest, Manifests
 from .node_groups import nodes_of
@@ -98,6 +100,7 @@ class LoadedSimulation:
     """Workloads whose pods no profile takes, with their schedulerName."""
     candidate: str = ""
     third_party: Mapping[str, PluginFactory] = field(default_factory=dict)
+    extenders: Mapping[str, ExtenderFunction] = field(default_factory=dict)
 
     @property
     def name(self) -> str:
@@ -131,11 +134,13 @@ def load_simulation(
     candidate: str = "",
     third_party: Mapping[str, PluginFactory] | None = None,
     document: Mapping[str, Any] | None = None,
+    extenders: Mapping[str, ExtenderFunction] | None = None,
 ) -> LoadedSimulation:
     """Reads a file with one Simulation. `seed` and `duration` (nanoseconds) replace those of the file.
 
     `candidate`: the one of spec.candidates that is to be run; "" is the simulation without any. `document`: plain
-    values that are loaded in the place of the file's contents. Raises InputError.
+    values that are loaded in the place of the file's contents. `extenders`: functions that answer for the scheduler's
+    extenders, by urlPrefix (see `stowplan_autoscaling.extenders`). Raises InputError.
     """
     files = Files(source)
     if document is None:
@@ -143,13 +148,13 @@ def load_simulation(
     else:
         # The digests begin with the simulation's own.
         files.note(source)
-    return _load(document, source, files, seed, duration, candidate, third_party or {})
+    return with_extenders(_load(document, source, files, seed, duration, candidate, third_party or {}), extenders or {})
 
 
 def check_simulation(value: Any, files: Files, *, third_party: Mapping[str, PluginFactory] | None = None) -> None:
     """Whether a simulation that is no file could be run, with each of its candidates. Raises InputError."""
     for candidate in ("", *_candidate_names(value)):
-        _load(value, "", files, None, None, candidate, third_party or {})
+        with_extenders(_load(value, "", files, None, None, candidate, third_party or {}), {})
 
 
 def _candidate_names(value: Any) -> list[str]:
@@ -392,9 +397,7 @@ def _scheduler(
     except UnicodeDecodeError:
         raise FieldError(where, f"{path}: not UTF-8 text") from None
     except ConfigurationError as error:
-        raise FieldError(where, f"{path}: {error.errors[0]}" if path else error.errors[0]) from None
-    if config.extenders:
-        raise FieldError(where, "extenders: not decided yet; take them out")
+        raise FieldError(where, f"{path}: {error.messages[0]}" if path else error.messages[0]) from None
     return config
 
 

@@ -21,8 +21,11 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from msgspec.structs import replace
 
+from stowplan_autoscaling.extenders import ExtenderFunction, SimulatedExtenders, why_unanswered
+from stowplan_scheduler.config import ConfigurationError
 from stowplan_scheduler.effects import (
     DONE,
+    AskExtender,
     AttemptFailed,
     Bind,
     DeleteVictim,
@@ -97,8 +100,15 @@ class Placement:
         options: PlacementOptions | None = None,
         *,
         third_party: Mapping[str, PluginFactory] | None = None,
+        extenders: Mapping[str, ExtenderFunction] | None = None,
     ) -> None:
-        """Raises ConfigurationError, and PodNotFoundError if the pod to explain is not there."""
+        """Raises ConfigurationError, and PodNotFoundError if the pod to explain is not there.
+
+        `extenders`: functions that answer for the configuration's extenders, by urlPrefix. Calls take no time here.
+        """
+        if problem := why_unanswered(config.extenders, extenders or {}):
+            raise ConfigurationError([problem], "build")
+        self._extenders = SimulatedExtenders(extenders or {}, self._all_pods, lambda: cluster.nodes)
         self._options = options or PlacementOptions()
         self.scheduler = Scheduler(
             config,
@@ -210,6 +220,8 @@ class Placement:
         while scheduler.has_work():
             self._now += MICROSECOND
             effects = scheduler.run_cycle(self._now)
+            while scheduler.attempts.open_cycle is not None:
+                effects = self._ask_extenders(effects)
             decisions.attempts += 1
             decision = scheduler.attempts.last_decision
             if decision is not None:
@@ -225,6 +237,17 @@ class Placement:
             if decisions.attempts % _REPORT_EVERY == 0:
                 progress(min(decisions.attempts, total), total)
         return True
+
+    def _ask_extenders(self, effects: list[Effect]) -> list[Effect]:
+        """The effects, with each call of an open cycle replaced by what follows from its answer."""
+        rest = [effect for effect in effects if not isinstance(effect, AskExtender)]
+        for effect in effects:
+            if isinstance(effect, AskExtender):
+                rest += self.scheduler.receive(EffectDone(effect.id, self._extenders.answer(effect.call)), self._now)
+        return rest
+
+    def _all_pods(self) -> Iterable[Pod]:
+        return self._pods.values()
 
     def _is_finished(self) -> bool:
         """Whether every pod that waits has been tried since the last progress; pods behind a gate do not wait."""
@@ -247,6 +270,9 @@ class Placement:
         while pending:
             effect = pending.popleft()
             match effect:
+                case Bind(call=call) if call and not (refusal := self._extenders.answer(call)).is_done:
+                    pending.extend(self.scheduler.receive(EffectDone(effect.id, refusal), self._now))
+                    continue
                 case Bind():
                     self._bind(effect)
                 case PatchPodStatus():

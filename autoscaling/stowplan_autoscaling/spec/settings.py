@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any
 
-from .base import FromList, ObjectRef, Part, needed, option, parts
+from .base import FromList, GrownPart, ObjectRef, Part, needed, option, parts
 from .values import Bytes, Duration, Number, PositiveDuration, PositiveNumber, Share, Spread
 
 _KUBELET = "kubelet v1.37.2"
@@ -137,13 +137,18 @@ class PodGarbage(Part):
     )
 
 
-class SchedulerTiming(Part):
+class SchedulerTiming(GrownPart):
     """How long the scheduler takes; what it decides is in spec.schedulerProfiles."""
+
+    LATER = ("extender_call",)
 
     attempt: Duration = option(
         "1ms",
         "Virtual time of one attempt.",
         source="kube-scheduler v1.37.2, which places about 900 pods a second of one core",
+    )
+    extender_call: Duration = option(
+        "5ms", "Virtual time of one call to an extender. A call that is longer than its httpTimeout fails."
     )
 
 

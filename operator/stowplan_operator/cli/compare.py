@@ -2,13 +2,21 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 import click
 
+from .extender_options import extender_options
 from .options import duration as duration_option
 from .options import folder as folder_option
 from .options import max_input_option
 
 OUTPUTS = ("table", "json", "yaml", "markdown")
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from stowplan_autoscaling.extenders import ExtenderFunction
 
 
 @click.command(short_help="what each candidate saves, and at what price")
@@ -49,6 +57,7 @@ OUTPUTS = ("table", "json", "yaml", "markdown")
 )  # fmt: skip
 @max_input_option
 @click.option("-q", "--quiet", is_flag=True, help="No progress and no warnings.")
+@extender_options
 @click.pass_context
 def compare(
     ctx: click.Context,
@@ -66,6 +75,7 @@ def compare(
     parquet: bool,
     require_limits: bool,
     quiet: bool,
+    extenders: Mapping[str, ExtenderFunction],
 ) -> None:
     """Run each candidate of a Simulation with the same seeds, and recommend one.
 
@@ -110,6 +120,7 @@ def compare(
                 report=report,
                 with_report=not no_report,
                 parquet=parquet,
+                extenders=extenders,
                 require_limits=require_limits,
                 quiet=quiet,
             )

@@ -18,7 +18,10 @@ from .documents import print_document
 from .options import check_parquet
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from stowplan_autoscaling.experiment import ComparisonReport, Executor, Listener, Plan
+    from stowplan_autoscaling.extenders import ExtenderFunction
 
 BELOW_LIMITS = 3
 """Exit code of --require-limits."""
@@ -44,6 +47,7 @@ class CompareArguments:
     parquet: bool = False
     require_limits: bool = False
     quiet: bool = False
+    extenders: Mapping[str, ExtenderFunction] | None = None
 
 
 def run_comparison(arguments: CompareArguments) -> int:
@@ -118,15 +122,22 @@ def _plan(arguments: CompareArguments) -> Plan:
     from .configurations import third_party_plugins
 
     try:
-        return plan_of(
+        plan = plan_of(
             arguments.file,
             seeds=arguments.seeds,
             seed=arguments.seed,
             duration=arguments.duration,
             third_party=third_party_plugins(),
+            extenders=arguments.extenders,
         )
     except InputError as error:
         raise BadInput(str(error)) from None
+    if arguments.extenders:
+        from .extender_functions import check_real_extenders
+
+        for loaded in plan.loaded.values():
+            check_real_extenders(loaded.scheduler.extenders, arguments.extenders, arguments.file)
+    return plan
 
 
 def executor_of(address: str | None, jobs: int | None) -> Executor:

@@ -16,6 +16,7 @@ from .application import BadInput, Failure
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from stowplan_autoscaling.extenders import ExtenderFunction
     from stowplan_scheduler.config import KubeSchedulerConfiguration, PluginTraits
     from stowplan_scheduler.framework.handle import PluginFactory
 
@@ -31,6 +32,7 @@ class Named:
 
     name: str
     config: KubeSchedulerConfiguration
+    extenders: Mapping[str, ExtenderFunction] | None = None
 
 
 def third_party_plugins() -> Mapping[str, PluginFactory]:
@@ -43,7 +45,11 @@ def third_party_plugins() -> Mapping[str, PluginFactory]:
         raise Failure(str(error)) from None
 
 
-def read_configurations(paths: Sequence[str], third_party: Mapping[str, PluginFactory]) -> list[Named]:
+def read_configurations(
+    paths: Sequence[str],
+    third_party: Mapping[str, PluginFactory],
+    extenders: Mapping[str, ExtenderFunction] | None = None,
+) -> list[Named]:
     """The configurations in the order given, named after their files; the default configuration if there are none.
 
     Raises BadInput with a line for each finding in any of the files.
@@ -59,12 +65,25 @@ def read_configurations(paths: Sequence[str], third_party: Mapping[str, PluginFa
     errors: list[str] = []
     for name, path in zip(names, paths, strict=True):
         try:
-            found.append(Named(name, _read(path, traits)))
+            config = _read(path, traits)
+            if config.extenders:
+                _check_extenders(path, config, extenders or {})
+            found.append(Named(name, config, extenders))
         except BadInput as error:
             errors.extend(error.lines)
     if errors:
         raise BadInput(*errors)
     return found
+
+
+def _check_extenders(path: str, config: KubeSchedulerConfiguration, functions: Mapping[str, ExtenderFunction]) -> None:
+    from stowplan_autoscaling.extenders import why_unanswered
+
+    from .extender_functions import check_real_extenders
+
+    if problem := why_unanswered(config.extenders, functions):
+        raise BadInput(f"{path}: {problem}")
+    check_real_extenders(config.extenders, functions, path)
 
 
 def _read(path: str, traits: Mapping[str, PluginTraits]) -> KubeSchedulerConfiguration:
@@ -80,8 +99,6 @@ def _read(path: str, traits: Mapping[str, PluginTraits]) -> KubeSchedulerConfigu
         raise BadInput(str(error)) from None
     except ConfigurationError as error:
         raise BadInput(*(f"{path}: {text}{hint(text, traits)}" for text in error.messages)) from None
-    if config.extenders:
-        raise BadInput(f"{path}: extenders: not decided yet; take them out to see the profile without them")
     for note in notes:
         click.echo(f"stowplan: note: {one_line(note)}", err=True)
     return config

@@ -15,6 +15,7 @@ from stowplan_autoscaling.one_line import one_line
 
 from .application import BadInput, Failure
 from .documents import print_yaml
+from .extender_options import PARAMETERS, extender_options
 from .options import duration as duration_option
 from .options import folder as folder_option
 from .options import max_input_option
@@ -22,6 +23,7 @@ from .options import max_input_option
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
+    from stowplan_autoscaling.extenders import ExtenderFunction
     from stowplan_autoscaling.inputs import ClusterInput
     from stowplan_autoscaling.placement import ConfigurationReport, Outcome, PlacementOptions, Report, Shape
     from stowplan_scheduler.framework.handle import PluginFactory
@@ -86,6 +88,7 @@ if TYPE_CHECKING:
 @max_input_option
 @click.option("--timing", is_flag=True, help="Put the times into JSON and YAML, too; they differ from run to run.")
 @click.option("-q", "--quiet", is_flag=True, help="No progress bar and no warnings.")
+@extender_options
 @click.pass_context
 def simulate(
     ctx: click.Context,
@@ -105,6 +108,7 @@ def simulate(
     seed: int,
     timing: bool,
     quiet: bool,
+    extenders: Mapping[str, ExtenderFunction],
 ) -> None:
     """Place the pending pods of a cluster with each configuration and compare; or, with -f, run a Simulation.
 
@@ -146,6 +150,7 @@ def simulate(
                     duration=duration,
                     candidate=candidate or "",
                     quiet=quiet,
+                    extenders=extenders,
                 )
             )
         )
@@ -158,7 +163,9 @@ def simulate(
 
     wanted = _shape(shape)
     third_party = third_party_plugins()
-    configurations = read_configurations(configs, third_party)
+    configurations = read_configurations(configs, third_party, extenders)
+    if explain and any(named.config.extenders for named in configurations):
+        click.echo("stowplan: warning: --explain shows the verdicts and scores of plugins, not of extenders", err=True)
     # From here on objects live as long as the program.
     relax_collector()
     with progress(quiet=quiet) as report:
@@ -177,7 +184,7 @@ def simulate(
 
 
 _OF_RUN = ("results", "parquet", "duration", "candidate")
-_OF_BOTH = ("cluster", "file", "output", "seed", "quiet", "max_input", *_OF_RUN)
+_OF_BOTH = ("cluster", "file", "output", "seed", "quiet", "max_input", *_OF_RUN, *PARAMETERS)
 
 
 def _check_mode(ctx: click.Context, cluster: tuple[str, ...], file: str | None) -> None:
@@ -303,7 +310,7 @@ def _run(
 
     from stowplan_autoscaling.placement import Placement, Timing, measure
 
-    placement = Placement(data, named.config, options, third_party=third_party)
+    placement = Placement(data, named.config, options, third_party=third_party, extenders=named.extenders)
     began = perf_counter()
     outcome = placement.run(_about(named.name, report))
     seconds = max(perf_counter() - began, 1e-9)

@@ -18,6 +18,9 @@ from .options import check_parquet
 from .run_progress import clock
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from stowplan_autoscaling.extenders import ExtenderFunction
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.results import FolderSink, ResultSink, RunReport
 
@@ -55,6 +58,7 @@ class RunArguments:
     duration: int | None
     candidate: str
     quiet: bool
+    extenders: Mapping[str, ExtenderFunction] | None = None
 
 
 def engine() -> Engine:
@@ -73,6 +77,10 @@ def run_simulation(arguments: RunArguments) -> int:
     from .stopping import stop_on_signals
 
     loaded = _load(arguments)
+    if arguments.extenders:
+        from .extender_functions import check_real_extenders
+
+        check_real_extenders(loaded.scheduler.extenders, arguments.extenders, arguments.file)
     if not arguments.quiet:
         for warning in loaded.warnings:
             click.echo(f"stowplan: warning: {one_line(warning)}", err=True)
@@ -123,6 +131,7 @@ def _load(arguments: RunArguments) -> LoadedSimulation:
             duration=arguments.duration,
             candidate=arguments.candidate,
             third_party=third_party_plugins(),
+            extenders=arguments.extenders,
         )
     except InputError as error:
         raise BadInput(str(error)) from None

@@ -106,7 +106,7 @@ CASES: dict[str, tuple[Callable[[Path], list[str]], str]] = {
     ),
     "extenders": (
         in_config("extenders: [{urlPrefix: http://e, filterVerb: f}]\n"),
-        "config.yaml: extenders: not decided yet; take them out to see the profile without them",
+        "config.yaml: extenders[0]: http://e is not called unless you allow it",
     ),
     "configuration that is not there": (no_such_config, "none.yaml: no such file"),
     "malformed quantity": (

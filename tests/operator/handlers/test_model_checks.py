@@ -88,7 +88,7 @@ def test_a_node_pool_is_good_or_its_field_is_named(changes: dict[str, Any], expe
         # The one place where a URL could stand in it.
         (
             {"schedulerProfiles": {"configuration": EXTENDED}},
-            "spec.schedulerProfiles.configuration: extenders: not decided yet",
+            "spec.schedulerProfiles.configuration: extenders[0]: http://127.0.0.1 is not called unless you allow it",
         ),
         ({"workloads": {"objects": [{"apiVersion": "v1", "kind": "Pod"}]}}, "spec.workloads.objects[0]"),
         ({"candidates": [{"name": "a", "spec": {"duration": "0s"}}]}, "spec.candidates[0]: spec.duration: "),
