@@ -3,7 +3,10 @@
 import yaml
 
 from integration.kube_api import sure
+from integration.operator_process import NAMESPACE
+from stowplan_operator.api.rights import Scope
 
+RBAC = "rbac.authorization.k8s.io"
 GROUP = {"name": "g", "count": 1, "capacity": {"cpu": "4", "memory": "8Gi"}}
 TINY = {"duration": "1m", "seeds": 1, "cluster": {"nodeGroups": [GROUP]}}
 
@@ -36,3 +39,23 @@ def settled(api, operator, name):
 
     operator.until(is_settled, f"Simulation {name} has ended")
     return status_of(api, name)
+
+
+def grant(api, name, rights, account):
+    """Binds a ServiceAccount of the operator's namespace to exactly these rights, which are of one scope."""
+    is_own = rights[0].scope is Scope.OWN
+    kind = "Role" if is_own else "ClusterRole"
+    head = {"apiVersion": f"{RBAC}/v1", "metadata": {"name": name, **({"namespace": NAMESPACE} if is_own else {})}}
+    rules = [
+        {
+            "apiGroups": [each.group],
+            "resources": [each.resource],
+            "verbs": [each.verb],
+            "resourceNames": [each.name] if each.name else [],
+        }
+        for each in rights
+    ]
+    sure(api.create({**head, "kind": kind, "rules": rules}))
+    subjects = [{"kind": "ServiceAccount", "name": account, "namespace": NAMESPACE}]
+    reference = {"apiGroup": RBAC, "kind": kind, "name": name}
+    sure(api.create({**head, "kind": f"{kind}Binding", "roleRef": reference, "subjects": subjects}))

@@ -1,0 +1,194 @@
+"""Simulation resources on a real control plane: as a child, as a Job, on Dask, and live with a real Prometheus."""
+
+import base64
+import os
+import socket
+import subprocess
+import sys
+import time
+from contextlib import ExitStack, closing
+from importlib.util import find_spec
+from types import SimpleNamespace
+
+import pytest
+import requests
+
+from integration.accounts import token_of
+from integration.control_plane import HOST
+from integration.kube_api import sure
+from integration.operator_bench import ACCOUNT, operator_bench
+from integration.operator_process import NAMESPACE
+from integration.simulation_bench import TINY, conditions, example, grant, settled, simulation, status_of
+from stowplan_operator.handlers.simulations.rights import SIMULATION_JOBS, SIMULATION_LIVE
+from support import recorded_cluster
+from support.dask_cluster import DaskCluster
+from support.prometheus import serving
+from support.recorded_cluster import Life, RecordedCluster, hpa
+
+pytestmark = [pytest.mark.rig, pytest.mark.slow]
+
+RAN = {"Ready": "True Completed", "Accepted": "True Accepted", "Succeeded": "True Completed"}
+
+
+def recorded(folder):
+    """A steady load from 20 minutes ago until well after the tests have ended."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(recorded_cluster, "START", int(time.time()) - 1200)
+        cluster = RecordedCluster(3600)
+        for number in range(10):
+            cluster.node(f"node-{number}")
+        cluster.workload("web", [Life()] * 4, 1.3)
+        cluster.add(hpa("web"))
+        return cluster.objects, cluster.write(folder)[1]
+
+
+@pytest.fixture(scope="module")
+def site(rig, repository, tmp_path_factory):
+    """One operator that allows everything. `down` is the URL of a Prometheus that has stopped."""
+    folder = tmp_path_factory.mktemp("simulations")
+    objects, history = recorded(folder)
+    with ExitStack() as stack:
+        bench = stack.enter_context(operator_bench(rig, repository, folder))
+        api = stack.enter_context(closing(bench.api))
+        sure(api.create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": recorded_cluster.NAMESPACE}}))
+        for each in objects:
+            if each["kind"] in {"Deployment", "HorizontalPodAutoscaler"}:
+                sure(api.create(each))
+        grant(api, "test-live", SIMULATION_LIVE, ACCOUNT)
+        grant(api, "test-jobs", SIMULATION_JOBS, ACCOUNT)
+        url = stack.enter_context(serving(history, folder / "prometheus"))
+        # Bound and not listening: connections are refused, and no other test can get the port.
+        closed = stack.enter_context(socket.socket())
+        closed.bind((HOST, 0))
+        down = f"http://{HOST}:{closed.getsockname()[1]}"
+        options = ["--simulation-live", "--simulation-prometheus", url, "--simulation-prometheus", down]
+        options += ["--simulation-jobs", "--worker-image", "stowplan:test", "--pod-ip", HOST]
+        dask = stack.enter_context(closing(DaskCluster(folder, 1))) if find_spec("distributed") else None
+        options += ["--simulation-dask", dask.address] if dask else []
+        operator = stack.enter_context(bench.operator(folder, options=options))
+        operator.wait_acting()
+        yield SimpleNamespace(bench=bench, api=api, operator=operator, down=down, dask=dask, folder=folder)
+
+
+def run(site, name, spec):
+    sure(site.api.create(simulation(name, spec)))
+    return settled(site.api, site.operator, name)
+
+
+def get(site, path, **options):
+    with requests.Session() as session:
+        session.trust_env = False
+        return session.get(f"http://{HOST}:{site.operator.port}{path}", timeout=60, **options)
+
+
+def test_a_simulation_on_dask_has_a_verdict_and_a_report(site, repository):
+    if site.dask is None:
+        pytest.skip("needs the extra dask")
+    spec = example(repository, "scenario.yaml")["spec"]
+    del spec["workloads"]["objects"][0]["spec"]["template"]["spec"]["schedulerName"]
+    spec |= {"goals": [{"metric": "nodes.mean", "limit": 3}]}
+    status = run(site, "on-dask", {**spec, "run": {"executor": "Dask", "daskAddress": site.dask.address}})
+    assert (conditions(status), status["result"]["verdict"]) == (RAN, "Failed")
+    page = get(site, status["result"]["report"])
+    assert (page.status_code, "on-dask" in page.text) == (200, True)
+    assert page.headers["Content-Security-Policy"].startswith("sandbox")
+    assert get(site, "/reports/" + "0" * 32).status_code == 404
+    assert "Completed" in site.bench.kubectl("get", "sim", "on-dask")
+
+
+def test_a_live_simulation_is_backtested_and_its_report_is_for_those_who_may_list_pods(site):
+    status = run(site, "live", {"duration": "10m", "seeds": 1, "run": {"live": {}}})
+    assert conditions(status) == RAN, status
+    assert status["result"]["backtestErrorPercent"] == 0
+    path, plane = status["result"]["report"], site.bench.plane
+    sure(
+        site.api.create({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "a", "namespace": "shop"}})
+    )
+    assert get(site, path).status_code == 401
+    assert get(site, path, headers={"Authorization": "Bearer wrong"}).status_code == 401
+    assert get(site, path, headers={"Authorization": f"Bearer {token_of(plane, 'a', 'shop')}"}).status_code == 403
+    assert "shop/web" in get(site, path, auth=("", plane.token)).text
+    assert 'stowplan_simulation_backtest_error_ratio{kind="Simulation",name="live"} 0.0' in get(site, "/metrics").text
+
+
+def test_a_live_gate_judges_a_profile_on_the_cluster_s_own_workloads(site):
+    if not site.api.read(simulation("live")).is_success:
+        run(site, "live", {"duration": "10m", "seeds": 1, "run": {"live": {}}})
+    profiles = site.bench.profiles
+    profiles.create("gated", scoringStrategy={"type": "MostAllocated"}, rollout={"gate": {"simulation": "live"}})
+    site.bench.wait(site.operator, "gated", Ready="True")
+    gate = profiles.read("gated")["status"]["gate"]
+    assert (gate["verdict"], gate["backtestErrorPercent"], gate["predicted"]["nodes"]) == ("Passed", 0, "10")
+    profiles.delete("gated")
+
+
+def test_each_failure_has_one_condition_that_names_its_cause(site):
+    cases = {
+        "down": ({"live": {"prometheusURL": site.down}}, "PrometheusUnavailable", "cannot be reached"),
+        "refused": ({"live": {"prometheusURL": f"{site.down}/other"}}, "UrlRefused", "spec.run.live.prometheusURL"),
+        "slow": ({"timeout": "1ms"}, "LimitExceeded", "time limit"),
+    }
+    for name, (how, reason, text) in cases.items():
+        status = run(site, name, {**TINY, "duration": "10m", "run": how})
+        assert conditions(status) == {**RAN, "Ready": f"False {reason}", "Succeeded": f"False {reason}"}
+        assert text in status["result"]["message"]
+        assert "--no-prometheus" not in status["result"]["message"]
+        assert "verdict" not in status["result"]
+        sure(site.api.delete(simulation(name)))
+
+
+def test_a_finished_simulation_is_deleted_after_its_ttl(site):
+    sure(site.api.create(simulation("brief", {**TINY, "ttlSecondsAfterFinished": 1, "run": {"timeout": "1ms"}})))
+    site.operator.until(lambda: not site.api.read(simulation("brief")).is_success, "it is deleted")
+
+
+def job_of(site):
+    """The Job of the one run, and its Secret."""
+    site.operator.until(lambda: bool(site.api.all("batch/v1", "Job", NAMESPACE)), "there is a Job")
+    (job,) = site.api.all("batch/v1", "Job", NAMESPACE)
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": job["metadata"]}
+    site.operator.until(lambda: site.api.read(secret).is_success, "there is a Secret")
+    return job, sure(site.api.read(secret))
+
+
+def wait_without_jobs(site):
+    site.operator.until(lambda: not site.api.all("batch/v1", "Job", NAMESPACE), "the Job is deleted")
+
+
+def test_a_job_sends_its_result_to_the_operator(site):
+    """There is no kubelet: the test runs the container's command."""
+    sure(site.api.create(simulation("as-job", {**TINY, "run": {"executor": "Job", "memory": "2Gi"}})))
+    job, secret = job_of(site)
+    site.operator.until(lambda: conditions(status_of(site.api, "as-job")).get("Ready") == "True Running", "it runs")
+    pod = job["spec"]["template"]["spec"]
+    assert pod["automountServiceAccountToken"] is False
+    # The namespace enforces the restricted Pod Security Standard.
+    admitted = {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {"name": "p"},
+        "spec": {**pod, "serviceAccountName": ACCOUNT},
+    }
+    sure(site.api.request("POST", f"/api/v1/namespaces/{NAMESPACE}/pods?dryRun=All", admitted))
+    (container,) = pod["containers"]
+    (site.folder / "request").write_bytes(base64.b64decode(secret["data"]["request"]))
+    arguments = [
+        each.replace(container["volumeMounts"][0]["mountPath"], str(site.folder)) for each in container["command"]
+    ]
+    environment = {**os.environ, **{each["name"]: each["value"] for each in container["env"]}}
+    subprocess.run([sys.executable, *arguments[1:]], env=environment, check=True)
+    status = settled(site.api, site.operator, "as-job")
+    assert (conditions(status), status["result"]["verdict"]) == (RAN, "NoLimits")
+    assert get(site, status["result"]["report"]).status_code == 200
+    wait_without_jobs(site)
+
+
+def test_a_job_goes_with_its_simulation_and_one_that_is_deleted_is_reported(site):
+    for name in ("withdrawn", "lost"):
+        sure(site.api.create(simulation(name, {**TINY, "run": {"executor": "Job"}})))
+        job, _ = job_of(site)
+        if name == "lost":
+            site.bench.kubectl("delete", "job", job["metadata"]["name"], "--namespace", NAMESPACE)
+            assert conditions(settled(site.api, site.operator, name))["Succeeded"] == "False ExecutorUnavailable"
+        sure(site.api.delete(simulation(name)))
+        wait_without_jobs(site)

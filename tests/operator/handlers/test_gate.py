@@ -1,0 +1,239 @@
+"""What `reconcile` makes of gates and Simulations, with the runs played by hand."""
+
+from copy import deepcopy
+from dataclasses import replace
+
+import pytest
+
+from stowplan_operator.handlers.model_status import ModelVerdict, verdict_key
+from stowplan_operator.handlers.observed import observed
+from stowplan_operator.handlers.simulations.runs import Known, result_of, timestamp
+from stowplan_operator.handlers.simulations.settings import SimulationSettings
+from stowplan_operator.resources.profile_status import SchedulerProfileStatus
+from stowplan_operator.resources.simulation import SimulationStatus
+from stowplan_operator.simulations.messages import Outcome
+from stowplan_operator.worker.configuration import parse_configuration
+from support.situations import BAD, PACK, SPREAD, Cluster, profile
+
+GATE = {"gate": {"simulation": "scenario"}}
+PASS = Outcome(reason="Completed", message="cheaper", verdict="Passed", duration=600, predicted={"nodes": 2.5})
+FAIL = Outcome(reason="Completed", message="cost +66%", verdict="Failed", duration=600, predicted={"nodes": 4})
+DOWN = Outcome(reason="PrometheusUnavailable", message="cannot be reached")
+
+
+class Gated(Cluster):
+    """`objects` holds the profile dense and the Simulation scenario."""
+
+    def __init__(self, spec=None, scenario=None, **settings):
+        super().__init__(profile("dense", {**PACK, "rollout": GATE} if spec is None else spec), profile("scenario"))
+        self.objects["scenario"]["spec"] = {"duration": "10m", **(scenario or {})}
+        self.settings = SimulationSettings(**settings)
+        self.restart()
+
+    def restart(self):
+        self.results, self.samples = {}, {}
+
+    def situation(self, reports=None):
+        simulations = [observed(deepcopy(self.objects["scenario"]))] if "scenario" in self.objects else []
+        return replace(
+            super().situation(reports),
+            profiles=[observed(deepcopy(self.objects["dense"]))],
+            simulations=simulations,
+            verdicts={verdict_key("Simulation", each): ModelVerdict(None) for each in simulations},
+            runs=Known(settings=self.settings, results=self.results, samples=self.samples),
+        )
+
+    def settle(self):
+        super().settle()
+        SchedulerProfileStatus.model_validate(self.status("dense"))
+        if "scenario" in self.objects:
+            SimulationStatus.model_validate(self.status("scenario"))
+
+    @property
+    def work(self):
+        self.settle()
+        return self.desired().simulations
+
+    def finish(self, outcome):
+        (run,) = self.work.runs
+        self.results[run.key] = {**result_of(outcome), "completionTime": timestamp(self.now)}
+        return run
+
+    @property
+    def scheduling(self):
+        """Generation and mode that the worker has."""
+        self.settle()
+        files = self.files.values()
+        return [
+            (each.generation, each.mode) for f in files for each in parse_configuration(f.text.encode(), "").profiles
+        ]
+
+
+def running(**settings):
+    cluster = Gated(**settings)
+    cluster.finish(PASS)
+    assert cluster.scheduling == [(1, "Active")]
+    return cluster
+
+
+def test_nothing_runs_before_the_first_generation_has_passed():
+    cluster = Gated()
+    assert cluster.scheduling == []
+    assert cluster.shown("dense").startswith("Ready=False/GatePending@1 Accepted=True/Accepted@1")
+    assert cluster.finish(PASS).trial.current is None
+    assert cluster.scheduling == [(1, "Active")]
+    assert cluster.condition("dense", "Ready")["status"] == "True"
+
+
+def test_a_refused_generation_stays_refused_after_a_restart_and_a_revert_heals_at_once():
+    cluster = running()
+    cluster.edit("dense", **SPREAD)
+    trial = cluster.finish(FAIL).trial
+    assert (trial.current["scoringStrategy"], trial.proposed["scoringStrategy"]) == (*PACK.values(), *SPREAD.values())
+    cluster.settle()
+    cluster.restart()
+    assert (cluster.scheduling, cluster.work.runs) == ([(1, "Active")], [])
+    assert "Accepted=False/GateFailed@2" in cluster.shown("dense")
+    assert "failed Simulation scenario: cost +66%" in cluster.condition("dense", "Degraded")["message"]
+    assert cluster.status("dense")["prediction"]["predicted"] == {"nodes": "2.5"}
+    cluster.edit("dense", **PACK)
+    assert (cluster.scheduling, cluster.work.runs) == ([(3, "Active")], [])
+
+
+def test_a_pass_of_an_earlier_generation_counts_for_nothing():
+    cluster = running()
+    cluster.edit("dense", percentageOfNodesToScore=50)
+    cluster.finish(PASS)
+    cluster.edit("dense", **SPREAD)
+    assert cluster.scheduling == [(1, "Active")]
+    assert [run.owner.generation for run in cluster.work.runs] == [3]
+
+
+@pytest.mark.parametrize("writes", range(1, 4))
+def test_a_crash_after_any_write_of_a_pass_ends_with_that_generation_running(writes):
+    cluster = running()
+    cluster.edit("dense", **SPREAD)
+    cluster.finish(PASS)
+    list(zip(range(writes), cluster.carry_out(cluster.desired()), strict=False))
+    cluster.restart()
+    assert (cluster.scheduling, cluster.work.runs) == ([(2, "Active")], [])
+    assert cluster.status("dense")["gate"]["verdict"] == "Passed"
+
+
+def test_a_pause_acts_at_once_and_smuggles_no_spec_past_the_gate():
+    cluster = running()
+    cluster.edit("dense", **SPREAD, rollout={**GATE, "mode": "Paused"})
+    assert (cluster.scheduling, cluster.work.runs) == ([(1, "Paused")], [])
+    cluster.edit("dense", rollout=GATE)
+    assert cluster.scheduling == [(1, "Active")]
+    assert cluster.finish(FAIL).trial.current["scoringStrategy"] == PACK["scoringStrategy"]
+
+
+def test_a_shadow_needs_no_simulation_but_its_promotion_does():
+    cluster = Gated({**PACK, "rollout": {**GATE, "mode": "Shadow"}})
+    assert (cluster.scheduling, cluster.work.runs) == ([(1, "Shadow")], [])
+    cluster.edit("dense", rollout=GATE)
+    assert cluster.finish(FAIL).trial.current is None
+    assert cluster.scheduling == [(1, "Shadow")]
+
+
+def test_an_invalid_generation_is_not_simulated():
+    cluster = running()
+    cluster.edit("dense", **BAD)
+    assert cluster.work.runs == []
+    assert "Accepted=False/Invalid@2" in cluster.shown("dense")
+
+
+def test_a_changed_scenario_judges_a_refused_generation_again_but_not_one_that_runs():
+    cluster = running()
+    cluster.edit("scenario", seeds=2)
+    assert cluster.work.runs == []
+    cluster.edit("dense", **SPREAD)
+    cluster.finish(FAIL)
+    cluster.settle()
+    cluster.edit("scenario", seeds=3)
+    cluster.finish(PASS)
+    cluster.settle()
+    cluster.delete("scenario")
+    assert cluster.scheduling == [(2, "Active")]
+    assert cluster.condition("dense", "Ready")["status"] == "True"
+
+
+def test_prometheus_down_holds_the_rollout_and_is_tried_again():
+    cluster = running()
+    cluster.edit("dense", **SPREAD)
+    cluster.finish(DOWN)
+    assert cluster.work.runs == []
+    cluster.later(121)
+    assert len(cluster.work.runs) == 1
+    assert "Accepted=False/PrometheusUnavailable@2" in cluster.shown("dense")
+    cluster.finish(PASS)
+    assert cluster.scheduling == [(2, "Active")]
+
+
+def test_the_observed_figures_are_a_mean_over_the_simulated_time():
+    cluster = running()
+    for nodes in (2, 3, 7):
+        (watch,) = cluster.work.watches
+        cluster.samples[watch.key] = {"nodes": nodes, "pendingSeconds": nodes}
+        assert cluster.work.watches == []
+        cluster.later(50)
+    cluster.later(600)
+    assert cluster.work.watches == []
+    assert cluster.status("dense")["prediction"]["observed"] == {"nodes": "4", "pendingSeconds": "7"}
+    cluster.edit("dense", **SPREAD, rollout={})
+    cluster.settle()
+    assert "prediction" not in cluster.status("dense")
+
+
+def test_a_simulation_of_an_earlier_release_does_not_start_and_is_not_ready():
+    cluster = Gated(PACK)
+    ready = {"type": "Ready", "status": "True", "reason": "Ready", "message": "it can be simulated"}
+    cluster.objects["scenario"]["status"] = {"observedGeneration": 1, "conditions": [ready]}
+    assert cluster.work.runs == []
+    assert cluster.shown("scenario") == "Ready=False/NotRequested@1 Accepted=True/Accepted@1"
+
+
+def test_a_simulation_runs_once_for_each_generation_and_expires():
+    cluster = Gated(PACK, {"run": {}, "ttlSecondsAfterFinished": 60})
+    cluster.finish(Outcome(reason="Completed", message="fine", verdict="NoLimits", backtest_error_percent=0))
+    cluster.settle()
+    cluster.restart()
+    assert (cluster.work.runs, cluster.work.expired) == ([], [])
+    assert cluster.desired().next_at <= cluster.now + 60 * 10**9
+    cluster.later(60)
+    assert [each.name for each in cluster.work.expired] == ["scenario"]
+    cluster.edit("dense", rollout=GATE)
+    assert cluster.work.expired == []
+    cluster.edit("scenario", seeds=2)
+    assert {run.kind for run in cluster.work.runs} == {"Simulation", "SchedulerProfile"}
+
+
+@pytest.mark.parametrize(
+    ("run", "settings", "reason", "field"),
+    [
+        ({"live": {}}, {}, "NotAllowed", "live"),
+        ({"executor": "Job"}, {}, "NotAllowed", "executor"),
+        ({"executor": "Dask"}, {}, "Invalid", "daskAddress"),
+        ({"executor": "Dask", "daskAddress": "tcp://b.test:1"}, {"dask": ("tcp://a.test:1",)}, "UrlRefused", "dask"),
+        ({"live": {"prometheusURL": "http://a.test"}}, {"live": True}, "UrlRefused", "live.prometheusURL"),
+        (
+            {"live": {"prometheusURL": "http://a.test/other"}},
+            {"live": True, "prometheus": ("http://a.test",)},
+            "UrlRefused",
+            "live.prometheusURL",
+        ),
+        ({"live": {"clusterLabels": {'a="b"}': "c"}}}, {"live": True}, "Invalid", "live.clusterLabels"),
+        ({"timeout": "31m"}, {}, "LimitExceeded", "timeout"),
+        ({"timeout": "0s"}, {}, "Invalid", "timeout"),
+        ({"memory": "2Gi"}, {}, "LimitExceeded", "memory"),
+        ({"memory": "1Mi"}, {}, "Invalid", "memory"),
+    ],
+)
+def test_what_the_administrator_did_not_allow_is_never_started(run, settings, reason, field):
+    cluster = Gated(scenario={"run": run}, **settings)
+    assert (cluster.work.runs, cluster.scheduling) == ([], [])
+    for name, type in (("scenario", "Succeeded"), ("dense", "Ready")):
+        found = cluster.condition(name, type)
+        assert (found["status"], found["reason"]) == ("False", reason)
+        assert f"spec.run.{field}" in found["message"]

@@ -1,0 +1,143 @@
+"""One run: its verdict, its limits, and what it may not read."""
+
+import asyncio
+import json
+
+import pytest
+import yaml
+
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.loading.load import load_simulation
+from stowplan_operator.handlers.simulations.child import run_child
+from stowplan_operator.simulations import running
+from stowplan_operator.simulations.messages import Request, RunError, Trial
+
+PACK = {
+    "schedulerName": "packer",
+    "scoringStrategy": {"type": "MostAllocated"},
+    "plugins": {"score": {"disabled": [{"name": "PodTopologySpread"}, {"name": "NodeResourcesBalancedAllocation"}]}},
+}
+DEFAULT = {"schedulerName": "packer"}
+
+
+@pytest.fixture
+def scenario(repository):
+    return yaml.safe_load((repository / "examples/gate/scenario.yaml").read_text())["spec"]
+
+
+@pytest.fixture
+def run(tmp_path, monkeypatch):
+    """In this process, and without the page."""
+    monkeypatch.setattr(running, "_with_page", lambda outcome, *_: outcome)
+
+    def run(spec, current=None, proposed=None, require="NoWorse"):
+        trial = proposed and Trial(current=current, proposed=proposed, require=require, max_backtest_error_percent=25)
+        (tmp_path / "run").mkdir()
+        try:
+            return running.run_request(
+                Request(name="x", spec=spec, seconds=60, memory=0, trial=trial), tmp_path / "run"
+            )
+        except RunError as error:
+            return error.outcome
+
+    return run
+
+
+@pytest.mark.parametrize(
+    ("current", "proposed", "require", "goals", "verdict"),
+    [
+        (PACK, PACK, "NoWorse", None, "Passed"),
+        # What the new spec leaves out must not be inherited from the old one.
+        (PACK, DEFAULT, "NoWorse", None, "Failed"),
+        (PACK, DEFAULT, "NoWorse", [], "Failed"),
+        (PACK, DEFAULT, "NoWorse", [{"metric": "cost", "tolerance": "100%"}], "Passed"),
+        (PACK, DEFAULT, "WithinLimits", None, "Passed"),
+        # The current profile keeps the limit, which says nothing about the proposed one.
+        (PACK, DEFAULT, "WithinLimits", [{"metric": "nodes.mean", "limit": 3}], "Failed"),
+        (DEFAULT, PACK, "NoWorse", [{"metric": "nodes.mean", "limit": 1}], "Failed"),
+    ],
+)
+def test_a_gate_judges_the_proposed_profile(run, scenario, current, proposed, require, goals, verdict):
+    spec = scenario if goals is None else {**scenario, "goals": goals}
+    assert run(spec, current, proposed, require).verdict == verdict
+
+
+def test_a_profile_that_no_workload_names_is_given_the_workloads(run, scenario):
+    del scenario["workloads"]["objects"][0]["spec"]["template"]["spec"]["schedulerName"]
+    assert run(scenario, PACK, DEFAULT).verdict == "Failed"
+
+
+@pytest.mark.parametrize(
+    ("change", "require", "text"),
+    [({"workloads": {}}, "NoWorse", "no workload"), ({"goals": []}, "WithinLimits", "needs a goal with a limit")],
+)
+def test_a_scenario_that_would_pass_any_profile_is_refused(run, scenario, change, require, text):
+    outcome = run({**scenario, **change}, PACK, DEFAULT, require)
+    assert (outcome.reason, outcome.verdict) == ("Invalid", "")
+    assert text in outcome.message
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda path: {"recording": {"file": path}},
+        lambda path: {"candidates": [{"name": "a", "files": [path]}]},
+        lambda path: {"candidates": [{"name": "a", "files": ["../*"]}]},
+        lambda path: {"candidates": [{"name": "a", "spec": {"cluster": {"snapshot": path}}}]},
+        lambda path: {"candidates": [{"name": "a", "spec": {"prices": {"file": path}}}]},
+        lambda path: {"candidates": [{"name": "a", "spec": {"instanceTypesFile": path}}]},
+        lambda path: {"candidates": [{"name": "a", "spec": {"schedulerProfiles": {"file": path}}}]},
+    ],
+)
+def test_a_simulation_reads_no_file(run, scenario, tmp_path, change):
+    (tmp_path / "token").write_text("kind: private-text\n")
+    outcome = run({**scenario, **change(str(tmp_path / "token"))})
+    assert outcome.reason == "Invalid"
+    assert "a Simulation in a cluster has no files" in outcome.message
+    assert "private-text" not in outcome.message
+
+
+def test_a_simulation_calls_no_extender(run, scenario):
+    configuration = {
+        "apiVersion": "kubescheduler.config.k8s.io/v1",
+        "kind": "KubeSchedulerConfiguration",
+        "extenders": [{"urlPrefix": "http://extender.invalid", "filterVerb": "filter"}],
+    }
+    outcome = run({**scenario, "schedulerProfiles": {"configuration": configuration}})
+    assert outcome.reason in {"Invalid", "NotAllowed"}
+    assert "extenders" in outcome.message
+
+
+def test_the_command_line_ignores_how_the_operator_runs_it_but_not_a_live_source(scenario, tmp_path):
+    def digest(**more):
+        head = {"apiVersion": "stowplan.io/v1alpha1", "kind": "Simulation", "metadata": {"name": "x"}}
+        (tmp_path / "x.json").write_text(json.dumps({**head, "spec": {**scenario, **more}}))
+        return load_simulation(str(tmp_path / "x.json")).digest
+
+    assert digest(run={"timeout": "1m"}, ttlSecondsAfterFinished=5) == digest()
+    with pytest.raises(InputError, match=r"spec\.run\.live: .* use stowplan plan"):
+        digest(run={"live": {}})
+
+
+HUGE = {"cluster": {"nodeGroups": [{"name": "g", "count": 100_000, "capacity": {"cpu": "4", "memory": "8Gi"}}]}}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("change", "seconds", "disk", "text"),
+    [
+        ({"seeds": 1000}, 1, 1 << 30, "time limit of 1s"),
+        (HUGE, 300, 1 << 30, "memory limit of 256Mi"),
+        ({"seeds": 1000}, 300, 0, "wrote more than 0Mi"),
+    ],
+)
+def test_a_run_over_a_limit_ends_and_leaves_nothing(scenario, tmp_path, monkeypatch, change, seconds, disk, text):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    request = Request(name="x", spec={**scenario, **change}, seconds=seconds, memory=256 << 20)
+    try:
+        outcome = asyncio.run(run_child(request, disk))
+    except RunError as error:
+        outcome = error.outcome
+    assert outcome.reason == "LimitExceeded"
+    assert text in outcome.message
+    assert list(tmp_path.iterdir()) == []
