@@ -34,7 +34,7 @@ def test_a_gate_passes_a_good_profile_and_keeps_it_running_when_it_refuses_the_n
             assert "result" not in status_of(api, "packing")
 
             bench.wait_bound_once(operator, bench.create_pods("packer", "first", 3))
-            operator.until(lambda: "pendingSeconds" in status()["prediction"].get("observed", {}), "pods are observed")
+            operator.until(lambda: "pendingSeconds" in status()["prediction"]["observed"], "pods are observed")
             page = operator.get("/metrics").text
             for line in (
                 'stowplan_gate_state{profile="packer",state="Passed"} 1.0',

@@ -37,9 +37,9 @@ class RunResult(Part):
 class Figures(Part):
     """A figure that is not known is absent."""
 
-    nodes: str = option("", "Mean number of nodes.", max_length=32)
-    pending_seconds: str = option("", "95% of the new pods had a node within this time.", max_length=32)
-    cost_per_hour: str = option("", "Mean cost of the nodes per hour.", max_length=32)
+    nodes: str | None = option(None, "Mean number of nodes.", max_length=32)
+    pending_seconds: str | None = option(None, "95% of the new pods had a node within this time.", max_length=32)
+    cost_per_hour: str | None = option(None, "Mean cost of the nodes per hour.", max_length=32)
 
 
 class GateStatus(RunResult):

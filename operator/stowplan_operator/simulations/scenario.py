@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -20,7 +20,7 @@ from stowplan_operator.resources.scheduler_profile import KIND as PROFILE_KIND
 from stowplan_scheduler.framework.handle import PluginFactory
 
 from .files import OwnFiles
-from .messages import INVALID, Request, RunError, Trial
+from .messages import NOT_ALLOWED, Request, RunError, Trial
 
 Document = dict[str, Any]
 
@@ -48,9 +48,7 @@ class Scenario:
 
             spec, files = fitted(request, request.live, spec, self._folder, self._third_party)
             if request.live.profiles and not spec.get("schedulerProfiles"):
-                # The snapshot has each profile's newest spec, which may be one that was refused.
-                running = _with_profiles(None, map(self._profile, request.live.profiles))
-                spec["schedulerProfiles"] = {"configuration": running}
+                self._add_running(spec, request.live.profiles)
         write_files(self._folder, files)
         if request.trial is not None:
             self._write_trial(spec, request.trial, files)
@@ -59,8 +57,21 @@ class Scenario:
         self._check(spec, files)
         self._save(spec)
 
+    def _add_running(self, spec: Document, profiles: Sequence[Document]) -> None:
+        """The snapshot has each profile's newest spec, which may be one that was refused."""
+        spec["schedulerProfiles"] = {"configuration": _with_profiles(None, map(self._profile, profiles))}
+        notes = [
+            f"the profile {each['schedulerName']} runs without its extenders"
+            for each in profiles
+            if each.get("extenders")
+        ]
+        recording = spec.get("recording") or {}
+        spec["recording"] = {**recording, "warnings": [*notes, *recording.get("warnings", ())]}
+
     def _write_trial(self, spec: Document, trial: Trial, files: Iterable[str]) -> None:
         """Each side has a configuration file of its own: a candidate's patch would merge the two profiles."""
+        if any(each and each.get("extenders") for each in (trial.current, trial.proposed)):
+            raise RunError(NOT_ALLOWED, "a gate cannot judge a profile with extenders: the operator's runs call none")
         own = spec.get("schedulerProfiles") or {}
         if own.get("file"):
             raise FieldError("spec.schedulerProfiles.file", "a Simulation in a cluster has no files")
@@ -84,12 +95,7 @@ class Scenario:
 
     def _profile(self, spec: Mapping[str, Any]) -> Document:
         value = {"apiVersion": API_VERSION, "kind": PROFILE_KIND, "metadata": {"name": "profile"}, "spec": spec}
-        profile = read_profile(value)
-        if profile.spec.extenders:
-            raise RunError(
-                INVALID, f"the profile {profile.spec.scheduler_name} has extenders, which a run does not call"
-            )
-        return compile_profile(profile, self._third_party, None)
+        return compile_profile(read_profile(value), self._third_party, None)
 
     def _document(self, spec: Document) -> Document:
         return {"apiVersion": API_VERSION, "kind": KIND, "metadata": {"name": self._request.name}, "spec": spec}

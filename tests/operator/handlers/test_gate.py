@@ -180,7 +180,7 @@ def test_the_observed_figures_are_a_mean_over_the_simulated_time():
         cluster.later(50)
     cluster.later(600)
     assert cluster.work.watches == []
-    assert cluster.status("dense")["prediction"]["observed"] == {"nodes": "4", "pendingSeconds": "7"}
+    assert cluster.status("dense")["prediction"]["observed"] == {"nodes": "5", "pendingSeconds": "7"}
     cluster.edit("dense", **SPREAD, rollout={})
     cluster.settle()
     assert "prediction" not in cluster.status("dense")

@@ -119,7 +119,7 @@ def test_the_command_line_ignores_how_the_operator_runs_it_but_not_a_live_source
         digest(run={"live": {}})
 
 
-HUGE = {"cluster": {"nodeGroups": [{"name": "g", "count": 100_000, "capacity": {"cpu": "4", "memory": "8Gi"}}]}}
+HUGE = {"cluster": {"nodeGroups": [{"name": "g", "count": 99_000, "capacity": {"cpu": "4", "memory": "8Gi"}}]}}
 
 
 @pytest.mark.slow

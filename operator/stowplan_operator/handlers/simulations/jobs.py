@@ -131,7 +131,7 @@ class Jobs:
         pods = (await list_all(self._client, OWN_PODS, settings.namespace))[0] if settings.operator_pod else []
         own = [inherited_from(pod) for pod in pods if pod["metadata"]["name"] == settings.operator_pod]
         found = {**(own[0] if own else {}), **settings.pod}
-        placement = {key: found[key] for key in _PLACEMENT if key in found}
+        placement: dict[str, Any] = {key: found[key] for key in _PLACEMENT if key in found}
         others = [each for each in placement.get("env", ()) if each.get("name") not in ONE_THREAD]
         return {**placement, "env": [*others, *({"name": name, "value": value} for name, value in ONE_THREAD.items())]}
 

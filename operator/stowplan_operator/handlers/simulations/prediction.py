@@ -19,7 +19,8 @@ from .runs import Known, Result, figures_of, numbers_of, time_of, timestamp
 
 _SAMPLES: Final = 12
 """Each sample lists all nodes and pods, so there are few."""
-_SHORTEST_PERIOD: Final = 10 * NANOSECONDS
+_FIRST_PERIOD: Final = 3 * NANOSECONDS
+"""The period doubles from this, so that the first figures come soon after the rollout."""
 _MEANS: Final = ("nodes", "costPerHour")
 
 
@@ -59,25 +60,23 @@ def observation_of(verdict: Verdict, gate: Result, known: Known, now: int) -> Ob
     if since is None or status.get("hash") != accepted.hash:
         return Observation()
     duration, count = integer(status.get("durationSeconds")) * NANOSECONDS, integer(status.get("samples"))
-    period = max(duration // _SAMPLES, _SHORTEST_PERIOD)
+    longest = max(duration // _SAMPLES, _FIRST_PERIOD)
+    period, last = min(_FIRST_PERIOD << min(count, 20), longest), time_of(status, "observedAt")
     watch = Watch(key=f"{accepted.uid}/{status.get('generation')}/{count}", uid=accepted.uid, since=since)
     sample = known.samples.get(watch.key)
     if sample is not None:
-        observed = _with_sample(numbers_of(status.get("observed")), sample, count)
+        weight = 1.0 if last is None else max(now - last, 0) / max(now - since, 1)
+        observed = _with_sample(numbers_of(status.get("observed")), sample, weight)
         status = {**status, "observed": figures_of(observed), "samples": count + 1, "observedAt": timestamp(now)}
         return Observation(status, watch)
-    if now > since + duration + period:
+    if now > since + duration + longest:
         return Observation(status)
-    last = time_of(status, "observedAt")
     if last is not None and now < last + period:
         return Observation(status, due=last + period)
     return Observation(status, watch)
 
 
-def _with_sample(before: Mapping[str, float], sample: Mapping[str, float], count: int) -> dict[str, float]:
-    means = {
-        name: (before[name] * count + sample[name]) / (count + 1)
-        for name in _MEANS
-        if name in before and name in sample
-    }
-    return {**before, **sample, **means}
+def _with_sample(before: Mapping[str, float], sample: Mapping[str, float], weight: float) -> dict[str, float]:
+    """`weight`: the share of the time since the rollout that the sample stands for."""
+    known = [name for name in _MEANS if name in before and name in sample]
+    return {**before, **sample, **{name: before[name] + weight * (sample[name] - before[name]) for name in known}}
