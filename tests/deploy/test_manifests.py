@@ -15,6 +15,7 @@ from stowplan_operator.api.pool_rights import POOLS
 from stowplan_operator.api.rights import OPERATOR, WORKER, Right, Scope
 from stowplan_operator.handlers.deployments import DeploymentSettings, objects_of
 from stowplan_operator.handlers.groups import GroupPlan
+from stowplan_operator.handlers.simulations.rights import SIMULATION_TTL
 
 OPERATOR_ACCOUNT, WORKER_ACCOUNT = "stowplan-operator", "stowplan-worker"
 
@@ -79,9 +80,9 @@ def expected(rights: tuple[Right, ...]) -> set[Grant]:
 def test_the_roles_grant_what_the_table_of_rights_says_and_nothing_else(base: list[Manifest]) -> None:
     """The operator holds the workers' rights too, as long as these are its children; the overlay takes them away."""
     assert grants(base, WORKER_ACCOUNT) == expected(WORKER)
-    assert grants(base, OPERATOR_ACCOUNT) == expected(OPERATOR) | expected(POOLS) | expected(WORKER)
+    assert grants(base, OPERATOR_ACCOUNT) == expected(OPERATOR) | expected((*POOLS, *SIMULATION_TTL)) | expected(WORKER)
     alone = [manifest for manifest in base if manifest["metadata"]["name"] != "stowplan-child-workers"]
-    assert grants(alone, OPERATOR_ACCOUNT) == expected(OPERATOR) | expected(POOLS)
+    assert grants(alone, OPERATOR_ACCOUNT) == expected(OPERATOR) | expected((*POOLS, *SIMULATION_TTL))
 
 
 def test_the_table_of_rights_names_nothing_twice() -> None:

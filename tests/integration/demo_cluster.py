@@ -34,6 +34,7 @@ sys.path.insert(0, str(TESTS))  # as a program it has only its own folder on the
 from conftest import build_folder  # noqa: E402
 from integration.accounts import kubeconfig_of  # noqa: E402
 from integration.control_plane import CONTROLLER_MANAGER, HOST, SCHEDULER, ControlPlane, ControlPlaneError  # noqa: E402
+from integration.demo_gate import show_gate  # noqa: E402
 from integration.kubectl import Kubectl, KubectlError  # noqa: E402
 from integration.operator_process import NAMESPACE, OperatorProcess  # noqa: E402
 from integration.stowplan_process import ProcessError  # noqa: E402
@@ -189,6 +190,7 @@ def play(programs: Path, folder: Path, *, keep: bool) -> None:
             operator.wait_acting()
             Bookshop(kubectl, work).run()
             compare_snapshot(plane, folder)
+            show_gate(kubectl, show, operator, REPOSITORY / "examples/gate")
             if keep:
                 print(f"\nIt runs until Ctrl-C: export KUBECONFIG={plane.kubeconfig}", flush=True)
                 with contextlib.suppress(KeyboardInterrupt):

@@ -1,18 +1,22 @@
 """The step of `make demo-cluster` in which a gate passes one profile and refuses the next."""
 
-GATE = "examples/gate"
 
+def show_gate(kubectl, show, operator, example):
+    """`show` runs kubectl and prints it. Raises KubectlError, ProcessError."""
 
-def show_gate(kubectl, show, repository):
-    """`show` runs kubectl and prints it. Raises KubectlError."""
+    def explain(type):
+        def condition():
+            found = kubectl.get("sprof", "packer").get("status", {}).get("conditions", ())
+            return next((each for each in found if each["type"] == type and each["status"] == "True"), None)
+
+        operator.until(lambda: condition() is not None, f"the profile packer is {type}")
+        columns = "NAME:.metadata.name,GENERATION:.metadata.generation,RUNNING:.status.lastGood.generation"
+        show(kubectl, "get", "sprof", "packer", f"--output=custom-columns={columns},GATE:.status.gate.verdict")
+        print(f"{type}: {condition()['message']}")
+
     print("\n== A gate: each generation of a profile is simulated before it becomes Active ==")
-    show(kubectl, "apply", "--filename", str(repository / GATE))
-    show(kubectl, "wait", "--for=condition=Ready", "sprof/packer", "--timeout=55s")
+    show(kubectl, "apply", "--filename", str(example))
+    explain("Ready")
     print("\n== A valid edit that spreads pods, and so would cost more ==")
-    show(kubectl, "apply", "--filename", str(repository / GATE / "refused"))
-    show(kubectl, "wait", "--for=jsonpath={.status.gate.verdict}=Failed", "sprof/packer", "--timeout=55s")
-    print("$ kubectl describe sprof packer    # the condition Degraded")
-    (degraded,) = (
-        each for each in kubectl.get("sprof", "packer")["status"]["conditions"] if each["type"] == "Degraded"
-    )
-    print(degraded["message"])
+    show(kubectl, "apply", "--filename", str(example / "refused"))
+    explain("Degraded")

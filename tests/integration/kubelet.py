@@ -282,11 +282,12 @@ def _now() -> str:
 def _container(pod: _Pod) -> Container:
     """As its pod asks for it: environment, arguments with the variables in them, mounts."""
     spec, container = pod.manifest["spec"], pod.container
+    fields = {**pod.manifest, "status": {"podIP": pod.address}}
     environment = {}
     for variable in container.get("env", ()):
         source = variable.get("valueFrom")
         environment[variable["name"]] = (
-            variable.get("value", "") if source is None else field_of(pod.manifest, source["fieldRef"]["fieldPath"])
+            variable.get("value", "") if source is None else field_of(fields, source["fieldRef"]["fieldPath"])
         )
     arguments = [
         re.sub(r"\$\((\w+)\)", lambda found: environment.get(found[1], found[0]), argument)

@@ -37,9 +37,10 @@ def test_the_bookshop_s_pods_are_placed_by_its_profile_beside_kube_scheduler_s(
     row = dict(zip(header, next(line for line in lines if line[:2] == ["batch-packer"] * 2), strict=True))
     assert (row["MODE"], row["READY"], row["PENDING"], row["STRATEGY"]) == ("Active", "True", "0", "MostAllocated")
     assert 'scheduler_schedule_attempts_total{profile="batch-packer",result="scheduled"} 10' in done.stdout
-    comparison = done.stdout.partition("$ stowplan compare")[2]
+    comparison = done.stdout.partition("$ stowplan compare")[2].partition("\n== ")[0]
     assert "packed" in comparison
     assert "batch-packer" not in comparison, "the snapshot's profile must schedule its pods, without a warning"
+    assert "generation 1 runs, since generation 2 was refused: generation 2 failed Simulation packing" in done.stdout
     assert list(tmp_path.iterdir()) == []
 
 

@@ -29,6 +29,7 @@ from integration.worker_process import FAST_LEASE, WorkerProcess, worker_configu
 from stowplan_operator.api.pool_rights import POOLS
 from stowplan_operator.api.rights import OPERATOR, WORKER, Right
 from stowplan_operator.handlers.names import NODE_POOL, SIMULATION
+from stowplan_operator.handlers.simulations.rights import SIMULATION_TTL
 from support import devices
 from support.storage import HOSTNAME, claim, storage_class, uses, volume
 
@@ -79,7 +80,9 @@ def until(is_so: Callable[[], object], what: str) -> None:
 # ---- granted -----------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(("account", "rights"), [(WORKER_ACCOUNT, WORKER), (OPERATOR_ACCOUNT, (*OPERATOR, *POOLS))])
+@pytest.mark.parametrize(
+    ("account", "rights"), [(WORKER_ACCOUNT, WORKER), (OPERATOR_ACCOUNT, (*OPERATOR, *POOLS, *SIMULATION_TTL))]
+)
 def test_an_account_has_each_right_of_the_table_and_is_refused_each_that_is_not_in_it(
     plane: ControlPlane, account: str, rights: tuple[Right, ...]
 ) -> None:
@@ -199,6 +202,9 @@ def test_an_operator_uses_every_right_of_its_roles_and_asks_for_no_other(
         profiles = Profiles(api)
         for kind in (NODE_POOL, SIMULATION):
             sure(api.create({**ENVELOPE, "kind": kind, "metadata": {"name": GROUP}, "spec": BASES[kind]}))
+        brief = {**BASES[SIMULATION], "run": {"timeout": "1ms"}, "ttlSecondsAfterFinished": 0}
+        expiring = sure(api.create({**ENVELOPE, "kind": SIMULATION, "metadata": {"name": "brief"}, "spec": brief}))
+        operator.until(lambda: not api.read(expiring).is_success, "a finished Simulation is deleted")
         profiles.create("deployed", workers={"group": GROUP, "replicas": 2})
         operator.until(lambda: worker_objects(api) == {"ConfigMap", "Deployment", "PodDisruptionBudget"}, "a budget")
         # Their namespace takes restricted pods only: a Deployment that asks for more has none.

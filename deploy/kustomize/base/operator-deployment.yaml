@@ -68,6 +68,12 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.name
+        # Simulations that run as Jobs send their results here.
+        - name: STOWPLAN_POD_IP
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: status.podIP
         # Filled in by the kustomization.
         - name: STOWPLAN_WORKER_IMAGE
           value: stowplan
@@ -109,6 +115,7 @@ spec:
       - name: work
         emptyDir:
           sizeLimit: 64Mi
+      # A running Simulation may write 512Mi.
       - name: tmp
         emptyDir:
-          sizeLimit: 64Mi
+          sizeLimit: 1Gi

@@ -12,6 +12,10 @@ rules:
 - apiGroups: [stowplan.io]
   resources: [schedulerprofiles/status, nodepools/status, simulations/status]
   verbs: [patch]
+# For ttlSecondsAfterFinished.
+- apiGroups: [stowplan.io]
+  resources: [simulations]
+  verbs: [delete]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

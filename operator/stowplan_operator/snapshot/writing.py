@@ -24,6 +24,8 @@ from .kinds import KINDS, ListedKind
 from .listing import AbsentError, ForbiddenError, Lister, SnapshotError
 from .redaction import Object, redact
 
+_NOT_PASSED = "SchedulerProfile {}: the snapshot has its newest spec, which has not passed its gate and does not run"
+
 Report = Callable[[str, int, int], None]
 """Told what is being listed, how many objects are done, and how many there are (0: not known)."""
 
