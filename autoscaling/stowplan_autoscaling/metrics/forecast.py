@@ -15,8 +15,8 @@ from stowplan_autoscaling.kernel import MILLISECOND, SECOND
 from .housekeeping import Housekeeping, Rhythm
 from .usage import Ints
 
-_MOST_ROUNDS: Final = 256
-_MOST_CELLS: Final = 2**17
+_MOST_ROUNDS: Final = 64
+_MOST_CELLS: Final = 2**16
 """Containers times moments: bounds the memory of a forecast to a few megabytes."""
 
 
