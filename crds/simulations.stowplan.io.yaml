@@ -3840,7 +3840,7 @@ spec:
               message: baseline must be the name of a candidate
               fieldPath: .baseline
             - rule: (has(self.cluster.objects) && size(self.cluster.objects) > 0) || (has(self.cluster.nodeGroups) && size(self.cluster.nodeGroups)
-                > 0) || (has(self.nodePools) && size(self.nodePools) > 0) || has(self.run.live)
+                > 0) || (has(self.nodePools) && size(self.nodePools) > 0) || (has(self.run) && has(self.run.live))
               message: 'has no nodes: give nodeGroups, or Nodes as objects; or spec.nodePools'
               fieldPath: .cluster
           status:

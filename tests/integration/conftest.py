@@ -12,6 +12,7 @@ import pytest
 from integration.control_plane import ControlPlane
 from integration.side_by_side import Both
 from integration.sides import RealSide, VirtualSide
+from integration.versions import IS_REFERENCE, NOT_REFERENCE
 
 _RUN = secrets.token_hex(3)
 """Two runs may share a cluster, as they do in test_given_cluster.py."""
@@ -22,6 +23,8 @@ _NUMBERS = count(1)
 @pytest.fixture
 def both(control_plane: ControlPlane) -> Iterator[Both]:
     """An empty namespace on both sides."""
+    if not IS_REFERENCE:
+        pytest.skip(NOT_REFERENCE)
     namespace = f"shop-{_RUN}-{next(_NUMBERS)}"
     with closing(control_plane.api) as api:
         made = Both(RealSide(api, namespace), VirtualSide(namespace))

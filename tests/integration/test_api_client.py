@@ -13,6 +13,7 @@ import pytest
 
 from integration.api_support import account, kubeconfig, new_namespace, run, until
 from integration.control_plane import API_SERVER, HOST, ControlPlane
+from integration.versions import IS_REFERENCE
 from stowplan_operator.api.call import Call
 from stowplan_operator.api.client import ApiClient, Stream
 from stowplan_operator.api.connection import load_connection
@@ -41,7 +42,8 @@ def test_a_kubeconfig_lets_in_and_the_context_names_the_namespace(control_plane:
 
     async def test() -> None:
         async with ApiClient(connection) as client:
-            assert (await client.call(VERSION)).sure().json()["gitVersion"] == "v1.37.2"
+            version = (await client.call(VERSION)).sure().json()["gitVersion"]
+            assert version == "v1.37.2" if IS_REFERENCE else version.startswith("v1.")
 
     asyncio.run(test())
 
@@ -165,7 +167,7 @@ def test_a_stream_that_breaks_off_is_an_error_and_not_an_end(own_plane: ControlP
     """The server is killed in the middle of a watch."""
 
     async def test(client: ApiClient) -> None:
-        call = Call("GET", "/api/v1/namespaces", (("watch", "true"),))
+        call = Call("GET", "/api/v1/namespaces", (("watch", "true"), ("resourceVersion", "0")))
         async with client.stream(call) as stream:
             assert await stream.lines()
             own_plane.kill(API_SERVER)

@@ -6,10 +6,12 @@ import time
 from contextlib import closing
 
 import pytest
+from msgspec.structs import replace
 
 from integration.api_support import create_pod, new_namespace, run, until
 from integration.control_plane import ControlPlane
 from integration.kube_api import sure
+from integration.versions import minor_version
 from stowplan_operator.api import pods
 from stowplan_operator.api.call import MERGE_PATCH, Call, encode
 from stowplan_operator.api.client import ApiClient
@@ -138,7 +140,10 @@ def test_conditions_are_merged_by_type_and_a_nomination_comes_and_goes(control_p
         assert (await pods.patch_status(client, key, uid, condition=failed, nominated_node_name="n1")).status == 200
         assert (await pods.patch_status(client, key, uid, condition=target)).status == 200
         pod = await pod_of(client, key)
-        assert condition(pod, "PodScheduled") == failed
+        # Before 1.34 the server drops observedGeneration.
+        with closing(control_plane.api) as api:
+            stored = failed if minor_version(api) >= 34 else replace(failed, observed_generation=0)
+        assert condition(pod, "PodScheduled") == stored
         assert condition(pod, "DisruptionTarget") == target
         assert pod.status.nominated_node_name == "n1"
         version = pod.metadata.resource_version

@@ -14,6 +14,7 @@ import pytest
 from integration.api_support import account, create_pod, kubeconfig, new_namespace, run, until
 from integration.control_plane import API_SERVER, ETCD, ControlPlane
 from integration.kube_api import sure
+from integration.versions import IS_REFERENCE
 from stowplan_operator.api import pods
 from stowplan_operator.api.call import Call
 from stowplan_operator.api.client import ApiClient
@@ -123,20 +124,23 @@ def test_pods_that_end_leave(control_plane: ControlPlane) -> None:
 def test_a_scheduler_can_watch_all_that_it_has_to(control_plane: ControlPlane, tmp_path: Path) -> None:
     """Every kind, as an account that may only read."""
     namespace = new_namespace(control_plane)
-    groups = ["", "apps", "policy", "resource.k8s.io", "storage.k8s.io"]
+    with closing(control_plane.api) as api:
+        # An older server lacks some device kinds, which a worker then leaves out.
+        kinds = [each for each in WATCHED if IS_REFERENCE or api.request("GET", each.path()).is_success]
+    groups = sorted({each.group for each in kinds})
     rules = [{"apiGroups": groups, "resources": ["*"], "verbs": ["list", "watch"]}]
     token = account(control_plane, namespace, "watcher", rules)
     path = kubeconfig(control_plane, tmp_path / "config", {"token": token})
 
     async def test() -> None:
         async with ApiClient(load_connection(path)) as client:
-            mirrors = {resource.kind: Mirror() for resource in WATCHED}
-            reflectors = [Reflector(client, resource, mirrors[resource.kind]) for resource in WATCHED]
+            mirrors = {resource.kind: Mirror() for resource in kinds}
+            reflectors = [Reflector(client, resource, mirrors[resource.kind]) for resource in kinds]
             tasks = [asyncio.create_task(reflector.run()) for reflector in reflectors]
             await asyncio.wait_for(asyncio.gather(*(each.wait_synced() for each in reflectors)), 60)
             assert "kube-system" in mirrors["Namespace"].names
             assert mirrors["Service"].names == ["kubernetes"]
-            assert [each.undecodable for each in reflectors] == [0] * len(WATCHED)
+            assert [each.undecodable for each in reflectors] == [0] * len(kinds)
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
@@ -212,13 +216,18 @@ def test_a_silent_watch_is_given_up_and_nothing_is_lost(own_plane: ControlPlane)
 
     async def test(client: ApiClient) -> None:
         async with running(client, namespace, stall=0.5) as (reflector, mirror):
+            # After a paged list the watch is not open yet.
+            await create_pod(client, namespace, "0")
+            await until(lambda: mirror.names == ["0"])
             own_plane.freeze(API_SERVER)
-            await until(lambda: reflector.failures > 0)
-            assert "nothing heard for 0.5 s" in reflector.last_error
-            own_plane.thaw(API_SERVER)
+            try:
+                await until(lambda: bool(reflector.last_error))
+                assert "nothing heard for 0.5 s" in reflector.last_error
+            finally:
+                own_plane.thaw(API_SERVER)
             await create_pod(client, namespace, "a")
-            await until(lambda: mirror.names == ["a"])
-            assert (reflector.lists, reflector.last_error) == (1, "")
+            await until(lambda: mirror.names == ["0", "a"] and not reflector.last_error)
+            assert reflector.lists == 1
 
     run(own_plane, test, timeout=2.0)
 

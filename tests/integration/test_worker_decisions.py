@@ -24,9 +24,10 @@ import pytest
 from integration.control_plane import SCHEDULER, ControlPlane
 from integration.kube_api import KubeApi, Manifest, sure
 from integration.scheduling_load import HOSTNAME, NAMESPACE, ZONE, make_ready, node, pod
+from integration.versions import reference_only
 from integration.worker_process import KUBE_SCHEDULER_CONFIGURATION, WorkerProcess, worker_configuration
 
-pytestmark = [pytest.mark.rig, pytest.mark.slow]
+pytestmark = [pytest.mark.rig, pytest.mark.slow, reference_only]
 
 NAME: Final = "default-scheduler"
 PODS: Final = 300

@@ -18,6 +18,7 @@ import pytest
 from integration.control_plane import API_SERVER, SCHEDULER, ControlPlane
 from integration.kube_api import KubeApi, Manifest, sure
 from integration.scheduling_load import HOSTNAME, create_all, node, pod, pods_of, unbound
+from integration.versions import reference_only
 from integration.worker_process import PATIENCE, WorkerProcess, worker_configuration
 from stowplan_operator.worker.metric_table import KUBE_SCHEDULER
 from support.metric_page import reasons
@@ -129,6 +130,7 @@ def families(text: str) -> dict[str, Family]:
     return found
 
 
+@reference_only
 def test_metrics_with_names_of_kube_scheduler_are_like_kube_schedulers(
     plane: ControlPlane, worker: WorkerProcess
 ) -> None:
@@ -141,6 +143,7 @@ def test_metrics_with_names_of_kube_scheduler_are_like_kube_schedulers(
     assert named - compared == {"scheduler_permit_wait_duration_seconds"}
 
 
+@reference_only
 def test_what_only_kube_scheduler_has_is_listed_with_a_reason(
     plane: ControlPlane, worker: WorkerProcess, repository: Path
 ) -> None:
@@ -159,6 +162,7 @@ OF_EVERY_POD: Final = frozenset(
 """Extension points with plugins for a pod that is simply placed: of SMALL attempts both have sampled one."""
 
 
+@reference_only
 def test_extension_points_plugins_and_events_are_called_as_kube_scheduler_calls_them(
     plane: ControlPlane, worker: WorkerProcess
 ) -> None:
@@ -304,6 +308,7 @@ KINDS_OF_PODS: Final[tuple[dict[str, Any], ...]] = (
 """Those that find no node come last: what happens to the others must not wake them."""
 
 
+@reference_only
 def test_evaluations_are_those_of_kube_scheduler(plane: ControlPlane, worker: WorkerProcess) -> None:
     """The same pods, one after the other, from the same state: each plugin is asked as often by both.
 

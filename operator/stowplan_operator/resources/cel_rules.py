@@ -212,7 +212,8 @@ _SIMULATION: Final = (
         at="spec",
         rule="(has(self.cluster.objects) && size(self.cluster.objects) > 0) || "
         "(has(self.cluster.nodeGroups) && size(self.cluster.nodeGroups) > 0) || "
-        "(has(self.nodePools) && size(self.nodePools) > 0) || has(self.run.live)",
+        "(has(self.nodePools) && size(self.nodePools) > 0) || "
+        "(has(self.run) && has(self.run.live))",
         message="has no nodes: give nodeGroups, or Nodes as objects; or spec.nodePools",
         field=".cluster",
     ),
