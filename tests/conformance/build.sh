@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Builds the Go programs that the tests and benchmarks compare with: the real kube-scheduler and the real controllers
-# behind a JSON interface, a real control plane (etcd, kube-apiserver, kube-controller-manager, kube-scheduler), and kwok,
-# which plays its nodes and kubelets.
+# behind a JSON interface, a real control plane (etcd, kube-apiserver, kube-controller-manager, kube-scheduler), kwok,
+# which plays its nodes and kubelets, and metrics-server.
 #
-#   tests/conformance/build.sh [oracle|controllers|bench|rig|kwok|karpenter]...   (default: all but karpenter)
+#   tests/conformance/build.sh [oracle|controllers|bench|rig|kwok|metrics-server|karpenter]...   (default: all but karpenter)
 #
 # karpenter only records answers anew; no test needs it. It has dependencies of its own, and may need a newer Go.
 #

@@ -170,7 +170,7 @@ class Peers:
             *("--tls-cert-file", str(serving.certificate), "--tls-private-key-file", str(serving.key)),
             *("--kubelet-certificate-authority", str(self._certificates.kubelets.certificate)),
             *("--kubelet-use-node-status-port", "--kubelet-preferred-address-types", "InternalIP"),
-            *("--metric-resolution", resolution),
+            *("--metric-resolution", resolution, "--kubelet-request-timeout", "8s"),
         )
         with contextlib.closing(self._plane.api) as api:
             service, registration = metrics_api(self.metrics_port, serving.bundle)
