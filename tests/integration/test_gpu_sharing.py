@@ -45,6 +45,7 @@ def gpu_pod(name, size):
 def decisions(example, plane):
     """For each pod in turn: its node and share, or why it is pending."""
     with contextlib.closing(plane.api) as api:
+        sure(api.request("DELETE", "/api/v1/nodes"))  # those of the operator's bench
         for name, cards in CARDS.items():
             made = node(name)
             made["metadata"]["annotations"] = {"example.com/gpu-cards": cards}
