@@ -24,6 +24,7 @@ from stowplan_scheduler.effects import (
     Outcome,
     PatchPodStatus,
     PreBind,
+    ReleaseClaim,
     Result,
     SetTimer,
 )
@@ -44,6 +45,7 @@ from .pods import FAILED, SUCCEEDED, ClusterPod
 from .storage import write_bindings
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.inputs.resource_claims import ResourceClaims
     from stowplan_autoscaling.kernel import Kernel
     from stowplan_scheduler.extender import ExtenderCall
     from stowplan_scheduler.framework.runtime import Decision
@@ -96,12 +98,15 @@ class SchedulerProcess:
             AskExtender: lambda effect: self._call(effect, effect.call),
             Bind: lambda effect: self._call(effect, effect.call) if effect.call else self._bind(effect),
             PreBind: self._prepare,
+            ReleaseClaim: self._release,
             PatchPodStatus: self._patch,
             DeleteVictim: self._delete,
             SetTimer: self._set_timer,
         }
         """How effects are carried out; of the others nothing is to be done."""
         self._trying: QueuedPodInfo | None = None
+        self.claims: ResourceClaims | None = None
+        """Who writes resource claims, in a cluster with devices."""
 
     def start(self, feed: ChangeFeed, latency: int = 0) -> None:
         """Take what is there, and watch from now on."""
@@ -202,7 +207,16 @@ class SchedulerProcess:
             write_bindings(self._server, effect.volumes, effect.claims)
         except ApiError as failure:
             return Outcome(Result.FAILED, str(failure))
-        return DONE
+        if not effect.resource_claims or self.claims is None:
+            return DONE
+        held: ClusterPod | None = self._server.find("Pod", effect.pod.key)
+        if held is None or held.metadata.uid != effect.pod.metadata.uid:
+            # Nobody would free its devices any more.
+            return Outcome(Result.FAILED, f'pod "{effect.pod.metadata.name}" not found')
+        return self.claims.write(effect)
+
+    def _release(self, effect: ReleaseClaim) -> Outcome:
+        return DONE if self.claims is None else self.claims.release(effect)
 
     def _bind(self, effect: Bind) -> Outcome:
         try:
@@ -277,6 +291,7 @@ def _is_of_no_interest(change: Change) -> bool:
             and new.status.start_time == old.status.start_time
             and new.status.conditions == old.status.conditions
             and new.status.nominated_node_name == old.status.nominated_node_name
+            and new.status.resource_claim_statuses is old.status.resource_claim_statuses
         )
     if change.kind in _OWNERS:
         old, new = change.old.spec, change.new.spec

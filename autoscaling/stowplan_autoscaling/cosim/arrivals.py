@@ -25,7 +25,9 @@ if TYPE_CHECKING:
     from .pods import PodBook
     from .world import World
 
-_NAMESPACELESS: Final = frozenset({"Node", "Namespace", "PriorityClass", "DeviceClass", "ResourceSlice"})
+_NAMESPACELESS: Final = frozenset(
+    {"Node", "Namespace", "PriorityClass", "DeviceClass", "ResourceSlice", "DeviceTaintRule"}
+)
 _ENDING: Final = frozenset({"Job", "CronJob", "Pod"})
 """Kinds whose pods end by themselves. Those of others were deleted, which the trace brings about again."""
 

@@ -24,6 +24,7 @@ from stowplan_autoscaling.cluster.controllers.replica_set import ReplicaSetContr
 from stowplan_autoscaling.cluster.controllers.resource_quota import ResourceQuotaController
 from stowplan_autoscaling.cluster.controllers.stateful_set import StatefulSetController
 from stowplan_autoscaling.cluster.controllers.taint_eviction import TaintEvictionController
+from stowplan_autoscaling.cluster.devices import DeviceControllers
 from stowplan_autoscaling.cluster.feed import ChangeFeed
 from stowplan_autoscaling.cluster.informers import Informers
 from stowplan_autoscaling.cluster.kubelet import Kubelets
@@ -34,6 +35,7 @@ from stowplan_autoscaling.cluster.selector_index import SelectorIndex
 from stowplan_autoscaling.cluster.work_queue import TokenBucket
 from stowplan_autoscaling.cosim.wiring import eviction_rates, hpa_flags, image_catalog, kubelet_config
 from stowplan_autoscaling.hpa.loop import HorizontalPodAutoscalers
+from stowplan_autoscaling.inputs.devices import DEVICE_KINDS
 from stowplan_autoscaling.kernel import Kernel
 from stowplan_autoscaling.results import Recorder
 from stowplan_autoscaling.streams import Streams
@@ -318,6 +320,8 @@ class Assembly:
         create_objects(self.world, without=() if has_settled else (HPA,))
         if self.storage is not None:
             self.storage.start()
+        if self.world.simulation.of(*DEVICE_KINDS):
+            self._start_devices()
         self.informers.start(self.server, self.feed)
         self.process.start(self.feed, self.world.spec.controllers.watch_latency)
         self.kubelets.start(self.feed)
@@ -329,6 +333,12 @@ class Assembly:
             self._begin()
         else:
             self.kernel.later(self.world.start, self._begin_settled)
+
+    def _start_devices(self) -> None:
+        given = {each.name for each in self.world.simulation.of("Node")}
+        devices = DeviceControllers(self.kernel, self.server, given, self.world.events_of("resourceclaim-controller"))
+        self.process.claims = devices.claims
+        self.stores.devices.new_nodes = devices.models
 
     def _begin_settled(self) -> None:
         """Autoscalers see the cluster from the beginning of the demand only: before, there is nothing to measure."""

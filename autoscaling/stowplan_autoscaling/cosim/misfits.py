@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.loading.checks.pool_use import problem_of
+from stowplan_autoscaling.loading.devices import given_devices
 
 if TYPE_CHECKING:
     from stowplan_scheduler.objects import Pod, PodSpec
@@ -19,6 +20,7 @@ class Misfits:
     def __init__(self, world: World) -> None:
         self._world = world
         self._pools = world.simulation.pools
+        self._served = given_devices(world.simulation.objects).served
         self._known: dict[str, tuple[PodSpec, dict[str, str]]] = {}
         """By workload: the specification that was looked at last, and by pool what is wrong; {} if one takes it."""
 
@@ -38,7 +40,7 @@ class Misfits:
             return known[1]
         reasons: dict[str, str] = {}
         for pool in self._pools:
-            problem = problem_of(pod, pool)
+            problem = problem_of(pod, pool, self._served)
             if not problem:
                 reasons = {}
                 break

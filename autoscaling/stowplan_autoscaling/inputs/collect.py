@@ -26,6 +26,7 @@ from stowplan_scheduler.objects import (
     DaemonSet,
     Deployment,
     DeviceClass,
+    DeviceTaintRule,
     Job,
     Namespace,
     Node,
@@ -38,6 +39,8 @@ from stowplan_scheduler.objects import (
     PriorityClass,
     ReplicaSet,
     ReplicationController,
+    ResourceClaim,
+    ResourceClaimTemplate,
     ResourceSlice,
     Service,
     StatefulSet,
@@ -48,6 +51,7 @@ from stowplan_scheduler.quantity import QuantityError
 
 from . import checks, workloads
 from .decode import KINDS, ClusterObject, Head, decode_object, plain, read_head
+from .devices import MODEL, DeviceModels, DeviceObject, GivenDevices, check_devices
 from .errors import FieldError, InputError
 from .hooks import hooks_warning, is_idle_hook
 from .json_reader import MAX_DEPTH, malformed
@@ -75,9 +79,6 @@ _MATTERS: Final[Mapping[str, str]] = {
     "LimitRange": "their defaults are not applied",
     "ResourceQuota": "they limit nothing here",
     "RuntimeClass": "their overhead is not added",
-    "ResourceClaim": "device claims are not modelled",
-    "ResourceClaimTemplate": "device claims are not modelled",
-    "ResourceSlice": "device claims are not modelled",
 }
 """Kinds that are not read although they can change what a scheduler does."""
 
@@ -150,6 +151,8 @@ class ClusterInput:
     device_classes: tuple[DeviceClass, ...] = ()
     resource_slices: tuple[ResourceSlice, ...] = ()
     storage: tuple[StorageObject, ...] = ()
+    device_claims: tuple[DeviceTaintRule | ResourceClaim | ResourceClaimTemplate, ...] = ()
+    """The other objects of dynamic resource allocation."""
     warnings: tuple[str, ...] = ()
     origin: Mapping[tuple[str, str], str]
 
@@ -255,6 +258,7 @@ class Collector:
         """Takes one typed object. Raises FieldError for what is wrong with it, InputError for a duplicate."""
         obj = self._identified(kind, obj)
         self._check(obj, dumped=dumped)
+        check_devices(obj, dumped=dumped)
         if not dumped and not isinstance(obj, Pod):
             obj = default_object(obj)
         if self._note(kind, obj, place):
@@ -336,6 +340,9 @@ class Collector:
         pods, replica_sets = self._pods(nodes, classes)
         given = (entry.obj for entry in self._entries if isinstance(entry.obj, StorageObject))
         storage = complete_storage(given, pods, nodes, self._of(StatefulSet))
+        devices = GivenDevices(entry.obj for entry in self._entries if isinstance(entry.obj, DeviceObject))
+        models = DeviceModels(devices, nodes)
+        slices = [each for each in devices.slices if MODEL not in each.metadata.annotations]
         return ClusterInput(
             nodes=nodes,
             pods=pods,
@@ -347,9 +354,10 @@ class Collector:
             stateful_sets=self._of(StatefulSet),
             pod_disruption_budgets=self._of(PodDisruptionBudget),
             device_classes=self._of(DeviceClass),
-            resource_slices=self._of(ResourceSlice),
+            resource_slices=(*slices, *(each for node in nodes for each in models.slices(node, is_new=False))),
+            device_claims=(*self._of(DeviceTaintRule), *self._of(ResourceClaim), *self._of(ResourceClaimTemplate)),
             storage=storage.objects,
-            warnings=(*self._all_warnings(nodes, pods), *storage.warnings),
+            warnings=(*self._all_warnings(nodes, pods), *storage.warnings, *devices.warnings(pods)),
             origin=self._origins,
         )
 

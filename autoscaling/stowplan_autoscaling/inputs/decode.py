@@ -15,11 +15,19 @@ from typing import Any, Final
 import msgspec
 
 from stowplan_scheduler import kinds as watched
-from stowplan_scheduler.objects import DEFAULT_NAMESPACE, DaemonSet, Deployment, Job, PriorityClass, ReplicaSet
+from stowplan_scheduler.objects import (
+    DEFAULT_NAMESPACE,
+    DaemonSet,
+    Deployment,
+    Job,
+    PriorityClass,
+    ReplicaSet,
+    ResourceClaimTemplate,
+)
 
 from .errors import FieldError, shown
 
-ClusterObject = watched.ApiObject | Deployment | DaemonSet | Job
+ClusterObject = watched.ApiObject | Deployment | DaemonSet | Job | ResourceClaimTemplate
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,6 +61,7 @@ KINDS: Final[Mapping[str, Kind]] = {
     "Deployment": Kind(type=Deployment, group="apps", legacy_group="extensions"),
     "DaemonSet": Kind(type=DaemonSet, group="apps", legacy_group="extensions"),
     "Job": Kind(type=Job, group="batch"),
+    "ResourceClaimTemplate": Kind(type=ResourceClaimTemplate, group="resource.k8s.io", versions=("v1", "v1beta2")),
 }
 
 

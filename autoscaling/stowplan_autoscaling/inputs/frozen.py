@@ -17,7 +17,7 @@ _HEADINGS: Final = {
     AUTOSCALER: "autoscalers that cannot be modelled are left out",
     NO_CONTROLLER: "pods without their controller",
     OTHER_SCHEDULER: "pods of another scheduler",
-    RESOURCE_CLAIMS: "pods with resource claims",
+    RESOURCE_CLAIMS: "pods with resource claims that cannot be allocated",
     SCHEDULE: "CronJobs whose schedule cannot be read",
     RUN_TIME: "running Jobs without a run time in spec.workloads.tasks",
 }

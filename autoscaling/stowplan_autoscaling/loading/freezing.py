@@ -7,7 +7,7 @@
 | pods whose controller is not simulated | marked `KEPT`: `cosim.kept_pods` replaces one that is evicted |
 | a running Job without an owner or a run time | marked `KEPT`: its pods never finish |
 | pods of another scheduler | the default profile places their replacements |
-| pods with resource claims | they keep their node, or at least its instance type |
+| pods with claims, without their device objects | they keep their node, or at least its instance type |
 """
 
 from __future__ import annotations
@@ -32,6 +32,7 @@ from stowplan_scheduler.resources import pod_requests
 from .checks.autoscalers import measured_resources
 from .checks.known import SCALABLE, Known
 from .checks.pool_use import pod_of
+from .devices import claims_in, given_devices
 from .manifests import Manifest
 from .observed import Observed
 from .owners import Owners, at, changed, controller_ref, entries, owner_of, put, target_of, template_of, with_template
@@ -63,6 +64,7 @@ class Freezer:
         self._known = Known(spec, objects)
         self._observed = observed
         self._frozen: dict[str, FrozenWorkload] = {}
+        self._devices = given_devices(objects)
         self._types: dict[str, set[str]] = {}
         """The instance types under the pods of each workload with resource claims."""
         self.warnings: list[str] = []
@@ -101,9 +103,9 @@ class Freezer:
 
     def _check_pods(self, manifest: Manifest, template: Mapping[str, Any], other_schedulers: Collection[str]) -> None:
         spec = at(template, "spec")
-        if spec.get("resourceClaims"):
+        if problem := self._devices.problem_of(manifest.namespace, claims_in(template)):
             workload = self._owners.top(manifest)
-            self._note(workload, reasons.RESOURCE_CLAIMS, "devices are not modelled")
+            self._note(workload, reasons.RESOURCE_CLAIMS, problem)
             node = self._owners.objects.get(f"Node {spec.get('nodeName')}")
             if node is not None and (kind := at(node.value, "metadata", "labels").get(_INSTANCE_TYPE)):
                 self._types.setdefault(workload, set()).add(kind)
@@ -198,7 +200,7 @@ class Freezer:
             return manifest
         if scheduler_name(template) in absent_schedulers:
             template = put(template, ("spec", "schedulerName"), DEFAULT_SCHEDULER_NAME)
-        if at(template, "spec").get("resourceClaims"):
+        if self._devices.problem_of(manifest.namespace, claims_in(template)):
             template = self._without_claims(manifest, template)
         if manifest.kind == "Pod":
             template = self._pod(manifest, template)

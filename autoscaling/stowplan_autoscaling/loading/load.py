@@ -48,6 +48,7 @@ from stowplan_scheduler.config import (
 from .autoscaler_groups import not_simulated, with_node_groups
 from .checks import references, totals
 from .checks.annotations import ignored_annotations
+from .devices import device_warnings, given_devices
 from .extenders import with_extenders
 from .loads import Clock, Load, job_of
 from .manifests import Files, Manifest, Manifests
@@ -309,7 +310,7 @@ def _loaded(
         warnings.extend(not_simulated(spec, manifests.objects, manifests.settings))
     warnings.extend(hidden_kills(spec, manifests.objects))
     warnings.extend(ignored_annotations(spec, manifests.objects))
-    warnings.extend(unusable_pools(pools, manifests.objects, spec.demand))
+    warnings.extend(unusable_pools(pools, manifests.objects, spec.demand, given_devices(manifests.objects).served))
     if spec.supply.cluster_autoscaler is not None:
         warnings.extend(groups_over_zones(pools, manifests.objects, spec.demand))
     totals.check_workloads(spec, manifests.objects)
@@ -317,6 +318,7 @@ def _loaded(
     warnings.extend(note for load in loads.values() for note in load.notes)
     storage = storage_of(manifests.objects, spec.demand, loads.values(), pools)
     warnings.extend(storage.warnings)
+    warnings.extend(device_warnings(manifests.objects, spec, pools))
     warnings.extend(ready.scheduler_warnings)
     recording = recorded_of(spec.recording, files)
     warnings.extend(spec.recording.warnings if spec.recording else ())

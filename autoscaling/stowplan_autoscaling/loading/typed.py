@@ -20,6 +20,7 @@ from stowplan_autoscaling.cluster.objects.quota import LimitRange, ResourceQuota
 from stowplan_autoscaling.cluster.objects.stateful_set import StatefulSet
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.inputs.decode import KINDS, explain, without_nulls
+from stowplan_autoscaling.inputs.devices import check_devices
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.loading.checks.api_fields import check_fields
 from stowplan_autoscaling.loading.checks.objects import check_object
@@ -45,7 +46,7 @@ TYPES: Final[Mapping[str, type[Any]]] = {
 OWN_READERS: Final = ("HorizontalPodAutoscaler", "ScaledObject", "ScaledJob")
 """Kinds that `autoscaler_of`, `scaled_object_of` and `scaled_job_of` read."""
 
-_WITH_STATUS: Final = ("Node", "Pod")
+_WITH_STATUS: Final = ("Node", "Pod", "ResourceClaim")
 _REMEMBERED: Final = {"Job": ("succeeded", "failed", "completedIndexes", "failedIndexes"), "CronJob": ("active",)}
 
 
@@ -63,6 +64,7 @@ def typed_object(manifest: Manifest) -> Any:
             path, spec = _pod_of(value)
             check_pod(spec, path)
             check_object(found)
+        check_devices(found, dumped=manifest.dumped)
     except msgspec.ValidationError as error:
         raise InputError.of(manifest.place, manifest.described, explain(error, value)) from None
     except FieldError as error:

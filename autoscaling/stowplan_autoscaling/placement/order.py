@@ -32,15 +32,9 @@ def without_node(pod: Pod) -> Pod:
 def keeps_its_node(pod: Pod, profiles: Container[str]) -> bool:
     """Whether a pod that has a node stays there even if all pods are placed anew.
 
-    It does if it belongs to the node, if it is being deleted, if no profile here would place it, and if it has
-    resource claims, which are not supported yet.
+    It does if it belongs to the node, if it is being deleted, and if no profile here would place it.
     """
-    return (
-        belongs_to_node(pod)
-        or pod.is_terminating
-        or pod.spec.scheduler_name not in profiles
-        or bool(pod.spec.resource_claims)
-    )
+    return belongs_to_node(pod) or pod.is_terminating or pod.spec.scheduler_name not in profiles
 
 
 def find_pod(pods: Sequence[Pod], name: str) -> Pod | None:

@@ -37,11 +37,12 @@ from stowplan_scheduler.effects import (
 from stowplan_scheduler.events import EffectDone, Event, ObjectAdded, ObjectDeleted, ObjectUpdated, TimerFired
 from stowplan_scheduler.explain import Explanation, explain
 from stowplan_scheduler.framework.selection import TieBreak
-from stowplan_scheduler.objects import Pod, PodCondition
+from stowplan_scheduler.objects import Pod, PodCondition, ResourceClaimTemplate
 from stowplan_scheduler.resources import fit_request
 from stowplan_scheduler.scheduler import Scheduler
 from stowplan_scheduler.timestamps import format_time, parse_time
 
+from .devices import StaticDevices
 from .order import belongs_to_node, keeps_its_node, without_node
 from .outcome import Decisions, Explained, Outcome, PendingPod, Victim
 from .volumes import StaticVolumes
@@ -148,15 +149,18 @@ class Placement:
             cluster.pod_disruption_budgets,
             cluster.device_classes,
             cluster.resource_slices,
+            cluster.device_claims,
             cluster.storage,
             cluster.nodes,
         ):
             for item in others:
-                self._tell(ObjectAdded(item))
+                if not isinstance(item, ResourceClaimTemplate):
+                    self._tell(ObjectAdded(item))
         self._volumes = StaticVolumes(self.scheduler.stores)
+        self._devices = StaticDevices(cluster, self.scheduler.stores, self._tell)
         for pod in cluster.pods:
             self._now += MICROSECOND
-            self._store(self._as_it_starts(pod))
+            self._store(self._devices.with_claims(self._as_it_starts(pod)))
 
     def _asked(self, pod: Pod) -> tuple[int, int]:
         """Milli cores and bytes."""
@@ -167,10 +171,11 @@ class Placement:
     def _as_it_starts(self, pod: Pod) -> Pod:
         if not (self._options.reschedule_all and pod.spec.node_name):
             return pod
-        if keeps_its_node(pod, self.scheduler.profiles) or self._volumes.is_tied(pod):
+        if keeps_its_node(pod, self.scheduler.profiles) or self._volumes.is_tied(pod) or self._devices.is_tied(pod):
             return pod
         for event in self._volumes.leave(pod):
             self._tell(event)
+        self._devices.claims.leave(pod)
         return without_node(pod)
 
     # ---- the run -----------------------------------------------------------------------------
@@ -268,7 +273,7 @@ class Placement:
         """Carry out effects, and what they cause, in the order in which they were asked for."""
         pending = deque(effects)
         while pending:
-            effect = pending.popleft()
+            effect, outcome = pending.popleft(), DONE
             match effect:
                 case Bind(call=call) if call and not (refusal := self._extenders.answer(call)).is_done:
                     pending.extend(self.scheduler.receive(EffectDone(effect.id, refusal), self._now))
@@ -286,11 +291,12 @@ class Placement:
                     pending.extend(self._delete(effect))
                 case PreBind():
                     pending.extend(self._prepare(effect))
+                    outcome = self._devices.claims.write(effect)
                 case ReleaseClaim():
-                    pass
+                    self._devices.claims.release(effect)
                 case _:
                     continue
-            pending.extend(self.scheduler.receive(EffectDone(effect.id, DONE), self._now))
+            pending.extend(self.scheduler.receive(EffectDone(effect.id, outcome), self._now))
 
     def _prepare(self, effect: PreBind) -> list[Effect]:
         held = self.scheduler.cache.get_node(effect.node_name)
@@ -333,6 +339,7 @@ class Placement:
         self._progress += 1
         self._placed.pop(key, None)
         self._victims.append(Victim(pod, pod.spec.node_name, effect.preemptor.key))
+        self._devices.claims.leave(pod)
         return self._told((*self._volumes.leave(pod), ObjectDeleted(pod)))
 
     def _store(self, pod: Pod) -> None:

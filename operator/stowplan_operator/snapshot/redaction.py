@@ -39,6 +39,8 @@ def redact(value: Object) -> Object:
     elif kind == "PersistentVolume":
         spec.pop("mountOptions", None)
         _volume(spec)
+    elif kind in {"DeviceClass", "ResourceClaim", "ResourceClaimTemplate"}:
+        _devices(spec, value.get("status") or {})
     elif kind == "Rollout":
         # Analysis steps carry arguments in plain text.
         spec.pop("strategy", None)
@@ -73,6 +75,17 @@ def _templates(spec: Object) -> None:
             _templates(inner)
     for job in _each([spec.get("jobTargetRef")]):
         _templates(job)
+
+
+def _devices(spec: Object, status: Object) -> None:
+    """The parameters of drivers, and what they report about allocated devices."""
+    _metadata(spec)
+    allocation = status.get("allocation") or {}
+    for part in _each([spec, spec.get("devices"), (spec.get("spec") or {}).get("devices"), allocation.get("devices")]):
+        part.pop("config", None)
+    for device in _each(status.get("devices")):
+        device.pop("data", None)
+        device.pop("networkData", None)
 
 
 def _pod_spec(spec: Object) -> None:

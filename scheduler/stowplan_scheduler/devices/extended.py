@@ -5,14 +5,15 @@ Follows pkg/scheduler/framework/plugins/dynamicresources/extendeddynamicresource
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from hashlib import blake2b
 from typing import Final
 
 from msgspec.structs import replace
 
 from stowplan_scheduler.effects import RequestMapping
-from stowplan_scheduler.objects import Container, ObjectMeta, OwnerReference, Pod
+from stowplan_scheduler.extended_resources import ServedResources
+from stowplan_scheduler.objects import Container, Node, ObjectMeta, OwnerReference, Pod
 from stowplan_scheduler.objects.devices import (
     EXTENDED_RESOURCE_CLAIM,
     DeviceClaim,
@@ -25,6 +26,12 @@ from stowplan_scheduler.quantity import parse_quantity, value
 
 UNNAMED: Final = "<extended-resources>"
 """The name of such a claim until a node is chosen."""
+
+
+def lacking_on(node: Node, resources: Iterable[str], served: ServedResources) -> dict[str, str]:
+    """Of some served resources those that no device plugin of the node provides, each with its device class."""
+    has = node.status.allocatable
+    return {name: served.class_of(name).metadata.name for name in resources if not parse_quantity(has.get(name, 0))}
 
 
 def claim_for(pod: Pod, classes: Mapping[str, str]) -> tuple[ResourceClaim, tuple[RequestMapping, ...]]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
-from typing import Final, TypeVar
+from typing import Final, Protocol, TypeVar
 
 from stowplan_scheduler.cache.node_table import ChangeLog
 from stowplan_scheduler.objects import Node, controller_of
@@ -18,6 +18,7 @@ from stowplan_scheduler.objects.devices import (
     DeviceClass,
     DeviceTaintRule,
     ResourceClaim,
+    ResourceClaimSpec,
     ResourceSlice,
 )
 from stowplan_scheduler.quantity import parse_quantity
@@ -44,6 +45,16 @@ class Hold:
     """The resource version by which the watch must have shown it, if it exists; 0 while that is not known."""
 
 
+class NewNodes(Protocol):
+    """What a node autoscaler needs to know about nodes and claims that do not exist yet."""
+
+    def pools(self, node: Node) -> list[Pool]:
+        """The local pools that a node like this one would have."""
+
+    def template(self, key: str) -> ResourceClaimSpec | None:
+        """What the claims of a ResourceClaimTemplate ask for."""
+
+
 class DeviceIndex:
     """Kept up to date by `Stores`."""
 
@@ -62,6 +73,7 @@ class DeviceIndex:
         """Claims made for extended resources, by the UID of their pod."""
         self.timed_out: set[str] = set()
         """Keys of the claims whose binding conditions were not met in time."""
+        self.new_nodes: NewNodes | None = None
         self.serial = 0
         """Counts holds."""
         self._newest = 0

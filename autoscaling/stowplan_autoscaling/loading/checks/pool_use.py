@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from typing import Any
 
 import msgspec
@@ -19,14 +19,16 @@ from stowplan_scheduler.selectors import required_node_affinity_matches
 from stowplan_scheduler.tolerations import find_untolerated_taint
 
 
-def unusable_pools(pools: Sequence[Pool], objects: Sequence[Manifest], demands: Sequence[Demand]) -> Iterator[str]:
+def unusable_pools(
+    pools: Sequence[Pool], objects: Sequence[Manifest], demands: Sequence[Demand], served: Container[str] = ()
+) -> Iterator[str]:
     """A warning for each such pool, with what keeps the first workload off it."""
     if not pools:
         return
     for index, pool in enumerate(pools):
         reasons = []
         for name, pod in pods_of(objects, demands):
-            if not (reason := problem_of(pod, pool)):
+            if not (reason := problem_of(pod, pool, served)):
                 break
             reasons.append(f"{name} {reason}")
         else:
@@ -106,17 +108,20 @@ def pod_of(metadata: Mapping[str, Any], spec: Mapping[str, Any]) -> Pod:
         return msgspec.convert(without_nulls({"metadata": names, "spec": spec}), Pod)
 
 
-def problem_of(pod: Pod, pool: Pool) -> str:
-    """What keeps the pod off every machine of the pool, after its last change; "" if one takes it, after any change."""
+def problem_of(pod: Pod, pool: Pool, served: Container[str] = ()) -> str:
+    """What keeps the pod off every machine of the pool, after its last change; "" if one takes it, after any change.
+
+    `served`: extended resources that devices may provide.
+    """
     problem = ""
     for each in (pool, *(after for _, after in pool.changes)):
-        problem = _problem(pod, each)
+        problem = _problem(pod, each, served)
         if not problem:
             return ""
     return problem
 
 
-def _problem(pod: Pod, pool: Pool) -> str:
+def _problem(pod: Pod, pool: Pool, served: Container[str]) -> str:
     taint = find_untolerated_taint(pool.taints, pod.spec.tolerations)
     if taint is not None and taint.key == WINDOWS_ONLY:
         return f"needs Linux (it does not select {OS_LABEL}: windows), and the pool's nodes run Windows"
@@ -126,6 +131,7 @@ def _problem(pod: Pod, pool: Pool) -> str:
     affinity = None if pod.spec.affinity is None else pod.spec.affinity.node_affinity
     keys = sorted({*selector, *(each.key for each in expressions)})
     requests = pod_requests(pod, use_status=False, pod_level=True)
+    requests = {name: amount for name, amount in requests.items() if name not in served}
     asked = [*selector.items(), *((e.key, value) for e in expressions if e.operator == "In" for value in e.values)]
     chosen = {
         key: value for key, value in asked for each in pool.open_requirements if each.key == key and each.has(value)

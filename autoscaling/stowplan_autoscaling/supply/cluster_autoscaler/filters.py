@@ -17,6 +17,8 @@ from stowplan_scheduler.framework.pod_info import PodInfo
 from stowplan_scheduler.framework.runtime import Profile
 from stowplan_scheduler.plugins.registry import IN_TREE
 
+from .devices import SnapshotDevices
+
 _POINTS: Final = ("queueSort", "preFilter", "filter")
 
 
@@ -49,5 +51,6 @@ def filter_profile(config: KubeSchedulerConfiguration | None, stores: Stores) ->
     handle = PluginHandle(stores)
     plugins: dict[str, Plugin] = {}
     for name in dict.fromkeys(name for listed in points.values() for name in listed):
-        plugins[name] = IN_TREE[name](found.args.get(name), handle)
+        is_devices = name == SnapshotDevices.name
+        plugins[name] = SnapshotDevices(stores) if is_devices else IN_TREE[name](found.args.get(name), handle)
     return Profile(found.scheduler_name, points, plugins, {}, 100)

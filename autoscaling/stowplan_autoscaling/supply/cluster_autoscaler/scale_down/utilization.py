@@ -1,13 +1,13 @@
 """How much of a node its pods ask for.
 
-Follows pkg/simulator/utilization/info.go of kubernetes-sigs/cluster-autoscaler. Devices of dynamic resource allocation
-are left out.
+Follows pkg/simulator/utilization/info.go of kubernetes-sigs/cluster-autoscaler.
 """
 
 from __future__ import annotations
 
 from typing import Final
 
+from stowplan_autoscaling.supply.cluster_autoscaler.devices import device_utilization
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import Observation
 from stowplan_autoscaling.supply.cluster_autoscaler.pods import (
     gpu_resource,
@@ -29,7 +29,7 @@ class UtilizationRule:
         self._ignore_mirrors = ignore_mirrors
 
     def of(self, info: NodeInfo, now: int, *, ignore_daemons: bool) -> float | None:
-        """The larger of the shares of cpu and memory; that of its accelerators alone on a node that has some.
+        """The larger of the shares of cpu and memory; on a node with accelerators or devices, their share alone.
 
         None for a node without cpu or memory.
         """
@@ -37,6 +37,9 @@ class UtilizationRule:
         gpu = gpu_resource(info.node)
         if gpu is not None:
             return self._share(info, gpu, now, ignore_daemons=ignore_daemons) or 0.0
+        stores = self._observation.stores
+        if stores.resource_slices and (devices := device_utilization(stores.devices, info.node)) is not None:
+            return devices
         cpu = self._share(info, "cpu", now, ignore_daemons=ignore_daemons)
         memory = self._share(info, "memory", now, ignore_daemons=ignore_daemons)
         return None if cpu is None or memory is None else max(cpu, memory)
