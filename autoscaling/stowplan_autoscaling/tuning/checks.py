@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import product
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.experiment.assembling import report_of
@@ -62,13 +63,13 @@ def worse_outcomes(base: Plan, todays: Sequence[Run], runs: Sequence[Run], rules
     return harms
 
 
-def held_out_harms(today: Run, run: Run, rules: Rules) -> Iterator[Harm]:
-    """In the part of the history that the search did not see."""
-    for name, use in run.held_out.workloads.items():
-        before = today.held_out.of(name).risk
-        if name in _targets(run.loaded).values() and use.risk > before + rules.tolerance:
-            shares = f"{amount(use.risk, 'share')}, today {amount(before, 'share')}"
-            yield Harm(name, f"CPU above the requests of {name} in the held-out history: {shares}")
+def harms_by_part(today: Run, run: Run, rules: Rules) -> Iterator[Harm]:
+    """In each part of the history by itself, so that the one that was searched cannot cover for the other."""
+    parts = (("held-out", today.held_out, run.held_out), ("searched", today.searched, run.searched))
+    for name, (part, old, new) in product(sorted(set(_targets(run.loaded).values())), parts):
+        if new.of(name).risk > old.of(name).risk + rules.tolerance:
+            shares = f"{amount(new.of(name).risk, 'share')}, today {amount(old.of(name).risk, 'share')}"
+            yield Harm(name, f"CPU use above requests of {name.partition(' ')[2]} in the {part} history is {shares}")
     for name, share in run.held_out.unserved.items():
         before, metric = today.held_out.unserved.get(name, 0.0), f"unserved.{name}"
         allowed = _allowed(metric, before, rules) or float(_UNSERVED)

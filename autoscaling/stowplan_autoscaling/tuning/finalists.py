@@ -20,6 +20,7 @@ from .workloads import Setting, Workload
 WORTHWHILE: Final = 0.05
 """A workload is changed only if that frees this share of its requests."""
 
+_PROMISING: Final = 1 - 1.2 * WORTHWHILE
 _MIB: Final = 2**20
 _MEMORY_STEP: Final = 16 * _MIB
 _LEAST_MEMORY: Final = 32 * _MIB
@@ -77,6 +78,19 @@ class Grid:
     screened: Screened
     headroom: Floats
 
+    @property
+    def _prices(self) -> Floats:
+        """Of each setting, as a share of today's."""
+        own, hours = self.workload, self.screened.replica_hours
+        cpu, memory = np.array([own.today, *self.settings], dtype=np.float64).T[:2]
+        per_pod = room_price(np.ones(len(cpu)), (cpu + own.other_cpu) / 1000, (memory + own.other_memory) / GIB)
+        return np.asarray(hours * per_pod[1:] / (hours[0] * per_pod[0]))
+
+    @property
+    def fallback(self) -> Setting:
+        """What is left if no finalist passes: the smaller memory request, if that alone is worth a change."""
+        return self.settings[0] if self._prices[0] <= _PROMISING else self.workload.today
+
     def penalty(self, setting: Setting) -> float:
         """A factor for its price: of two settings that are about equal, the one that changes less wins."""
         return 1 + _PER_FIELD * sum(mine != first for mine, first in zip(setting, self.settings[0], strict=True))
@@ -84,11 +98,9 @@ class Grid:
     def ranked(self, risk: float, margin: float, *, more_replicas: bool, factor: float = 1.0) -> list[Setting]:
         """Those that are cheaper than the first and within the risk, or today's if that is higher; the best first."""
         hours, risks, peaks = self.screened
-        table = np.array(self.settings, dtype=np.float64)
-        cores, size = table[:, 0] + self.workload.other_cpu, table[:, 1] + self.workload.other_memory
-        price = room_price(hours, hours * cores / 1000, hours * size / GIB)
-        price = price * [self.penalty(each) for each in self.settings]
-        is_fit = (price < price[0]) & (risks <= factor * max(risk, risks[0])) & (self.headroom >= margin - 1e-9)
+        price = self._prices * [self.penalty(each) for each in self.settings]
+        is_fit = (price < price[0]) & (self._prices <= _PROMISING) & (self.headroom >= margin - 1e-9)
+        is_fit &= risks <= factor * max(risk, risks[0])
         # maxReplicas stays, and must still leave room for twice the peak.
         is_fit &= peaks <= max(peaks[0], self.workload.most / 2)
         is_fit &= more_replicas | (hours <= hours[0])
@@ -100,7 +112,7 @@ class Grid:
         if more_replicas:
             lists.insert(1, self.ranked(rules.search_risk, rules.margin, more_replicas=True, factor=0.8))
         found = dict.fromkeys([*(each[0] for each in lists if each), *lists[0][: len(lists)]])
-        return list(found)[: len(lists)] or [self.settings[0]]
+        return list(found)[: len(lists)] or [self.fallback]
 
 
 def grids_of(

@@ -16,7 +16,7 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import parse_simulation
 
 from .changes import Change, change_of
-from .checks import Harm, held_out_harms, worse_outcomes
+from .checks import Harm, harms_by_part, worse_outcomes
 from .cluster import Knob, has_autoscaler, knobs_of
 from .figures import Demanded, Figures, read_samples
 from .finalists import WORTHWHILE, Grid, grids_of, is_capped, memory_peak, with_memory
@@ -33,6 +33,7 @@ _CLEAR_LOSS: Final = 0.05
 _SHORTEST_HEAT: Final = 1800
 _RESERVE: Final = 0.3
 """The least share of the budget that is kept for validation."""
+_SCALING: Final = "CPU and replica settings of {}"
 _BOLDER: Final = ((4, 0.1), (20, 0.0))
 """Points of the trade-off curve beyond the tolerance: times the accepted risk, and the margin."""
 
@@ -47,6 +48,14 @@ class Advice:
     def plus(self, change: Change, saving: float = 0.0) -> Advice:
         """With one more change of the cluster."""
         return replace(self, cluster=(*self.cluster, (change, saving)))
+
+
+class Finalist(NamedTuple):
+    """A setting that has passed an exact trial."""
+
+    price: float
+    adds_replicas: bool
+    setting: Setting
 
 
 class Confirmed(NamedTuple):
@@ -79,7 +88,7 @@ class Search:
         self.tried = self.screened = 0
         self._plan = plan
         self._safe: dict[str, Setting] = {}
-        """Today's settings with the smaller memory requests: what a workload falls back to."""
+        """What each workload falls back to."""
         self._reserve = 0.0
 
     def changes(self, advice: Advice) -> list[Change]:
@@ -138,7 +147,7 @@ class Search:
 
     def _screen(self, today: Run) -> dict[str, Grid] | None:
         self.trials.progress.step("screening settings", 0)
-        samples = read_samples(today.folder)
+        samples, starts = read_samples(today.folder), []
         for name, workload in self.inventory.workloads.items():
             if name not in samples:
                 continue
@@ -146,10 +155,11 @@ class Search:
                 self.inventory.left_alone[name] = "it is often throttled or at maxReplicas"
                 continue
             self.peaks[name] = memory_peak(workload, samples[name])
-            self._safe[name] = with_memory(workload, self.peaks[name], self.rules)
-        starts = [(self.inventory.workloads[name], each) for name, each in self._safe.items()]
+            starts.append((workload, with_memory(workload, self.peaks[name], self.rules)))
         grids = grids_of(starts, samples, Demanded(today.loaded), self.trials.split, self.budget.stop())
-        self.screened = sum(len(each.settings) for each in (grids or {}).values())
+        for name, grid in (grids or {}).items():
+            self.screened += len(grid.settings)
+            self._safe[name] = grid.fallback
         return grids
 
     def _finalists(self, grids: Mapping[str, Grid]) -> Advice:
@@ -170,29 +180,36 @@ class Search:
             return rounds[0]
         self.tried += len(done)
         self.points += [(f"finalists {number}", run.searched) for number, (_, run) in enumerate(done, 1)]
-        passed: dict[str, list[tuple[float, bool, Setting]]] = {name: [] for name in grids}
-        for advice, run in done:
-            harmed = {each.workload for each in self._worse(today, run)}
-            for name, setting in advice.settings.items():
-                before, after = today.searched.of(name), run.searched.of(name)
-                if name not in harmed and not self._objection(name, setting, today, run):
-                    price = after.price * grids[name].penalty(setting)
-                    passed[name].append((price, after.replica_hours > before.replica_hours * 1.001, setting))
-        fewer, cheapest = (
-            self._advice(
-                {
-                    name: min((each for each in own if more or not each[1]), default=(0, False, self._safe[name]))[2]
-                    for name, own in passed.items()
-                }
-            )
-            for more in (False, is_elastic)
-        )
+        passed = self._passed(today, done, grids)
+        fewer = self._best({name: [each for each in own if not each.adds_replicas] for name, own in passed.items()})
+        cheapest = self._best(passed) if is_elastic else fewer
         if cheapest == fewer or not self._allowed(1):
             return fewer
         # More and smaller replicas are worth it only if they make nodes go away.
         first, (other,) = self._try("trying smaller pods", fewer, [cheapest], self.trials.split, self._reserve)
         self.tried += other is not None
         return cheapest if first and other and _saves(first.searched, other.searched, _CLUSTER_GAIN) else fewer
+
+    def _passed(
+        self, today: Run, done: Sequence[tuple[Advice, Run]], grids: Mapping[str, Grid]
+    ) -> dict[str, list[Finalist]]:
+        """By workload. One whose finalists all fail is noted as dropped."""
+        passed: dict[str, list[Finalist]] = {name: [] for name in grids}
+        objections: dict[str, str] = {}
+        for advice, run in done:
+            harms = {each.workload: each.text for each in self._worse(today, run)}
+            for name, setting in advice.settings.items():
+                before, after = today.searched.of(name), run.searched.of(name)
+                if not (objection := harms.get(name) or self._objection(name, setting, today, run)):
+                    adds_replicas = after.replica_hours > before.replica_hours * 1.001
+                    passed[name].append(Finalist(after.price * grids[name].penalty(setting), adds_replicas, setting))
+                elif setting != self._safe[name]:
+                    objections.setdefault(name, objection)
+        self.dropped |= {_SCALING.format(name): text for name, text in objections.items() if not passed[name]}
+        return passed
+
+    def _best(self, finalists: Mapping[str, Sequence[Finalist]]) -> Advice:
+        return self._advice({name: min(own).setting if own else self._safe[name] for name, own in finalists.items()})
 
     def _worse(self, today: Run, run: Run) -> list[Harm]:
         return worse_outcomes(self._plan, [today], [run], self.rules) if run is not today else []
@@ -202,7 +219,7 @@ class Search:
         before, after = today.searched.of(name), run.searched.of(name)
         if setting != self._safe[name] and after.risk > max(before.risk, self.rules.search_risk):
             return "too much of its CPU would be above its requests"
-        return "it would free too little" * (after.price > (1 - WORTHWHILE) * before.price)
+        return "it would free too little" * (after.price >= (1 - WORTHWHILE) * before.price)
 
     # ---- the cluster -------------------------------------------------------------------------------------------------
 
@@ -285,7 +302,7 @@ class Search:
         advice, todays, runs = found
         harms = worse_outcomes(self._plan, todays, runs, self.rules)
         for today, run in zip(todays, runs, strict=True):
-            harms += held_out_harms(today, run, self.rules)
+            harms += harms_by_part(today, run, self.rules)
         if not advice.cluster:
             objections = (
                 (name, self._objection(name, each, todays[0], runs[0])) for name, each in advice.settings.items()
@@ -314,7 +331,7 @@ class Search:
                 self.dropped[f"memory request of {name}"] = text
                 del settings[name]
             else:
-                self.dropped[f"CPU request and HPA of {name}"] = text
+                self.dropped[_SCALING.format(name)] = text
                 settings[name] = self._safe[name]
         return self._advice(settings)
 

@@ -13,6 +13,7 @@ from stowplan_autoscaling.contention.containers import main_container, running_c
 from stowplan_autoscaling.contention.qos import QosClass, has_pod_level_resources, qos_class
 from stowplan_autoscaling.experiment.placeholders import placeholders_of
 from stowplan_autoscaling.hpa.defaults import default_hpa
+from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.rollouts import ROLLOUT
 from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of
@@ -26,7 +27,7 @@ from stowplan_autoscaling.spec.errors import near
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_scheduler.objects import Container, LabelSelector, Pod
 from stowplan_scheduler.quantity import milli_value, parse_quantity, value
-from stowplan_scheduler.selectors import label_selector_matches
+from stowplan_scheduler.selectors import SelectorError, label_selector_matches
 
 from .rules import CPU, HPA, MEMORY, Rules
 
@@ -192,12 +193,21 @@ class Inventory:
         fewest = 0
         for budget in self._loaded.of("PodDisruptionBudget"):
             spec = at(budget.value, "spec")
-            selector = msgspec.convert(spec.get("selector"), LabelSelector | None)
-            if budget.namespace == running.namespace and label_selector_matches(selector, pod.metadata.labels):
+            if budget.namespace == running.namespace and _selects(spec.get("selector"), pod):
                 least = str(spec.get("minAvailable") or 0)
                 spare = max(100 - int(least[:-1]), 1) if least.endswith("%") else 0
                 fewest = max(fewest, -(-100 // spare) if spare else int(least) + 1)
         return fewest
+
+
+def _selects(selector: object, pod: Pod) -> bool:
+    """An old API server has stored selectors that are not valid; they match nothing."""
+    try:
+        return label_selector_matches(
+            msgspec.convert(without_nulls(selector), LabelSelector | None), pod.metadata.labels
+        )
+    except SelectorError:
+        return False
 
 
 def _pod(manifest: Manifest) -> Pod:

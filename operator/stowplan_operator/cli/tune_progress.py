@@ -40,6 +40,8 @@ class _Steps:
         self._runs = 0
         self._began = 0.0
         self._shares: dict[int, float] = {}
+        self.pace = 0.0
+        """Seconds that the latest step would take in all, by how far it got; 0 if that is not known."""
 
     def step(self, text: str, runs: int) -> None:
         """See Progress."""
@@ -54,9 +56,9 @@ class _Steps:
         """See Listener."""
         self._shares[cell.number] = min(share, 1.0)
         done = sum(self._shares.values()) / self._runs
-        if self._bar is not None and done > 0:
-            rest = (monotonic() - self._began) * (1 - done) / done
-            self._bar(f"{self._line()}, step ETA {_clock(rest)}", round(done * _PARTS), _PARTS)
+        self.pace = (monotonic() - self._began) / done if done > 0 else 0.0
+        if self._bar is not None and self.pace:
+            self._bar(f"{self._line()}, step ETA {_clock(self.pace * (1 - done))}", round(done * _PARTS), _PARTS)
 
     def note(self, text: str) -> None:
         """See Listener."""

@@ -48,6 +48,8 @@ _UNFINISHED: Final = f"{TRIALS_FOLDER}/unfinished"
 """Holds a digest of the arguments that the directory's data was read with, until its search is finished."""
 _RESUMES_WITHIN: Final = 86_400
 _SEEDS: Final = 3
+_FEWEST_STEPS: Final = 4
+"""Today, a validation, another one after advice was dropped, and some slack."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -151,7 +153,8 @@ def _of_cluster(arguments: TuneArguments) -> dict[str, Any]:
         raise BadInput(f"{absent.rpartition(': ')[0] or 'no history'}: tune needs the load that Prometheus recorded")
     if not marker.exists():
         write_files(Path(arguments.results), {_UNFINISHED: key})
-    return {**document, "spec": {**document["spec"], "seeds": _SEEDS}}
+    # The search that is resumed has written its own into the file.
+    return {**document, "spec": {**document["spec"], "seed": 0, "seeds": _SEEDS}}
 
 
 def _remove_answer(root: Path) -> None:
@@ -192,6 +195,9 @@ def _tuned(
             search = Search(trials, plan, rules, Budget(left=left, is_interrupted=stop))
             search.run()
         result = _write_answer(search, arguments, executor)
+    if search.confirmed is None and not stop() and progress.pace:
+        minutes = math.ceil(_FEWEST_STEPS * progress.pace / 60)
+        _say(f"at this pace a first answer needs about --budget {minutes}m, or a shorter history", arguments)
     if not search.unfinished:
         (root / _UNFINISHED).unlink(missing_ok=True)
         trials.prune()

@@ -1,0 +1,124 @@
+"""The search with a node autoscaler: savings in nodes that really go away."""
+
+import pytest
+from msgspec.structs import replace
+
+from autoscaling.pools.objects import AWS, CATALOG, ON_DEMAND, needs, node_class, node_pool
+from stowplan_autoscaling.fitting.directory import write_files
+from stowplan_autoscaling.results import read_summary
+from stowplan_autoscaling.tuning.changes import Change
+from stowplan_autoscaling.tuning.cluster import PACKING_NAME, knobs_of
+from stowplan_autoscaling.tuning.component import component_of
+from stowplan_autoscaling.tuning.result import ChangeReport
+from stowplan_autoscaling.tuning.summary import result_of
+from stowplan_autoscaling.tuning.trials import Trial
+from stowplan_operator.resources.compile import compile_profile
+from stowplan_operator.resources.documents import configuration_of
+from stowplan_operator.resources.reading import read_profile
+from stowplan_scheduler.config import load_configuration
+from support.eks_dump import eks
+from support.recorded_cluster import hpa
+from support.tuning import deployment, kustomized, prepared, reported, searched, simulation, usage
+
+TYPES = [{"name": "m5.large", "capacity": {"cpu": "2", "memory": "8Gi"}, "price": "0.1"}]
+
+
+def fields(knobs):
+    return [{edit.field: edit.after for edit in change.edits} for knob in knobs for change in knob]
+
+
+def karpenter(folder, duration="30m", **disruption):
+    folder.mkdir(exist_ok=True)
+    (folder / "catalog.csv").write_text(CATALOG)
+    pool = node_pool(
+        ON_DEMAND, needs(f"{AWS}family", "In", "m5"), needs(f"{AWS}size", "In", "large"), disruption=disruption
+    )
+    objects = [pool, node_class(), deployment("web", replicas=24), hpa("web", 40)]
+    return simulation(objects, [usage("web", 4.6)], cluster={}, instanceTypesFile="catalog.csv", duration=duration)
+
+
+def test_only_families_of_the_catalog_are_tried_and_never_means_never(tmp_path):
+    search = prepared(tmp_path, karpenter(tmp_path, consolidateAfter="Never"))
+    assert fields(knobs_of(search.trials.today, search.inventory, ["scheduler"])) == [{"instance-family": "m5 c5"}]
+
+
+def test_fixed_nodes_have_no_cluster_settings(tmp_path):
+    search = prepared(tmp_path, simulation([deployment("web")], [usage("web", 1)]))
+    assert knobs_of(search.trials.today, search.inventory, ()) == []
+
+
+@pytest.mark.slow
+def test_karpenter_is_told_to_consolidate_what_smaller_workloads_leave(tmp_path):
+    document = karpenter(tmp_path, consolidationPolicy="WhenEmpty", consolidateAfter="1h")
+    search = searched(tmp_path, document, trials=6, keep=["scheduler"])
+    report, changes = reported(search, tmp_path)
+    assert report.summary.startswith("Saves ")
+    assert report.validation[1].cost < 0.7 * report.validation[0].cost
+    assert {each.subject for each in report.changes if each.share > 0.1} == {"NodePool apps", "Deployment shop/web"}
+    write_files(tmp_path / "patches", component_of(changes, report, search.inventory.objects))
+    built = kustomized(tmp_path / "overlay", document["spec"]["workloads"]["objects"], "../patches")
+    pool = built["NodePool", "apps"]["spec"]
+    assert pool["disruption"] == {"consolidationPolicy": "WhenEmptyOrUnderutilized", "consolidateAfter": "1m"}
+    assert len(pool["template"]["spec"]["requirements"]) == 3
+
+
+@pytest.mark.slow
+def test_flags_of_the_cluster_autoscaler_are_named_as_a_step_by_hand(tmp_path):
+    pools = [{"name": "apps", "instanceTypes": ["m5.large"], "initial": 8}]
+    supply = {"clusterAutoscaler": {"scaleDownUnneededTime": "1h", "scaleDownDelayAfterAdd": "5m"}}
+    document = simulation(
+        [deployment("web")], [usage("web", 0.8)], cluster={}, instanceTypes=TYPES, nodePools=pools, supply=supply
+    )
+    report, _ = reported(searched(tmp_path, document, keep=["scheduler", "memory"]), tmp_path)
+    (change,) = report.changes
+    assert change.text == "--scale-down-unneeded-time 1h -> 5m"
+    assert "--scale-down-unneeded-time=5m" in change.manual
+
+
+@pytest.mark.slow
+def test_a_clear_loser_gets_only_a_short_run(tmp_path, monkeypatch):
+    pools = [{"name": "apps", "instanceTypes": ["m5.large"], "initial": 1}]
+    spec = {"cluster": {}, "instanceTypes": TYPES, "nodePools": pools, "supply": {"karpenter": {}}, "duration": "3h"}
+    loser = Change(subject="prices", edits=(), spec={"instanceTypes": [{**TYPES[0], "price": "0.2"}]})
+    monkeypatch.setattr("stowplan_autoscaling.tuning.search.knobs_of", lambda *_: [[loser]])
+    search = searched(tmp_path, simulation([deployment("web")], [], **spec))
+    lengths = [read_summary(str(each)).duration for each in tmp_path.glob("trials/runs/*/seed-0")]
+    assert (search.confirmed.advice.cluster, sorted(lengths)) == ((), [1800, 1800, 3 * 3600])
+
+
+def test_the_packing_profile_that_is_simulated_is_the_one_that_is_written(tmp_path):
+    document = karpenter(tmp_path)
+    search = prepared(tmp_path, document)
+    (change,) = knobs_of(search.trials.today, search.inventory, ())[-1]
+    listed = ChangeReport(
+        subject=change.subject, edits=change.edits, reason=change.reason, share=1, manual=change.manual
+    )
+    report = replace(result_of(search, None), changes=(listed,))
+    write_files(tmp_path / "patches", component_of([change], report, search.inventory.objects))
+    built = kustomized(tmp_path / "overlay", document["spec"]["workloads"]["objects"], "../patches")
+    assert built["Deployment", "web"]["spec"]["template"]["spec"]["schedulerName"] == PACKING_NAME
+    compiled = compile_profile(read_profile(built["SchedulerProfile", PACKING_NAME]), {}, None)
+    written = load_configuration(configuration_of([compiled])).profiles[0]
+    loaded = search.trials.load(Trial([change]))
+    assert written in loaded.scheduler.profiles
+    assert not loaded.unscheduled
+
+
+@pytest.mark.slow
+def test_a_dump_with_all_that_real_clusters_have_is_tuned_where_it_can_be(tmp_path):
+    dump = eks()
+    for each in dump.items:
+        if each["kind"] == "Pod" and each["metadata"]["name"].startswith("mailer"):
+            each["spec"]["containers"][0]["resources"] = {"requests": {"cpu": "70m"}}
+    demand = [usage(name, 0.3, memory="100Mi") for name in ("web", "checkout", "spark", "mailer", "metrics")]
+    demand[-1]["target"]["kind"] = "StatefulSet"
+    search = searched(tmp_path, dump.simulation(duration="30m", settle="5m", seeds=1, demand=demand), trials=1)
+    report, changes = reported(search, tmp_path)
+    assert {each.manifest.described for change in changes for each in change.patches} >= {
+        "Deployment shop/web",
+        "Rollout shop/checkout",
+    }
+    reasons = {each.subject.partition("/")[2]: each.reason for each in report.left_alone}
+    assert "VPA" in reasons["mailer"]
+    assert "cannot be modelled" in reasons["spark"]
+    assert "controller" in reasons["metrics"]

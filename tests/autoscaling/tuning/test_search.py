@@ -1,0 +1,140 @@
+"""The search on fixed nodes: what it advises, what it refuses, and what is left when it is stopped."""
+
+from copy import deepcopy
+
+import numpy as np
+import pytest
+
+from stowplan_autoscaling.fitting.directory import write_files
+from stowplan_autoscaling.tuning import Budget, result_of
+from stowplan_autoscaling.tuning.component import component_of
+from support.recorded_cluster import hpa
+from support.tuning import Here, deployment, kustomized, reported, searched, simulation, usage
+
+pytestmark = pytest.mark.slow
+
+MI = 2**20
+WAVE = dict(enumerate(2 + 0.6 * np.sin(np.arange(31) / 3)))
+PROXY = {"name": "proxy", "image": "proxy", "resources": {"requests": {"cpu": "20m", "memory": "64Mi"}}}
+
+
+def shop():
+    canary = deployment("canary.v2", "2", kind="Rollout")
+    canary["spec"]["template"]["spec"]["containers"].insert(0, PROXY)
+    objects = [
+        *(deployment("web", replicas=10), hpa("web", 40)),
+        *(deployment("idle", "2", replicas=6), hpa("idle", minReplicas=6)),
+        deployment("late", "1"),
+        deployment("tight", "100m", limits={"cpu": "100m"}),
+        *(deployment("full"), hpa("full", 50, maxReplicas=2)),
+        deployment("hungry", memory="256Mi"),
+        canary,
+    ]
+    demand = [
+        usage("web", WAVE, peakMemory="400Mi"),
+        usage("idle", 0.3),
+        # Quiet while the search looks.
+        usage("late", {0: 0.2, 22: 0.2, 23: 1.8}),
+        usage("tight", 0.3),
+        usage("full", 0.7),
+        usage("hungry", 0.9, memory="300Mi"),
+        usage("canary.v2", 0.4, container="app"),
+    ]
+    return simulation(objects, demand)
+
+
+@pytest.fixture(scope="module")
+def done(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("shop")
+    search = searched(folder, shop(), trials=4)
+    report, changes = reported(search, folder)
+    write_files(folder / "patches", component_of(changes, report, search.inventory.objects))
+    settings = {name.partition("/")[2]: each for name, each in search.confirmed.advice.settings.items()}
+    return folder, settings, report
+
+
+def test_a_cautious_hpa_gets_a_higher_target_and_an_idle_workload_fewer_and_smaller_pods(done):
+    _, settings, report = done
+    assert 70 <= settings["web"].target <= 85
+    assert settings["idle"].minimum == 2
+    assert 160 / 0.85 <= settings["idle"].cpu <= 300
+    assert report.totals[1].replica_hours < 0.8 * report.totals[0].replica_hours
+    assert "no node autoscaler" in report.summary
+    assert sum(each.share for each in report.changes) == pytest.approx(1, abs=0.001)
+    assert all(each.reason for each in report.changes)
+
+
+def test_memory_stays_above_the_peak_of_the_largest_pod_plus_the_margin(done):
+    _, settings, _ = done
+    assert (settings["web"].memory, settings["idle"].memory) == (464 * MI, 240 * MI)
+    assert "hungry" not in settings
+
+
+def test_throttled_and_capped_workloads_are_not_shrunk(done):
+    _, settings, report = done
+    assert settings.keys().isdisjoint({"tight", "full"})
+    assert {each.subject for each in report.left_alone} == {"Deployment shop/tight", "Deployment shop/full"}
+
+
+def test_advice_that_fails_on_the_held_out_history_is_dropped(done):
+    _, settings, report = done
+    assert (settings["late"].cpu, settings["late"].memory) == (1000, 240 * MI)
+    (dropped,) = report.dropped
+    assert "shop/late" in dropped.subject
+    assert "held-out" in dropped.reason
+
+
+def test_a_second_search_on_what_kustomize_makes_of_the_patches_changes_nothing(done):
+    folder, settings, _ = done
+    document = shop()
+    bare = deepcopy(document["spec"]["workloads"]["objects"])
+    for each in bare:
+        del each["metadata"]["namespace"]
+    built = kustomized(folder / "overlay", bare, "../patches", namespace="shop")
+    proxy, app = built["Rollout", "canary.v2"]["spec"]["template"]["spec"]["containers"]
+    assert (proxy, app["image"]) == (PROXY, "app")
+    assert app["resources"]["requests"] == {"cpu": f"{settings['canary.v2'].cpu}m", "memory": "240Mi"}
+    assert built["HorizontalPodAutoscaler", "idle"]["spec"]["minReplicas"] == 2
+    document["spec"]["workloads"]["objects"] = list(built.values())
+    again = searched(folder / "again", document, trials=4)
+    assert again.confirmed.advice.settings == {}
+    assert reported(again, folder / "again")[0].summary.startswith("Nothing worth changing")
+
+
+def small(**spec):
+    return simulation([deployment("web", replicas=10), hpa("web", 40)], [usage("web", WAVE)], **spec)
+
+
+def test_a_search_that_is_stopped_anywhere_advises_only_what_it_validated_and_resumes_to_the_same_end(tmp_path):
+    uninterrupted = Here()
+    whole = searched(tmp_path / "whole", small(seeds=2), uninterrupted, trials=2)
+    seeds = []
+    for _ in range(uninterrupted.runs):
+        here = Here()
+        budget = Budget(is_interrupted=lambda here=here: here.runs >= 1)
+        search = searched(tmp_path / "stopped", small(seeds=2), here, budget, trials=2)
+        seeds.append(len(search.confirmed.runs) if search.confirmed else 0)
+        if search.confirmed is None:
+            assert result_of(search, None).summary.startswith("No advice yet: it was interrupted")
+    assert seeds == [0, 0, 0, 0, 1, 1, 2]
+    assert (search.confirmed.advice, search.unfinished) == (whole.confirmed.advice, [])
+    assert search.confirmed.runs[1].measures == whole.confirmed.runs[1].measures
+
+
+def test_a_tight_budget_goes_to_validation_and_not_to_more_trials(tmp_path):
+    here = Here()
+    search = searched(tmp_path, small(), here, Budget(left=lambda: 3.0 - here.runs))
+    assert here.steps[:3] == ["simulating today", "screening settings", "validating"]
+    assert search.confirmed.advice.settings
+    assert "trying the finalists" in search.unfinished
+
+
+@pytest.mark.parametrize(("allowed", "is_shrunk"), [({}, False), ({"latency": "10s"}, True)])
+def test_an_outcome_gets_worse_only_as_far_as_the_user_allows(allowed, is_shrunk, tmp_path):
+    """A pod has one core at most, so its latency rises with its utilization."""
+    visits = {**usage("web", 40), "web": {"cpuPerRequest": "100m"}}
+    del visits["usage"]
+    objects = [deployment("web", "1", replicas=12, limits={"cpu": "1"}), hpa("web", 35)]
+    search = searched(tmp_path, simulation(objects, [visits]), trials=0, allowed=allowed)
+    assert bool(search.confirmed.advice.settings) == is_shrunk
+    assert any("latency.web got worse" in each for each in search.dropped.values()) != is_shrunk

@@ -1,0 +1,148 @@
+"""`stowplan tune` from the arguments to the files, with a real Prometheus, real kustomize and the real controllers."""
+
+import json
+import signal
+
+import pytest
+import yaml
+from click.testing import CliRunner
+
+from benchmarks.tune_study import Recording
+from stowplan_operator.cli import cli
+from support.processes import CLI, python_piped
+from support.prometheus import serving
+from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, container, hpa
+from support.simulations import write
+from support.tuning import deployment, simulation, usage
+
+MI = 2**20
+QUICK = ("--seeds", "1", "--jobs", "1", "--no-report")
+
+
+@pytest.fixture(autouse=True)
+def no_cluster(monkeypatch, tmp_path):
+    monkeypatch.setenv("KUBECONFIG", str(tmp_path / "no-kubeconfig"))
+    monkeypatch.delenv("STOWPLAN_PROMETHEUS_URL", raising=False)
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture
+def source(tmp_path):
+    """With its workloads in a file beside it."""
+    (tmp_path / "in").mkdir()
+    write(tmp_path / "in", yaml.safe_dump_all([deployment("web", replicas=10), hpa("web", 40)]), "web.yaml")
+    document = simulation([], [usage("web", 2)])
+    document["spec"]["workloads"] = {"files": ["web.yaml"]}
+    return write(tmp_path / "in", document)
+
+
+def invoke(*arguments, code=0):
+    result = CliRunner().invoke(cli, list(map(str, arguments)), prog_name="stowplan", catch_exceptions=False)
+    assert result.exit_code == code, result.output
+    return result
+
+
+def files_of(folder):
+    return {path.name: path.read_bytes() for path in folder.iterdir()}
+
+
+@pytest.mark.slow
+def test_the_results_are_an_ordinary_comparison_and_too_small_a_budget_leaves_no_old_advice(source, tmp_path):
+    out = tmp_path / "out"
+    done = invoke("tune", "-f", source, "--trials", "2", "--jobs", "1", "--results", out)
+    assert done.stdout.startswith("Frees room: replica-hours -")
+    assert len(done.stdout.splitlines()) <= 30
+    assert "Cost against risk" in (out / "report.html").read_text()
+    patches = files_of(out / "patches")
+    assert b"Share of the saving: 100%" in patches["horizontalpodautoscaler_shop_web.yaml"].replace(b"\n#", b"")
+    offline = invoke(
+        "compare", "-f", out / "simulation.yaml", "--results", "again", "--jobs", "1", "--no-report", "-o", "json"
+    )
+    assert offline.stdout == (out / "comparison.json").read_text()
+    assert json.loads(offline.stdout)["verdict"]["recommended"] == "tuned"
+
+    short = json.loads(
+        invoke("tune", "-f", source, "--budget", "1ms", "--seed", "7", "--results", out, "-o", "json").stdout
+    )
+    assert (short["status"], short["changes"]) == ("unconfirmed", [])
+    assert short["summary"].startswith("No advice yet: the budget ran out while simulating today")
+    assert not any((out / name).exists() for name in ("patches", "report.html", "comparison.json"))
+
+    # Everything that was run is still there.
+    resumed = invoke("tune", "-f", source, "--trials", "2", *QUICK, "--results", out, "-o", "markdown")
+    assert " run" not in resumed.stderr
+    assert files_of(out / "patches") == patches
+    assert resumed.stdout.encode() == patches["README.md"]
+
+
+@pytest.mark.slow
+def test_ctrl_c_keeps_the_confirmed_advice(source, tmp_path):
+    arguments = ("-f", source, "--trials", "0", "--seeds", "12", "--jobs", "1", "--no-report", "-o", "json")
+    with python_piped(CLI, "tune", *arguments) as process:
+        assert any("validating with 12 seeds" in line for line in process.stderr)
+        process.send_signal(signal.SIGINT)
+        report = json.loads(process.stdout.read())
+    assert process.returncode == 130
+    assert (report["status"], report["unfinished"]) == ("tuned", ["validating with 12 seeds"])
+    assert report["seeds"] < 12
+    assert (tmp_path / "stowplan-tune" / "patches" / "kustomization.yaml").exists()
+
+
+@pytest.mark.parametrize(
+    ("arguments", "said"),
+    [
+        (["--budget", "1m", "--trials", "3"], "--budget and --trials exclude each other"),
+        (["--history", "6h"], "--file and --history exclude each other"),
+        (["--tolerance", "0.01"], "not a percentage"),
+        (["--allow", "downtime"], "not METRIC=AMOUNT"),
+        (["--allow", "downtme=1m"], "downtme"),
+        (["--allow", "downtime=lots"], "must be a duration"),
+        (["--only", "shpo"], "is no namespace"),
+        (["--results", "in"], "would replace"),
+        (["--results", "."], "no earlier comparison"),
+    ],
+)
+def test_bad_arguments_get_one_message(arguments, said, source, tmp_path):
+    before = files_of(tmp_path / "in")
+    assert said in invoke("tune", "-f", source, *arguments, code=2).stderr
+    assert files_of(tmp_path / "in") == before
+
+
+@pytest.mark.slow
+def test_the_history_sets_the_floors_and_an_unfinished_search_resumes_without_prometheus(tmp_path):
+    cluster = RecordedCluster(1800)
+    cluster.node("node-0")
+    large = {**container(), "resources": {"requests": {"cpu": "500m", "memory": "2Gi"}}}
+    for name in ("uneven", "throttled"):
+        cluster.workload(name, [Life()] * 2, 0.2, containers=[large])
+    pod = {"namespace": NAMESPACE, "container": "app"}
+    cluster.series("container_memory_working_set_bytes", 800 * MI, pod="uneven-abc-1", id="large", **pod)
+    cluster.series("container_cpu_cfs_periods_total", lambda at: 10 * at + 9000, pod="throttled-abc-0", **pod)
+    cluster.series("container_cpu_cfs_throttled_periods_total", lambda at: 5 * at + 9000, pod="throttled-abc-0", **pod)
+    snapshot, history = cluster.write(tmp_path)
+    assert "tune needs the load" in invoke("tune", "--snapshot", snapshot, code=2).stderr
+    with serving(history, tmp_path / "prometheus") as url:
+        arguments = ["tune", "--snapshot", snapshot, "--prometheus-url", url, *cluster.window, *QUICK]
+        assert invoke(*arguments, "--budget", "1ms").stdout.startswith("No advice yet")
+    done = invoke(*arguments, "--trials", "0", "-o", "json")
+    assert "resuming" in done.stderr
+    report = json.loads(done.stdout)
+    (change,) = report["changes"]
+    assert {each["field"]: each["after"] for each in change["edits"]} == {"cpu": "120m", "memory": "928Mi"}
+    assert [each["subject"] for each in report["leftAlone"]] == ["Deployment shop/throttled"]
+    assert report["backtest"]["totals"][0]["error"] == 0
+    assert not (tmp_path / "stowplan-tune" / "trials" / "unfinished").exists()
+
+
+@pytest.mark.shared
+@pytest.mark.oracle
+@pytest.mark.slow
+@pytest.mark.usefixtures("oracle")
+def test_the_real_controllers_confirm_the_advice_on_the_shared_history(shared_data, tmp_path):
+    recording = Recording(shared_data("history"))
+    with recording.served(tmp_path) as url:
+        report, objects = recording.tuned(url, tmp_path, "--trials", "1", *QUICK)
+    real = recording.played(objects)
+    assert report["totals"][1]["replicaHours"] == pytest.approx(real["replicaHours"], rel=0.05)
+    assert real["replicaHours"] < 0.9 * sum(recording.truth["replicaHours"]["current"].values())
+    assert real["risk"] < 0.01
