@@ -81,6 +81,8 @@ class Search:
         self.inventory = Inventory(trials.today, parse_simulation(trials.document_with(())).spec, rules)
         self.today: Run | None = None
         self.confirmed: Confirmed | None = None
+        self.cluster_alone: Run | None = None
+        """The confirmed changes of the cluster without those of the workloads."""
         self.peaks: dict[str, float] = {}
         self.dropped: dict[str, str] = {}
         self.points: list[tuple[str, Figures]] = []
@@ -114,7 +116,9 @@ class Search:
         self._cluster(self.confirmed)
         if self.confirmed.advice != Advice() and len(self._plan.seeds) > 1:
             self._confirm(self.confirmed.advice, len(self._plan.seeds))
-        self._curve(grids)
+        if self.confirmed is not None:
+            self._attribute(self.confirmed.advice)
+            self._curve(self.confirmed.advice, grids)
 
     # ---- trials ------------------------------------------------------------------------------------------------------
 
@@ -335,13 +339,15 @@ class Search:
                 settings[name] = self._safe[name]
         return self._advice(settings)
 
-    # ---- the trade-off curve -----------------------------------------------------------------------------------------
+    # ---- runs for the report -----------------------------------------------------------------------------------------
 
-    def _curve(self, grids: Mapping[str, Grid]) -> None:
+    def _attribute(self, advice: Advice) -> None:
+        if advice.settings and advice.cluster:
+            alone = Advice(cluster=advice.cluster)
+            self.cluster_alone, _ = self._try("attributing the saving", alone, (), self.trials.split, 0.0)
+
+    def _curve(self, advice: Advice, grids: Mapping[str, Grid]) -> None:
         """What more risk would buy. These points are never advised."""
-        if self.confirmed is None:
-            return
-        advice = self.confirmed.advice
         bolder: list[Advice] = []
         for times, margin in _BOLDER:
             risk, least = times * self.rules.search_risk, min(margin, self.rules.margin)

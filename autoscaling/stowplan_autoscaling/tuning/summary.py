@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from statistics import fmean
 from typing import Final
 
 from msgspec.structs import replace
@@ -91,13 +90,15 @@ def _monthly_saving(comparison: ComparisonReport) -> tuple[float, float] | None:
 
 
 def _changes(search: Search, confirmed: Confirmed) -> Iterator[ChangeReport]:
-    """A cluster setting gets what it saved when it was added. Workloads share the rest by the requests they free."""
+    """Workloads share their part by the requests they free, cluster settings by what each saved when it was added."""
     advice, todays, runs = confirmed
-    freed = {name: max(_use(todays, name).price - _use(runs, name).price, 0.0) for name in sorted(advice.settings)}
+    freed = [max(_use(todays, name).price - _use(runs, name).price, 0.0) for name in sorted(advice.settings)]
     of_cluster = [saving for _, saving in advice.cluster]
-    saved = fmean(today.searched.cost - run.searched.cost for today, run in zip(todays, runs, strict=True))
-    rest = max(saved - sum(of_cluster), 0.0) if of_cluster else 1.0
-    weights = [*(rest * each / (sum(freed.values()) or 1.0) for each in freed.values()), *of_cluster]
+    part = _part_of_workloads(search, confirmed)
+    weights = [
+        *(part * each / (sum(freed) or 1.0) for each in freed),
+        *((1 - part) * each / sum(of_cluster) for each in of_cluster),
+    ]
     for change, weight in zip(search.changes(advice), weights, strict=True):
         yield ChangeReport(
             subject=change.subject,
@@ -106,6 +107,18 @@ def _changes(search: Search, confirmed: Confirmed) -> Iterator[ChangeReport]:
             share=round(weight / (sum(weights) or 1.0), 4),
             manual=change.manual,
         )
+
+
+def _part_of_workloads(search: Search, confirmed: Confirmed) -> float:
+    """Smaller pods may save only with consolidation, and the other way round: the mean over both orders is fair."""
+    advice, todays, runs = confirmed
+    if not (advice.settings and advice.cluster):
+        return float(not advice.cluster)
+    both = runs[0].searched.cost
+    saved = todays[0].searched.cost - both
+    first = saved - sum(saving for _, saving in advice.cluster)
+    last = first if search.cluster_alone is None else search.cluster_alone.searched.cost - both
+    return min(max((first + last) / 2 / saved, 0.0), 1.0) if saved > 0 else 0.0
 
 
 def _reason(search: Search, change: Change, confirmed: Confirmed) -> str:

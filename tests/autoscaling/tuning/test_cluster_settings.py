@@ -50,7 +50,7 @@ def test_fixed_nodes_have_no_cluster_settings(tmp_path):
 @pytest.mark.slow
 def test_karpenter_is_told_to_consolidate_what_smaller_workloads_leave(tmp_path):
     document = karpenter(tmp_path, consolidationPolicy="WhenEmpty", consolidateAfter="1h")
-    search = searched(tmp_path, document, trials=6, keep=["scheduler"])
+    search = searched(tmp_path, document, trials=7, keep=["scheduler", "cpu", "families"])
     report, changes = reported(search, tmp_path)
     assert report.summary.startswith("Saves ")
     assert report.validation[1].cost < 0.7 * report.validation[0].cost
