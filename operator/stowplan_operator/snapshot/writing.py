@@ -127,6 +127,9 @@ def _active(profiles: list[Object], result: SnapshotResult, anonymizer: Anonymiz
             profile = read_profile(value)
             if profile.spec.rollout.mode == "Active":
                 found.setdefault(profile.spec.scheduler_name, compile_for_simulation(profile))
+                gate = value.get("status", {}).get("gate")
+                if gate and gate.get("verdict") != "Passed":
+                    result.notes.append(_NOT_PASSED.format(profile.name))
         except ProfileError as error:
             result.notes.append(f"SchedulerProfile {value['metadata']['name']} is left out: {error}")
     if not found:
