@@ -35,6 +35,7 @@ from stowplan_scheduler.objects import (
     PersistentVolumeClaim,
     Pod,
     PodDisruptionBudget,
+    PodGroup,
     PodTemplateSpec,
     PriorityClass,
     ReplicaSet,
@@ -153,6 +154,7 @@ class ClusterInput:
     storage: tuple[StorageObject, ...] = ()
     device_claims: tuple[DeviceTaintRule | ResourceClaim | ResourceClaimTemplate, ...] = ()
     """The other objects of dynamic resource allocation."""
+    pod_groups: tuple[PodGroup, ...] = ()
     warnings: tuple[str, ...] = ()
     origin: Mapping[tuple[str, str], str]
 
@@ -357,6 +359,7 @@ class Collector:
             resource_slices=(*slices, *(each for node in nodes for each in models.slices(node, is_new=False))),
             device_claims=(*self._of(DeviceTaintRule), *self._of(ResourceClaim), *self._of(ResourceClaimTemplate)),
             storage=storage.objects,
+            pod_groups=self._of(PodGroup),
             warnings=(*self._all_warnings(nodes, pods), *storage.warnings, *devices.warnings(pods)),
             origin=self._origins,
         )

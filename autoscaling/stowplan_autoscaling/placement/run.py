@@ -151,6 +151,7 @@ class Placement:
             cluster.resource_slices,
             cluster.device_claims,
             cluster.storage,
+            cluster.pod_groups,
             cluster.nodes,
         ):
             for item in others:

@@ -2,11 +2,18 @@
 
 from __future__ import annotations
 
+import json
+import re
+
 import pytest
+import yaml
+from click.testing import CliRunner
 
 from autoscaling.cosim.scenes import play, scene
 from autoscaling.cosim.test_supply import ENGINES, pooled
+from stowplan_operator.cli import cli
 from stowplan_scheduler.gangs import LABEL
+from support.simulations import write
 
 ON = {"enabled": [{"name": "Coscheduling"}]}
 COSCHEDULING = {
@@ -76,3 +83,29 @@ def test_a_node_autoscaler_adds_nodes_for_the_whole_gang(tmp_path, engine):
     (gang,) = play(tmp_path, running(document)).report.gangs
     assert (gang.starts, gang.partial) == (1, 0)
     assert 24 < gang.longest < 90
+
+
+@pytest.mark.parametrize(("nodes", "sizes", "placed"), [(4, (3, 3), 3), (9, (10,), 0), (12, (10, 3, 2), 12)])
+def test_static_placement_places_whole_gangs(tmp_path, nodes, sizes, placed):
+    status = {"allocatable": {"cpu": "4", "pods": "110"}}
+    objects = [
+        {"apiVersion": "v1", "kind": "Node", "metadata": {"name": f"n{n}"}, "status": status} for n in range(nodes)
+    ]
+    objects += [each for number, size in enumerate(sizes) for each in training(f"g{number}", size)]
+    (tmp_path / "cluster.yaml").write_text(yaml.safe_dump_all(objects))
+    (tmp_path / "gangs.yaml").write_text(yaml.safe_dump(COSCHEDULING["configuration"]))
+    done = CliRunner().invoke(
+        cli, ["simulate", f"{tmp_path}/cluster.yaml", "-c", f"{tmp_path}/gangs.yaml", "-o", "json"]
+    )
+    (result,) = json.loads(done.stdout)["configurations"]
+    assert (result["pods"]["placed"], result["settled"]) == (placed, True)
+
+
+@pytest.mark.slow
+def test_the_html_report_lists_the_gangs_that_waited(tmp_path):
+    document = running(scene(*training("a", 3), nodes=2, cpu="4", settle="0s", seeds=1))
+    document["spec"]["candidates"] = [{"name": "plain"}, {"name": "gangs", "spec": {"schedulerProfiles": COSCHEDULING}}]
+    done = CliRunner().invoke(cli, ["compare", "-f", write(tmp_path, document), "--results", f"{tmp_path}/out", "-j1"])
+    assert done.exit_code == 0, done.output
+    row = re.search("gangs, PodGroup default/a.*?</tr>", (tmp_path / "out/report.html").read_text(), re.DOTALL)
+    assert "10.0 min, still waiting" in row[0]
