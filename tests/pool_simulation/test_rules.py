@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from pool_simulation.world import AMOUNTS, DELETE_MACHINE, DO_NOT_DISRUPT, SETTINGS, World
+from pool_simulation.world import AMOUNTS, DELETE_MACHINE, DO_NOT_DISRUPT, SETTINGS, TARGET, World
 from stowplan_operator.handlers.observed import observed
 from stowplan_operator.handlers.pool_status import pool_status
 from stowplan_operator.pools.settings import AllowedTarget, PoolSettings
@@ -92,7 +92,7 @@ def test_the_consolidation_policy_keeps_nodes_with_pods(disruption):
     assert not world.run(100, world.cordoned)
 
 
-@pytest.mark.parametrize("keeper", ["pod", "node", "emptyDir", "bare"])
+@pytest.mark.parametrize("keeper", ["pod", "expendable", "node", "emptyDir", "bare"])
 def test_what_must_not_be_disrupted_stays(keeper):
     world = grown("Kwok", 2)
     world.keep_pods(1)
@@ -103,6 +103,8 @@ def test_what_must_not_be_disrupted_stays(keeper):
             del each["metadata"]["ownerReferences"]
         else:
             each["metadata"].setdefault("annotations", {})[DO_NOT_DISRUPT] = "true"
+        if keeper == "expendable":
+            each["spec"]["priority"] = -100
     assert not world.run(100, world.cordoned)
 
 
@@ -156,6 +158,30 @@ def test_no_scale_down_while_cluster_api_might_delete_another_machine(obstacle):
     world.keep_pods(0)
     assert not world.run(100, world.cordoned)
     assert world.report().note.startswith("no scale-down")
+
+
+def test_machines_of_another_cluster_are_left_alone():
+    """In a management cluster no Machine has a node, however healthy it is."""
+    world = grown("Scale", 2, autoscaling={"maxNodeProvisionTime": "1m"})
+    world.nodes.clear()
+    world.pods.clear()
+    world.writes.clear()
+    world.run(200)
+    assert (world.report().stopped.reason, world.writes) == ("TargetNotFound", [])
+
+
+def test_a_target_without_machines_only_grows():
+    target = {**TARGET, "kind": "MachinePool"}
+    world = World(settings=replace(SETTINGS, targets=(AllowedTarget.parse("machinepools.cluster.x-k8s.io/fleet/*"),)))
+    world.pool(mode="Scale", target=target, nodeSelector={"team": "a"})
+    world.demand = 8
+    world.run(60)
+    assert (len(world.nodes), world.report().figures.ready) == (2, 2)
+    world.keep_pods(0)
+    world.writes.clear()
+    world.run(100)
+    assert world.writes == []
+    assert "cannot be told which node to remove" in world.report().note
 
 
 def test_a_pending_pod_gets_one_node_from_the_pool_of_highest_priority():

@@ -10,7 +10,7 @@ import asyncio
 import json
 import random
 from copy import deepcopy
-from itertools import count
+from itertools import count, product
 from types import SimpleNamespace
 
 import msgspec
@@ -173,7 +173,7 @@ class World:
                 self.nodes.pop(name, None)
             elif "status" not in machine and machine["born"] + self.boot * SECOND <= self.now:
                 machine |= {"spec": {"providerID": f"test://{name}"}, "status": {"nodeRef": {"name": name}}}
-                self.add_node(name)
+                self.add_node(name, {"team": "a"})
         surplus = len(self.machines) - self.scale["spec"]["replicas"]
         for _ in range(-surplus):
             self.launched.append(f"machine-{next(self.numbers)}")
@@ -259,10 +259,9 @@ class World:
     def _cluster_api(self, method, rest, body):
         match method, rest:
             case "GET", []:
-                names = ("machinedeployments", "machinedeployments/scale")
-                return 200, {
-                    "resources": [{"name": each, "kind": "MachineDeployment", "namespaced": True} for each in names]
-                }
+                kinds = product(("MachineDeployment", "MachinePool"), ("s", "s/scale"))
+                served = [{"name": kind.lower() + end, "kind": kind, "namespaced": True} for kind, end in kinds]
+                return 200, {"resources": served}
             case "GET", [*_, "machines"]:
                 return 200, {"items": list(self.machines.values())}
             case "PATCH", [*_, "machines", name]:

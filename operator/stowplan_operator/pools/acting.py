@@ -39,6 +39,7 @@ from .report import (
     PoolError,
     PoolEvent,
     node_count,
+    pod_count,
 )
 from .running import RunningPool
 from .view import ClusterView
@@ -71,7 +72,7 @@ class Actor:
         for decision in result.decisions:
             match decision:
                 case IncreaseSize():
-                    why = f"for {len(result.scale_up.triggered)} pending pods"
+                    why = f"for {pod_count(len(result.scale_up.triggered))}"
                     added[decision.group] += await self._grow(engine, decision.group, decision.amount, why, now)
                 case DeleteInstances():
                     await self._give_up(engine, decision, now)
@@ -147,7 +148,7 @@ class Actor:
         if failure:
             self._end_drain(engine, pool, decision.node, failure, now)
         else:
-            self._tell(pool, SCALE_DOWN_STARTED, f"draining node {decision.node}: {len(decision.evict)} pods to evict")
+            self._tell(pool, SCALE_DOWN_STARTED, f"draining node {decision.node}; pods to evict: {len(decision.evict)}")
 
     async def advance_drains(self, engine: Engine, now: int) -> None:
         """One step of each. A drain ends at once if its pool has stopped or the node is no longer the pool's."""

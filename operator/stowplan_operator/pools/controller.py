@@ -29,7 +29,7 @@ from .definition import define
 from .engine import Engine
 from .kwok import KwokNodes, has_started
 from .providers import counted
-from .report import Figures, PoolError, PoolEvent, PoolReport, node_count
+from .report import Figures, PoolError, PoolEvent, PoolReport, node_count, pod_count
 from .running import PoolObject, RunningPool
 from .scale_target import ScaledObject
 from .settings import SWITCH, PoolSettings
@@ -181,6 +181,8 @@ class PoolController:
             if not pool.has_rights:
                 await self._check_rights(pool)
             pool.inventory = await pool.provider.read()
+            if pool.inventory.problem:
+                pool.stopped = PoolError(words.TARGET_NOT_FOUND, pool.inventory.problem)
         except ApiError as error:
             self._stop(pool, PoolError.of(error))
         except PoolError as error:
@@ -256,7 +258,7 @@ class PoolController:
     def _advise(self, pool: RunningPool, figures: Figures) -> None:
         (add, remove), pool.advice = pool.advice, (figures.add, figures.remove)
         if figures.add and figures.add != add:
-            why = f"for {figures.pending} pending pods" if figures.pending else "to reach the minimum"
+            why = f"for {pod_count(figures.pending)}" if figures.pending else "to reach the minimum"
             message = f"would add {node_count(figures.add)} {why}"
             self._emit(PoolEvent(pool.name, pool.uid, words.WOULD_SCALE_UP, message, figures.add))
         if figures.remove and figures.remove != remove:

@@ -70,6 +70,11 @@ class Definition:
         """Whether it changes the cluster."""
         return self.spec.mode != RECOMMEND
 
+    @property
+    def startup_taints(self) -> set[str]:
+        """Their keys. Fake nodes get none: nothing would remove them."""
+        return set() if self.spec.mode == KWOK else {taint.key for taint in self.spec.startup_taints}
+
     def selects(self, node: Node) -> bool:
         """Whether spec.nodeSelector, or its default, matches."""
         labels = node.metadata.labels

@@ -35,7 +35,7 @@ from stowplan_scheduler.objects import Node
 from .definition import EMPTY, UNDERUTILIZED, Definition
 from .observing import Observer, Placement
 from .providers import Inventory
-from .view import Delta
+from .view import Delta, is_protected
 
 _Nodes = Sequence[ObservedNode]
 _EXPANDERS: Final = ("priority", "least-waste")
@@ -99,7 +99,8 @@ class Engine:
         self._build(now)
         places: dict[str, Placement] = {}
         for pool in pools:
-            self._describe(pool, places, now)
+            self._describe(pool, places)
+            self._expect(pool, now)
         self.observer.place(nodes, places)
         limits = [(each.removals, each.keep) for each in pools]
         if limits != self._limits:
@@ -118,7 +119,7 @@ class Engine:
         definitions = [each.definition for each in self._pools.values()]
         groups = [group for each in definitions for group in each.groups.values()]
         ranks = sorted((each.spec.priority, each.name) for each in definitions)
-        startup = tuple(sorted({taint.key for each in definitions for taint in each.spec.startup_taints}))
+        startup = tuple(sorted({key for each in definitions for key in each.startup_taints}))
         shape = (sorted(group.id for group in groups), ranks, startup)
         if shape == self._shape:
             return
@@ -136,7 +137,7 @@ class Engine:
             new.scale_down.planner.unneeded.by_name = self._autoscaler.scale_down.planner.unneeded.by_name
         self._autoscaler, self._shape, self._sources = new, shape, {}
 
-    def _describe(self, pool: PoolInput, places: dict[str, Placement], now: int) -> None:
+    def _describe(self, pool: PoolInput, places: dict[str, Placement]) -> None:
         """Tell the engine a pool's instances, and the range in which each of its groups may move."""
         definition, inventory, observation = pool.definition, pool.inventory, self.observer.observation
         instances: dict[str, list[Instance]] = defaultdict(list)
@@ -159,25 +160,22 @@ class Engine:
                 groups[source.id] = replace(source, min_size=least, max_size=most)
                 observation.version += 1
             observation.set_group(source.id, GroupState(size, tuple(instances[kind.name])))
-            self._expect(pool, groups[source.id], now)
 
-    def _expect(self, pool: PoolInput, group: NodeGroup, now: int) -> None:
+    def _expect(self, pool: PoolInput, now: int) -> None:
         """The engine only waits for nodes that it has ordered itself. Tell it of those ordered by anyone else.
 
         That includes the previous operator: without this, a restart would order them again.
         """
         state, definition = self.autoscaler.cluster_state, pool.definition
-        if group.id in state.requests or state.backoff.status(group.id, now) is not None:
-            return
-        startup = {taint.key for taint in definition.spec.startup_taints}
-        coming = sum(
-            not each.leaving
-            and (each.node is None or _is_starting(each.node, startup))
-            and definition.groups[definition.type_of(each.node).name].id == group.id
+        startup = definition.startup_taints
+        coming = Counter(
+            definition.groups[definition.type_of(each.node).name].id
             for each in pool.inventory.members
+            if not each.leaving and (each.node is None or _is_starting(each.node, startup))
         )
-        if coming:
-            state.register_scale_up(group, coming, now)
+        for group, count in coming.items():
+            if group not in state.requests and state.backoff.status(group, now) is None:
+                state.register_scale_up(self.autoscaler.table.groups[group], count, now)
 
     def _admit(self, empty: _Nodes, drain: _Nodes) -> tuple[_Nodes, _Nodes]:
         taken: Counter[str] = Counter()
@@ -186,13 +184,18 @@ class Engine:
             for seen in nodes:
                 name = pool_of(seen.group or "")
                 pool = self._pools[name]
-                if seen.node.metadata.name not in pool.keep and taken[name] < pool.removals.get(reason, 0):
+                if taken[name] < pool.removals.get(reason, 0) and not self._must_stay(seen.node.metadata.name, pool):
                     taken[name] += 1
                     admitted[reason].append(seen)
         if self._acts:
             return admitted[EMPTY], admitted[UNDERUTILIZED]
         self.removable = sorted(seen.node.metadata.name for nodes in admitted.values() for seen in nodes)
         return (), ()
+
+    def _must_stay(self, node: str, pool: PoolInput) -> bool:
+        """The engine's own rules overlook do-not-disrupt on DaemonSet pods and on pods of very low priority."""
+        pods = self.observer.observation.pods_on(node)
+        return node in pool.keep or any(is_protected(pod.info.pod.metadata) for pod in pods)
 
     def _count_pending(self, now: int) -> None:
         observation, autoscaler = self.observer.observation, self.autoscaler

@@ -29,12 +29,14 @@ class Inventory:
     """What a pool has. `size`: the number of instances that it has requested.
 
     `owns`: the members are provably the pool's, so they may be drained. `keeps`: why none may be removed now.
+    `problem`: why the pool must not act at all.
     """
 
     size: int
     members: tuple[Member, ...]
     owns: bool = False
     keeps: str = ""
+    problem: str = ""
 
 
 class NotNowError(Exception):

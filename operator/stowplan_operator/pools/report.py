@@ -93,3 +93,8 @@ class PoolEvent:
 def node_count(count: int) -> str:
     """As in "1 node", "3 nodes"."""
     return "1 node" if count == 1 else f"{count} nodes"
+
+
+def pod_count(count: int) -> str:
+    """As in "1 pending pod"."""
+    return "1 pending pod" if count == 1 else f"{count} pending pods"

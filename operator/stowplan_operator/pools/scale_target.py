@@ -59,7 +59,12 @@ class _Machine(ApiStruct, frozen=True):
 
     @property
     def id(self) -> str:
-        return self.spec.provider_id or f"machine-{self.metadata.name}"
+        return self.spec.provider_id or self.unregistered_id
+
+    @property
+    def unregistered_id(self) -> str:
+        """Its id until it has a node: the start-up timeout must not begin again when it gets a provider ID."""
+        return f"machine-{self.metadata.name}"
 
     @property
     def mark(self) -> str | None:
@@ -127,16 +132,21 @@ class ScaledObject:
     async def read(self) -> Inventory:
         """Replicas without an instance are listed too, so that the start-up timeout applies to them."""
         state = self._last = await self._state()
+        problem = ""
         if self._has_machines:
             doomed = state.doomed
             members = [self._member(each, doomed) for each in state.machines]
             keeps = state.keeps
+            # In a management cluster they would all look like instances that never registered, and be deleted.
+            if any(each.status.node_ref for each in state.live) and not any(each.node for each in members):
+                problem = f"the nodes of {self._target} are not in this cluster"
         else:
             members = selected(self._definition, self._view)
             keeps = f"a {self._target.kind} cannot be told which node to remove"
         missing = state.replicas - sum(not each.leaving for each in members)
         members += [Member(f"{_REQUESTED}{number}") for number in range(missing)]
-        return Inventory(size=state.replicas, members=tuple(members), owns=self._has_machines, keeps=keeps)
+        owns = self._has_machines
+        return Inventory(size=state.replicas, members=tuple(members), owns=owns, keeps=keeps, problem=problem)
 
     async def grow(self, size: int, amount: int) -> None:
         """Status updates of the target cause conflicts too, so it tries again while the replicas are as expected."""
@@ -152,7 +162,7 @@ class ScaledObject:
         """Mark the Machines, then lower the replicas to the number of Machines that stay."""
         state = await self._state()
         live, doomed = state.live, state.doomed
-        going = [each for each in live if each.id in ids and each.id not in doomed]
+        going = [each for each in live if (each.id in ids or each.unregistered_id in ids) and each.id not in doomed]
         missing = max(0, state.replicas - len(live))
         cancelled = min(missing, sum(each.startswith(_REQUESTED) for each in ids))
         if not going and not cancelled:
@@ -177,7 +187,8 @@ class ScaledObject:
         node = self._view.nodes.get(machine.status.node_ref.name) if machine.status.node_ref else None
         if node is not None and node.spec.provider_id != machine.id:
             node = None
-        return Member(machine.id, node, machine.metadata.deletion_timestamp is not None or machine.id in doomed)
+        leaving = machine.metadata.deletion_timestamp is not None or machine.id in doomed
+        return Member(machine.unregistered_id if node is None else machine.id, node, leaving)
 
     # ---- requests ----------------------------------------------------------------------------
 

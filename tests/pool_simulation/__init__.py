@@ -1,0 +1,1 @@
+"""The pool controller against a simulated cluster with faults."""
