@@ -100,7 +100,7 @@ class PoolController:
                 for decision in result.decisions:
                     if isinstance(decision, IncreaseSize):
                         added[decision.group] += decision.amount
-            is_busy |= result.scale_up.result == UP_IN_COOLDOWN
+            is_busy |= result.scale_up.result == UP_IN_COOLDOWN or engine.has_new_pods(now)
             for pool in pools:
                 figures[pool.name] = pool.figures(engine.pending[pool.name], added, set(engine.removable))
                 pool.trouble = _trouble(pool, engine, result, now) or pool.trouble

@@ -97,14 +97,15 @@ class Drain:
         """Those that must be gone before the node is."""
         selector = f"spec.nodeName={self.node.metadata.name},{PODS.field_selector}"
         reply = await self._client.call(Call("GET", PODS.path(), (("fieldSelector", selector),)))
-        skipped: list[UndecodableError] = []
         try:
-            pods: list[Pod] = _DECODER.page(reply.sure().body, skipped.append).objects
-        except UndecodableError as error:
-            skipped.append(error)
-        if skipped:
-            raise DrainFailedError("its pods cannot be read")
+            pods: list[Pod] = _DECODER.page(reply.sure().body, _refuse).objects
+        except UndecodableError:
+            raise DrainFailedError("its pods cannot be read") from None
         return [pod for pod in pods if not _goes_with_the_node(pod, now)]
+
+
+def _refuse(error: UndecodableError) -> None:
+    raise error
 
 
 def _goes_with_the_node(pod: Pod, now: int) -> bool:

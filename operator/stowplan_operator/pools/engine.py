@@ -24,6 +24,7 @@ from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import (
 )
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import ObservedNode
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
+from stowplan_autoscaling.supply.cluster_autoscaler.pending import NEW_FOR
 from stowplan_autoscaling.supply.cluster_autoscaler.readiness import is_ready
 from stowplan_autoscaling.supply.cluster_autoscaler.scale_down.actuator import Actuator
 from stowplan_autoscaling.supply.cluster_autoscaler.static_autoscaler import StaticAutoscaler
@@ -114,6 +115,11 @@ class Engine:
         self._count_pending(now)
         return result
 
+    def has_new_pods(self, now: int) -> bool:
+        """Whether an unschedulable pod was too new for the last loop, if only by the API server's clock."""
+        waiting = self.observer.observation.waiting.values()
+        return any(pod.unschedulable and pod.created + NEW_FOR > now for pod in waiting)
+
     def _build(self, now: int) -> None:
         """Start over when groups come or go, keeping back-offs and the time for which nodes have been unneeded."""
         definitions = [each.definition for each in self._pools.values()]
@@ -143,11 +149,11 @@ class Engine:
         instances: dict[str, list[Instance]] = defaultdict(list)
         sizes: Counter[str] = Counter()
         for member in inventory.members:
-            kind = definition.type_of(member.node).name
-            instances[kind].append(Instance(member.id, DELETING if member.leaving else RUNNING))
-            sizes[kind] += not member.leaving
+            name = definition.type_of(member.node).name
+            instances[name].append(Instance(member.id, DELETING if member.leaving else RUNNING))
+            sizes[name] += not member.leaving
             if member.node is not None:
-                places[member.node.metadata.name] = (definition.groups[kind].id, not member.leaving)
+                places[member.node.metadata.name] = (definition.groups[name].id, not member.leaving)
         sizes[definition.pool.types[0].name] += inventory.size - sizes.total()
         spare = 0 if inventory.keeps else max(0, inventory.size - definition.spec.min)
         groups = self.autoscaler.table.groups
