@@ -258,6 +258,15 @@ def _pool_cases(kind: str) -> Iterator[Case]:
 
 
 def _node_pool_cases() -> Iterator[Case]:
+    target = {"apiVersion": "cluster.x-k8s.io/v1beta2", "kind": "MachineDeployment", "namespace": "a", "name": "b"}
+    yield Case(
+        kind=POOL,
+        at="spec",
+        message="target is required in mode Scale",
+        field="spec.target",
+        accepts=({"mode": "Scale", "target": target}, {"target": target}, {"mode": "Kwok"}),
+        refuses=({"mode": "Scale"},),
+    )
     restricted = "labels that say which machine, zone or pool a node is of cannot be set"
     for at, field in (("spec.labels", "spec.labels"), ("spec.machines[].labels", "spec.machines[0].labels")):
 

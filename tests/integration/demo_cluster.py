@@ -35,8 +35,10 @@ from conftest import build_folder  # noqa: E402
 from integration.accounts import kubeconfig_of  # noqa: E402
 from integration.control_plane import CONTROLLER_MANAGER, HOST, SCHEDULER, ControlPlane, ControlPlaneError  # noqa: E402
 from integration.demo_gate import show_gate  # noqa: E402
+from integration.demo_pool import POOL_OPTIONS, show_pool  # noqa: E402
 from integration.kubectl import Kubectl, KubectlError  # noqa: E402
 from integration.operator_process import NAMESPACE, OperatorProcess  # noqa: E402
+from integration.pool_bench import grant_pool_rights  # noqa: E402
 from integration.stowplan_process import ProcessError  # noqa: E402
 from live.peers import KWOK, Peers  # noqa: E402
 
@@ -186,11 +188,15 @@ def play(programs: Path, folder: Path, *, keep: bool) -> None:
         kubectl("apply", "--filename", str(BOOKSHOP / "cluster/nodes.yaml"))
         install(kubectl)
         kubeconfig = kubeconfig_of(plane, "stowplan-operator", NAMESPACE, folder)
-        with OperatorProcess(plane, folder, kubeconfig=kubeconfig, options=("--work-dir", str(work))) as operator:
+        with contextlib.closing(plane.api) as api:
+            grant_pool_rights(api)
+        options = ("--work-dir", str(work), *POOL_OPTIONS)
+        with OperatorProcess(plane, folder, kubeconfig=kubeconfig, options=options) as operator:
             operator.wait_acting()
             Bookshop(kubectl, work).run()
             compare_snapshot(plane, folder)
             show_gate(kubectl, show, operator, REPOSITORY / "examples/gate")
+            show_pool(kubectl, show, operator, REPOSITORY / "examples/node-pool")
             if keep:
                 print(f"\nIt runs until Ctrl-C: export KUBECONFIG={plane.kubeconfig}", flush=True)
                 with contextlib.suppress(KeyboardInterrupt):
