@@ -1,5 +1,7 @@
 """The step of `make demo-cluster` in which a gate passes one profile and refuses the next."""
 
+from integration.simulation_bench import PATIENCE
+
 
 def show_gate(kubectl, show, operator, example):
     """`show` runs kubectl and prints it. Raises KubectlError, ProcessError."""
@@ -9,7 +11,7 @@ def show_gate(kubectl, show, operator, example):
             found = kubectl.get("sprof", "packer").get("status", {}).get("conditions", ())
             return next((each for each in found if each["type"] == type and each["status"] == "True"), None)
 
-        operator.until(lambda: condition() is not None, f"the profile packer is {type}")
+        operator.until(lambda: condition() is not None, f"the profile packer is {type}", PATIENCE)
         columns = "NAME:.metadata.name,GENERATION:.metadata.generation,RUNNING:.status.lastGood.generation"
         show(kubectl, "get", "sprof", "packer", f"--output=custom-columns={columns},GATE:.status.gate.verdict")
         print(f"{type}: {condition()['message']}")

@@ -6,6 +6,8 @@ from integration.kube_api import sure
 from integration.operator_process import NAMESPACE
 from stowplan_operator.api.rights import Scope
 
+PATIENCE = 240.0
+"""A run takes about five CPU-seconds, on a machine that may be very busy."""
 RBAC = "rbac.authorization.k8s.io"
 GROUP = {"name": "g", "count": 1, "capacity": {"cpu": "4", "memory": "8Gi"}}
 TINY = {"duration": "1m", "seeds": 1, "cluster": {"nodeGroups": [GROUP]}}

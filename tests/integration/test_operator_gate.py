@@ -6,7 +6,7 @@ import pytest
 
 from integration.kube_api import sure
 from integration.operator_bench import operator_bench
-from integration.simulation_bench import conditions, example, settled, status_of
+from integration.simulation_bench import PATIENCE, conditions, example, settled, status_of
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
@@ -22,6 +22,7 @@ def test_a_gate_passes_a_good_profile_and_keeps_it_running_when_it_refuses_the_n
             return profiles.read("packer")["status"]
 
         with bench.operator(tmp_path) as operator:
+            operator.patience = PATIENCE
             operator.wait_acting()
             profiles.create("packer", **good)
             bench.wait(operator, "packer", Accepted="True", Ready="False SimulationNotFound", Degraded="False")

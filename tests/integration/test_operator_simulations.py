@@ -18,7 +18,7 @@ from integration.control_plane import HOST
 from integration.kube_api import sure
 from integration.operator_bench import ACCOUNT, operator_bench
 from integration.operator_process import NAMESPACE
-from integration.simulation_bench import TINY, conditions, example, grant, settled, simulation, status_of
+from integration.simulation_bench import PATIENCE, TINY, conditions, example, grant, settled, simulation, status_of
 from stowplan_operator.handlers.simulations.rights import SIMULATION_JOBS, SIMULATION_LIVE
 from support import recorded_cluster
 from support.dask_cluster import DaskCluster
@@ -66,6 +66,7 @@ def site(rig, repository, tmp_path_factory):
         dask = stack.enter_context(closing(DaskCluster(folder, 1))) if find_spec("distributed") else None
         options += ["--simulation-dask", dask.address] if dask else []
         operator = stack.enter_context(bench.operator(folder, options=options))
+        operator.patience = PATIENCE
         operator.wait_acting()
         yield SimpleNamespace(bench=bench, api=api, operator=operator, down=down, dask=dask, folder=folder)
 

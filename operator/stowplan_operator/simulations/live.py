@@ -56,8 +56,9 @@ def fitted(
         raise RunError(CLUSTER_UNAVAILABLE, f"RBAC forbids listing {', '.join(snapshot.forbidden)}")
     objects = read_objects(str(path))
     path.unlink()
-    # The snapshot's notes are about profiles' newest specs; the run is given those that are Active instead.
-    warnings = [_NO_HISTORY] if history is None else []
+    # The notes are about the snapshot's profiles, which `Scenario` replaces with those that are Active.
+    notes = [] if live.profiles and not spec.get("schedulerProfiles") else snapshot.notes
+    warnings = [*notes, *([_NO_HISTORY] if history is None else [])]
     settings = Settings(name=request.name, source="the cluster", warnings=warnings, third_party=third_party)
     files = fit(objects, history, Change() if request.trial else None, settings)
     base = yaml.safe_load(files.pop(SIMULATION_FILE))["spec"]

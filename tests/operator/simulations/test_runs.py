@@ -8,6 +8,7 @@ import yaml
 
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import load_simulation
+from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_operator.handlers.simulations.child import run_child
 from stowplan_operator.simulations import running
 from stowplan_operator.simulations.messages import Request, RunError, Trial
@@ -60,6 +61,15 @@ def run(tmp_path, monkeypatch):
 def test_a_gate_judges_the_proposed_profile(run, scenario, current, proposed, require, goals, verdict):
     spec = scenario if goals is None else {**scenario, "goals": goals}
     assert run(spec, current, proposed, require).verdict == verdict
+
+
+def test_a_poor_backtest_passes_nothing(run, scenario, monkeypatch):
+    nodes = BacktestFigure(name="nodeHours", title="node-hours", unit="h", recorded=10, predicted=7, error=-0.3)
+    backtest = Backtest(start="", duration=600, totals=(nodes,), workloads=(), curves=())
+    monkeypatch.setattr("stowplan_autoscaling.experiment.running.backtest_of", lambda *_: backtest)
+    outcome = run(scenario, PACK, PACK)
+    assert (outcome.verdict, outcome.backtest_error_percent) == ("Failed", 30)
+    assert "maxBacktestErrorPercent" in outcome.message
 
 
 def test_a_profile_that_no_workload_names_is_given_the_workloads(run, scenario):

@@ -1,0 +1,53 @@
+"""Which of the wanted runs have a process."""
+
+import asyncio
+
+from prometheus_client import CollectorRegistry
+
+from stowplan_operator.handlers.deployments import DeploymentSettings
+from stowplan_operator.handlers.objects import Objects
+from stowplan_operator.handlers.observed import observed
+from stowplan_operator.handlers.simulations import service
+from stowplan_operator.handlers.simulations.metrics import SimulationMetrics
+from stowplan_operator.handlers.simulations.planning import Work
+from stowplan_operator.handlers.simulations.runs import Run
+from stowplan_operator.handlers.simulations.settings import SimulationSettings, allowance_of
+from stowplan_operator.simulations.messages import Trial
+
+
+def wanted(name, trial=None):
+    owner = observed({"metadata": {"name": name, "uid": name}})
+    allowance = allowance_of({}, SimulationSettings())
+    return Run(key=name, kind="Simulation", owner=owner, simulation=owner, allowance=allowance, trial=trial)
+
+
+def test_one_run_at_a_time_and_a_gate_takes_the_slot(monkeypatch):
+    gate = wanted("gate", Trial(current=None, proposed={}, require="NoWorse", max_backtest_error_percent=25))
+
+    async def play():
+        events = asyncio.Queue()
+
+        async def endless(request):
+            events.put_nowait(f"{request.name} starts")
+            try:
+                await asyncio.Event().wait()
+            finally:
+                await asyncio.sleep(0)
+                events.put_nowait(f"{request.name} ends")
+
+        monkeypatch.setattr(service, "run_child", endless)
+        metrics = SimulationMetrics(CollectorRegistry(), Objects())
+        runs = service.SimulationService(None, SimulationSettings(), DeploymentSettings(namespace="ns"), metrics)
+        for work, expected in (
+            ([wanted("b"), wanted("c")], ["b starts"]),
+            ([wanted("a"), wanted("b")], []),
+            ([wanted("a"), wanted("b"), gate], ["b ends", "gate starts"]),
+            ([wanted("b")], ["gate ends", "b starts"]),
+        ):
+            runs.carry_out(Work(runs=work))
+            assert [await events.get() for _ in expected] == expected
+            assert len(runs.known.results) == 1
+        await runs.stop()
+        assert (events.get_nowait(), events.empty(), runs.known.results) == ("b ends", True, {})
+
+    asyncio.run(play())
