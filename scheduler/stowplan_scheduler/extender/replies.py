@@ -103,13 +103,14 @@ def _refuse(constant: str) -> NoReturn:
 def _typed(value: object, kind: type[T], what: str) -> T:
     if value is None:
         return kind()
-    if not isinstance(value, kind) or isinstance(value, bool) or (isinstance(value, int) and not _is_int64(value)):
+    if not isinstance(value, kind) or _is_bad_number(value):
         raise ValueError(f"{what} must be {_KINDS[kind]}")
     return value
 
 
-def _is_int64(number: int) -> bool:
-    return -(1 << 63) <= number < 1 << 63
+def _is_bad_number(value: object) -> bool:
+    """What Python takes for an int, and Go does not."""
+    return isinstance(value, bool) or (isinstance(value, int) and not -(1 << 63) <= value < 1 << 63)
 
 
 def _struct(value: object, what: str) -> dict[str, Any]:

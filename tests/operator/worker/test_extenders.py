@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import random
 
 import pytest
 from msgspec.structs import replace
@@ -185,3 +186,54 @@ def test_a_shadow_calls_no_extender_and_gives_no_verdict_without_it():
     assert desk.see(on(theirs, "n1")) == []
     report = desk.machine.shadow_reports()["shade"]
     assert (report.placed, report.failed) == (0, 1)
+
+
+@pytest.mark.parametrize("seed", range(30))
+def test_whatever_the_extender_does_no_room_is_spent_twice_or_lost(seed):
+    """Late, wrong and missing replies, binds that happen despite an error, and lost Leases; then all goes well."""
+    rng = random.Random(seed)
+    given = extended(filterVerb="filter", prioritizeVerb="score", bindVerb="bind", weight=1, ignorable=seed % 2 == 0)
+    desk = Desk(small("n1"), small("n2"), *(waiting(f"p{number}") for number in range(6)), given=given)
+    bound, pending = {}, []
+
+    def bind(key, node_name):
+        bound.setdefault(key, node_name)
+        assert list(bound.values()).count(node_name) <= 2
+
+    def stored(key):
+        return on(desk.objects["Pod", key], bound.get(key, ""))
+
+    def answer(request, luck):
+        if isinstance(request, ReadPod):
+            return desk.answer(request, 200, pod=stored(request.key))
+        if isinstance(request, BindPod):
+            bind(request.key, request.node)
+        if not isinstance(request, CallExtender):
+            return desk.answer(request)
+        call = request.call
+        if call.verb == "bind" and (luck == 1 or rng.random() < 0.5):
+            bind(call.pod.key, call.node_name)
+        if luck < 0.2:
+            return silence(desk, request)
+        names = [node.metadata.name for node in call.nodes]
+        good = {"filter": {"NodeNames": names}, "prioritize": [], "bind": {}}[call.verb]
+        return reply(desk, request, good if luck > 0.5 else rng.choice([b"?", {"Error": "no"}, {"NodeNames": ["x"]}]))
+
+    def watch():
+        behind = [key for key in bound if not desk.objects["Pod", key].spec.node_name]
+        return [request for key in behind for request in desk.see(stored(key))]
+
+    for step in range(400):
+        is_calm = step >= 150
+        pending += desk.tick(rng.randrange(SECOND))
+        if is_calm or rng.random() < 0.1:
+            pending += watch()
+        if not is_calm and rng.random() < 0.03:
+            # A new Lease comes with a barrier: the watch has caught up before anything is decided.
+            pending += desk.machine.follow(desk.now) + watch() + desk.machine.lead(step + 2, 0, desk.now)
+        pending = [request for request in pending if not isinstance(request, EmitEvent)]
+        if pending and (is_calm or rng.random() < 0.7):
+            pending += answer(pending.pop(rng.randrange(len(pending))), 1 if is_calm else rng.random())
+    assert len(bound) == 4
+    assert sorted(held(desk, "n1") + held(desk, "n2")) == sorted(bound)
+    assert desk.failures == []
