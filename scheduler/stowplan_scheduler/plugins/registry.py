@@ -12,6 +12,7 @@ from importlib.metadata import entry_points
 from types import MappingProxyType
 from typing import Final, cast
 
+from stowplan_scheduler.config.missing_plugins import ENTRY_POINT_GROUP
 from stowplan_scheduler.framework.cluster import Stores
 from stowplan_scheduler.framework.handle import PluginFactory, PluginHandle
 from stowplan_scheduler.framework.interface import (
@@ -39,7 +40,6 @@ __all__ = [
     "load_third_party",
 ]
 
-ENTRY_POINT_GROUP: Final = "stowplan.plugins"
 """Where other distributions register a subclass of Plugin whose constructor takes (args, handle)."""
 
 
