@@ -27,11 +27,13 @@ from integration.control_plane import (
 )
 from integration.kube_api import KubeApi, sure
 from integration.manifests import simple_pod
+from integration.versions import reference_only
 from support.processes import environment
 
 pytestmark = pytest.mark.rig
 
 
+@reference_only
 def test_it_is_the_version_that_everything_is_compared_with(control_plane: ControlPlane) -> None:
     """v1.37.2, as in the module that builds it."""
     with closing(control_plane.api) as api:
@@ -109,6 +111,7 @@ def test_a_frozen_program_keeps_its_connections_and_says_nothing(rig: Path, tmp_
         plane.freeze(ETCD)
 
 
+@reference_only
 def test_kubectl_is_there_in_the_version_of_the_control_plane(control_plane: ControlPlane) -> None:
     """With every right; a mistake is an exit code and a text."""
     versions = json.loads(control_plane.kubectl("version", "--output", "json").stdout)

@@ -25,6 +25,7 @@ from integration.kubectl import Kubectl
 from integration.operator_process import OperatorProcess, Profiles
 from integration.rights_audit import RightsAudit, uncovered, unused
 from integration.scheduling_load import node, pod, pods_of, wait_bound
+from integration.versions import reference_only
 from integration.worker_process import FAST_LEASE, WorkerProcess, worker_configuration
 from stowplan_operator.api.pool_rights import POOLS
 from stowplan_operator.api.rights import OPERATOR, WORKER, Right
@@ -150,6 +151,7 @@ def test_applying_an_object_that_is_not_there_needs_the_right_to_create_it(plane
 # ---- used --------------------------------------------------------------------------------------
 
 
+@reference_only
 def test_a_worker_uses_every_right_of_its_role_and_asks_for_no_other(
     plane: ControlPlane, audit: RightsAudit, roles: list[Manifest], tmp_path: Path
 ) -> None:

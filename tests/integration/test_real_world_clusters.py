@@ -24,6 +24,8 @@ from integration.operator_bench import ACCOUNT, OperatorBench, until
 from integration.operator_process import NAMESPACE, PROFILES, OperatorProcess
 from integration.relays import relays, with_cluster
 from integration.scheduling_load import create_all, node, pod, pods_of
+from integration.versions import minor_version
+from support import devices
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
@@ -134,6 +136,17 @@ class TestBehindARelay:
     def test_pods_are_scheduled_without_streamed_lists_and_without_the_proxy(self, bench, between, operator):
         bench.wait_bound_once(operator, bench.create_pods(OURS, "paged", 2))
         assert between.tunnels == []
+
+    def test_a_pod_with_a_resource_claim_is_bound_whether_or_not_the_cluster_has_devices(self, bench, operator):
+        has_devices = minor_version(bench.api) >= 34
+        if has_devices:
+            create_all(bench.plane, [devices.device_class(), devices.gpus("shared"), devices.resource_claim("gpu")])
+        made = sure(bench.api.create(pod("claims", OURS, resourceClaims=devices.named("gpu"))))
+        # A server without the feature drops the field, and the pod is an ordinary one.
+        assert ("resourceClaims" in made["spec"]) == has_devices
+        operator.until(lambda: sure(bench.api.read(made))["spec"].get("nodeName"), "the pod is bound")
+        if has_devices:
+            assert "allocation" in sure(bench.api.read(devices.resource_claim("gpu")))["status"]
 
     @pytest.fixture
     def contest(self, bench, operator):

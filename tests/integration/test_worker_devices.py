@@ -11,12 +11,13 @@ import pytest
 from integration.control_plane import API_SERVER, CONTROLLER_MANAGER, SCHEDULER, ControlPlane
 from integration.kube_api import sure
 from integration.scheduling_load import NAMESPACE, create_all, node, pod, pods_of
+from integration.versions import reference_only
 from integration.worker_account import ACCOUNT, worker_kubeconfig
 from integration.worker_process import WorkerProcess, worker_configuration
 from support import devices
 from support.devices import DRIVER, RESOURCE, from_template, gpus, named, selectors, wanting
 
-pytestmark = [pytest.mark.rig, pytest.mark.slow]
+pytestmark = [pytest.mark.rig, pytest.mark.slow, reference_only]
 
 ROLE = {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "metadata": {"name": ACCOUNT}}
 LARGE = selectors(f'device.capacity["{DRIVER}"].memory.compareTo(quantity("40Gi")) >= 0')

@@ -11,6 +11,7 @@ import pytest
 from integration.accounts import kubeconfig_of
 from integration.control_plane import API_SERVER, ControlPlane
 from integration.kube_api import Manifest, sure
+from integration.versions import minor_version
 from integration.worker_account import worker_kubeconfig
 from integration.worker_process import NAMESPACE, WorkerProcess, worker_configuration
 from stowplan_operator.api.kinds import WATCHED
@@ -79,7 +80,9 @@ def test_a_worker_whose_account_has_its_rights_says_nothing(plane: ControlPlane,
         worker.wait_ready()
         worker.wait_leading()
         assert worker.stop() == 0
-        assert (told(worker), noise(worker)) == ([], [])
+    with closing(plane.api) as api:
+        expected = [] if minor_version(api) >= 34 else ["pods that need devices will stay pending"]
+    assert (told(worker), noise(worker)) == ([], expected)
 
 
 def test_a_worker_whose_lease_has_no_namespace_is_told_to_make_it(plane: ControlPlane, tmp_path: Path) -> None:

@@ -14,9 +14,3 @@ reference_only = pytest.mark.skipif(not IS_REFERENCE, reason=NOT_REFERENCE)
 def minor_version(api):
     """34 for Kubernetes 1.34."""
     return int(api.request("GET", "/version").body["gitVersion"].split(".")[1])
-
-
-def require(api, minor, what):
-    """Skip the test on a control plane that is too old for a feature."""
-    if minor_version(api) < minor:
-        pytest.skip(f"{what} needs Kubernetes 1.{minor}")

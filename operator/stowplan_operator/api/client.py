@@ -229,7 +229,10 @@ class Stream:
 
 
 def no_answer(error: Exception) -> Reply:
-    """The reply that stands for no answer; the text names the kind of failure, and never a header."""
+    """The reply that stands for no answer; the text names the kind of failure, and never a header or a password."""
+    if isinstance(error, aiohttp.ClientHttpProxyError):
+        # Its own text has the proxy's URL, with the password.
+        return Reply(status=0, message=f"the proxy refused the connection: {error.status} {error.message}")
     text = str(error)
     return Reply(status=0, message=f"{type(error).__name__}: {text}" if text else type(error).__name__)
 

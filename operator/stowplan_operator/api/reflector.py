@@ -213,7 +213,11 @@ class Reflector:
         self.failures += 1
         if self._failing_since is None and not (isinstance(error, _SilentError) and not self._must_list):
             self._failing_since = now
-        is_told, self.last_error = self.last_error == str(error), str(error)
+        # A refused stream and the refused list after it differ only in the verb.
+        is_told = self.last_error.replace("cannot watch", "cannot list") == str(error).replace(
+            "cannot watch", "cannot list"
+        )
+        self.last_error = str(error)
         if now - began > _LONG_ENOUGH:
             self._backoff.reset()
         delay = max(self._backoff.next(now), error.retry_after or 0.0)

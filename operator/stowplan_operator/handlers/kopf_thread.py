@@ -18,7 +18,7 @@ from typing import Any, Final, cast
 import aiohttp
 import kopf
 
-from stowplan_operator.api.client import USER_AGENT
+from stowplan_operator.api.client import USER_AGENT, no_answer
 from stowplan_operator.api.connection import RENEW_SECONDS, Connection
 
 from .names import COMPONENT, GROUP, KINDS, PLURALS, VERSION
@@ -185,7 +185,11 @@ async def _session(connection: Connection) -> kopf.AiohttpSession:
         request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType
     ) -> aiohttp.ClientResponse:
         request.server_hostname = connection.tls_server_name
-        return await send(request)
+        try:
+            return await send(request)
+        except aiohttp.ClientHttpProxyError as error:
+            # kopf would log the proxy's credentials.
+            raise aiohttp.ClientConnectionError(no_answer(error).message) from None
 
     session = aiohttp.ClientSession(
         connector=aiohttp.TCPConnector(limit=0, ssl=connection.ssl_context),

@@ -95,6 +95,7 @@ class Informers:
 
     async def run(self) -> None:
         """List and watch for ever."""
+        await self._wait_for_server()
         async with asyncio.TaskGroup() as group:
             for kind, reflector in self._reflectors.items():
                 group.create_task(self._watch(self._kinds[kind], reflector), name=f"reflector of {kind}")
@@ -108,6 +109,15 @@ class Informers:
             reflector = self._reflectors.get(kind)
             if reflector is not None and number_of(reflector.version) < version:
                 reflector.refresh()
+
+    async def _wait_for_server(self) -> None:
+        """One warning about a server that is not there yet, and not one for every kind."""
+        told = ""
+        while (reply := await self._client.call(Call("GET", "/version"))).is_unknown:
+            if reply.message != told:
+                told = reply.message
+                log.warning("the API server does not answer", extra={"error": told})
+            await asyncio.sleep(_PAUSE)
 
     async def _watch(self, resource: Resource, reflector: Reflector) -> None:
         """Device kinds are optional: clusters before 1.34 do not serve them, and an older ClusterRole lacks some."""

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import aiohttp
 import pytest
+from yarl import URL
 
+from stowplan_operator.api.client import no_answer
 from stowplan_operator.api.proxies import proxy_for
 
 PROXY = "http://proxy.example:3128"
@@ -59,3 +62,9 @@ def test_a_proxy_that_cannot_be_used_is_refused_without_its_password(proxy, mess
     with pytest.raises(ValueError, match=f"^HTTPS_PROXY: {message}") as raised:
         proxy_for("https://a.example", None, {"HTTPS_PROXY": proxy})
     assert "s3cret" not in str(raised.value)
+
+
+def test_a_proxys_refusal_does_not_show_its_password():
+    url = URL("http://me:s3cret@proxy.example")
+    error = aiohttp.ClientHttpProxyError(aiohttp.RequestInfo(url, "CONNECT", {}, url), (), status=407, message="Who?")
+    assert no_answer(error).message == "the proxy refused the connection: 407 Who?"

@@ -110,6 +110,8 @@ class OldCluster:
         self.replies = [Reply(status=503), Reply(status=0)]
 
     async def call(self, call: Call) -> Reply:
+        if call.path == "/version":
+            return Reply(status=200)
         assert call.path.startswith("/apis/resource.k8s.io/v1/")
         return self.replies.pop() if self.replies else Reply(status=self.status)
 
