@@ -16,7 +16,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from benchmarks.table import MemoryRuns, Run, SnapshotRuns
+from benchmarks.table import FEATURES, MemoryRuns, Run, SnapshotRuns
 
 HERE = Path(__file__).resolve().parent
 OURS = "from stowplan_operator.cli import main; main()"
@@ -62,6 +62,9 @@ def why_no_upstream() -> str:
 
 def ours(run: Run) -> list[str]:
     """The command that measures the scheduler core."""
+    if run.workload in FEATURES:
+        sizes = (run.nodes, run.initial, run.pods, run.percent)
+        return [sys.executable, str(HERE / "feature_rate.py"), run.workload, *map(str, sizes)]
     numbers = [f"--nodes={run.nodes}", f"--pods={run.pods}", f"--initial={run.initial}", f"--percent={run.percent}"]
     return [sys.executable, "-c", OURS, "bench", "scheduler", f"--workload={run.workload}", *numbers]
 

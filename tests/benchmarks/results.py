@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from benchmarks.table import Run
+from benchmarks.table import FEATURES, Run
 
 TARGET_NODES = 5000
 """The ratios to the real scheduler have their targets at this size; at others they are only reported."""
@@ -34,6 +34,7 @@ SAMPLED = {True: Target(limit=6, moonshot=15, unit="x"), False: Target(limit=5, 
 ALL_SCORED = {True: Target(limit=40, moonshot=100, unit="x"), False: Target(limit=25, moonshot=60, unit="x")}
 """Ratio to the real scheduler; the key says whether the workload is `plain`."""
 
+FEATURE = Target(limit=2, unit="x")
 GROWTH = Target(limit=0.6, unit="x")
 SNAPSHOT_GROWTH = Target(limit=2, unit="x", at_least=False)
 DEEP_COPY = Target(limit=100, unit="x")
@@ -87,6 +88,8 @@ class SpeedLine:
         """The target of the ratio to the real scheduler."""
         if not self.run.upstream or self.run.nodes != TARGET_NODES or self.run.percent not in {0, 100}:
             return None
+        if self.run.workload in FEATURES:
+            return FEATURE
         return (ALL_SCORED if self.run.percent == 100 else SAMPLED)[self.run.workload == "plain"]
 
     def as_json(self) -> dict[str, object]:

@@ -27,7 +27,7 @@ from benchmarks import machine, processes  # noqa: E402
 from benchmarks.processes import RunError  # noqa: E402
 from benchmarks.report import print_report, rate_text, write_json  # noqa: E402
 from benchmarks.results import TARGET_NODES, Results, SpeedLine, verdicts  # noqa: E402
-from benchmarks.table import UNPLACEABLE, Run, Table, TableError, load_table  # noqa: E402
+from benchmarks.table import FEATURES, UNPLACEABLE, Run, Table, TableError, load_table  # noqa: E402
 from stowplan_operator.bench.workloads import WORKLOADS  # noqa: E402
 
 FOLDER = REPOSITORY / "build/bench"
@@ -117,7 +117,7 @@ class Session:
     def hot_spots(self) -> None:
         """Profiles of lines that missed their targets."""
         missed = [v.line.run for v in verdicts(self.results) if v.line is not None and v.word == "missed"]
-        for run in missed[:PROFILED]:
+        for run in [run for run in missed if run.workload not in FEATURES][:PROFILED]:
             found = self._attempt(f"profile: {run.label}", processes.profile(run), run)
             if found is not None:
                 self.results.hot_spots.append(found)
@@ -170,7 +170,11 @@ def parse(argv: list[str] | None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("--quick", action="store_true", help="about two minutes instead of fifteen")
     parser.add_argument(
-        "--only", action="append", choices=list(WORKLOADS), default=[], help="only this workload; may be repeated"
+        "--only",
+        action="append",
+        choices=[*WORKLOADS, *FEATURES],
+        default=[],
+        help="only this workload; may be repeated",
     )
     parser.add_argument("--no-upstream", action="store_true", help="without the real kube-scheduler")
     return parser.parse_args(argv)

@@ -12,6 +12,8 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_valida
 from stowplan_operator.bench.workloads import UPSTREAM, WORKLOADS
 
 TABLE = Path(__file__).resolve().parent / "workloads.yaml"
+FEATURES = ("volumes", "devices", "preemption")
+"""Workloads of feature_rate.py; the real scheduler's benchmark has them too."""
 UNPLACEABLE = frozenset({"backlog"})
 """Workloads whose pods fit nowhere; every other pod must find a node, or the rates compare different work."""
 
@@ -66,7 +68,7 @@ class RunGroup(_Strict):
 
     @model_validator(mode="after")
     def _known(self) -> RunGroup:
-        known = UPSTREAM if self.upstream else tuple(WORKLOADS)
+        known = (*(UPSTREAM if self.upstream else WORKLOADS), *FEATURES)
         for workload in self.workloads:
             if workload not in known:
                 raise ValueError(f"workload {workload!r}: must be one of {', '.join(known)}")

@@ -29,6 +29,7 @@ class Machine:
         assert timeout_seconds >= 60
         self.asked.append(kind_of(command))
         pods = next((int(each.removeprefix("--pods=")) for each in command if each.startswith("--pods=")), 0)
+        pods = int(command[-2]) if kind_of(command) == "feature_rate" else pods
         line: dict[str, object] = {"pods_per_s": 100, "placed": pods, "different": [], "nodes": 500, "core_share": 0.5}
         line |= {"update_us": 5, "per_node": 1, "per_bound_pod": 1, "workload": "plain"}
         return line | self.fields
@@ -60,7 +61,7 @@ def test_without_the_real_scheduler_ours_is_measured_alone() -> None:
     measured = session(machine, None)
     measured.measure()
     assert "upstream" not in machine.asked
-    assert {"ours", "scalar_rate", "snapshot_cost", "memory_use"} == set(machine.asked)
+    assert {"ours", "feature_rate", "scalar_rate", "snapshot_cost", "memory_use"} == set(machine.asked)
     assert measured.results.failures == []
 
 
@@ -203,7 +204,7 @@ def test_both_tables_can_be_read() -> None:
     for quick in (False, True):
         lines = load_table(quick=quick).lines()
         compared = {(run.workload, run.percent) for run in lines if run.upstream and run.nodes == 5000}
-        assert len(compared) == 10
+        assert len(compared) == (10 if quick else 13)
         assert ("plain", 20_000, 0) in {(run.workload, run.nodes, run.percent) for run in lines}
 
 

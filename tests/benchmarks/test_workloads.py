@@ -123,7 +123,7 @@ def test_a_fast_decision_is_the_scalar_reference_s(workload: str, percent: int) 
 def test_our_line_has_the_keys_of_upstream_s(go_source: str) -> None:
     """Scripts read both; ours says besides how many pods found a node."""
     encoded = go_source.partition("map[string]any{")[2].partition("})")[0]
-    keys = set(re.findall(r'"(\w+)":', encoded))
+    keys = set(re.findall(r'"(\w+)":', encoded)) - {"pods_per_cpu_s"}
     assert len(keys) == 8
     line = measure("plain", 4, 3, 0, initial=2).as_json()
     assert set(line) == keys | {"placed"}

@@ -31,6 +31,22 @@ full:
       upstream: true
       reference_pods: 3
       timeout_seconds: 60
+    - workloads: [volumes, devices]
+      nodes: 5000
+      percent: 0
+      initial: 50
+      pods: 300
+      upstream: true
+      rounds: 1
+      timeout_seconds: 90
+    - workloads: [preemption]
+      nodes: 5000
+      percent: 0
+      initial: 10
+      pods: 100
+      upstream: true
+      rounds: 1
+      timeout_seconds: 90
     - workloads: [plain]
       nodes: 20000
       percent: 0
