@@ -113,7 +113,7 @@ def test_the_lock_files_of_the_image_pin_what_is_tested(name: str, image: Path, 
     assert shipped
     assert shipped.items() <= tested.items()
     text = (image / name).read_text(encoding="utf-8")
-    assert text.count("==") - text.count("=='") == len(shipped)
+    assert text.count("==") - text.count("=='") - text.count("== '") == len(shipped)
     assert "://" not in text
 
 
@@ -142,6 +142,7 @@ def test_the_image_has_every_package_that_stowplan_needs_and_no_tool_of_developm
     project = tomllib.loads((repository / "pyproject.toml").read_text(encoding="utf-8"))
     pins = {pin.partition("==")[0] for pin in blocks(image / "requirements.txt")}
     assert needed(project["project"]["dependencies"]) <= pins
+    assert needed(project["project"]["optional-dependencies"]["devices"]) <= pins
     assert not pins & {"pytest", "ruff", "mypy", "playwright", "hypothesis", "pyarrow", "distributed"}
     (backend,) = project["build-system"]["requires"]
     assert needed([backend]) <= {pin.partition("==")[0] for pin in blocks(image / "build-requirements.txt")}

@@ -54,7 +54,8 @@ class Offer:
             for use in device.consumes_counters
             for name, counter in use.counters.items()
         }
-        self._answers: dict[str, bool] = {}
+        self._answers: dict[str, bool | str] = {}
+        """By selector; a text is an error."""
 
     def __str__(self) -> str:
         return "/".join(self.id)
@@ -65,7 +66,13 @@ class Offer:
         if found is None:
             if len(self._answers) >= _REMEMBERED:
                 self._answers.clear()
-            found = self._answers[expression] = cel.matches(expression, self.spec.driver, self.device)
+            try:
+                found = cel.matches(expression, self.spec.driver, self.device)
+            except cel.EvaluationError as failure:
+                found = str(failure)
+            self._answers[expression] = found
+        if isinstance(found, str):
+            raise cel.EvaluationError(found)
         return found
 
     def is_tolerated(self, tolerations: Sequence[DeviceToleration]) -> bool:

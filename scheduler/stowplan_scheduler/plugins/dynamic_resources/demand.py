@@ -16,7 +16,7 @@ from stowplan_scheduler.cache.node_view import NodeView
 from stowplan_scheduler.devices import cel
 from stowplan_scheduler.devices.allocator import AllocationError, Allocator, InvalidPoolsError, OutOfStepsError, Pick
 from stowplan_scheduler.devices.claims import ClaimError, claims_of, is_ready
-from stowplan_scheduler.devices.extended import claim_for
+from stowplan_scheduler.devices.extended import claim_for, lacking_on
 from stowplan_scheduler.effects import RequestMapping
 from stowplan_scheduler.framework.cluster import Cluster
 from stowplan_scheduler.framework.pod_info import PodInfo
@@ -24,7 +24,7 @@ from stowplan_scheduler.names import is_dra_extended_resource
 from stowplan_scheduler.objects import Node
 from stowplan_scheduler.objects.devices import ResourceClaim
 from stowplan_scheduler.plugins.vectors import any_term_mask
-from stowplan_scheduler.quantity import QuantityError, parse_quantity
+from stowplan_scheduler.quantity import QuantityError
 from stowplan_scheduler.selectors import compile_node_selector
 
 NO_DEVICES, INVALID_POOLS, NOT_LISTED, NO_LIBRARY, NOT_WATCHED, NOT_AVAILABLE, STALE_CLAIM = range(1, 8)
@@ -154,8 +154,7 @@ class Demand:
         """The claim for those extended resources that no device plugin of the node provides, if there are any."""
         if not self._served:
             return None
-        lacking = tuple(name for name in self._served if not parse_quantity(node.status.allocatable.get(name, 0)))
-        found = self._extended_claim(lacking)
+        found = self._extended_claim(tuple(lacking_on(node, self._served, self.cluster.stores.served)))
         return found if found[1] else None
 
     def _extended_claim(self, resources: tuple[str, ...]) -> tuple[ResourceClaim, tuple[RequestMapping, ...]]:
