@@ -16,6 +16,9 @@ from stowplan_scheduler.objects.devices import AllocationResult
 
 if TYPE_CHECKING:
     from stowplan_scheduler.extender import ExtenderCall
+else:
+    # That package imports this module, and inspect.signature(Bind) evaluates the annotations.
+    ExtenderCall = object
 
 
 class Effect(msgspec.Struct, frozen=True, kw_only=True):
