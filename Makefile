@@ -126,6 +126,7 @@ SEEDS ?= 1000
 soak: venv ## the fault simulation of workers (SEEDS=1000, crash points, pairs of them), then 58 tests of deaths and outages on a real control plane; half an hour
 	@PYTHONPATH=tests $(BIN)/python -m worker_simulation --seeds $(SEEDS) --keep-going $(ARGS)
 	@PYTHONPATH=tests $(BIN)/python -m worker_simulation.crash_points
+	@STOWPLAN_POOL_SEEDS=$(SEEDS) $(BIN)/python -m pytest -q --no-cov tests/pool_simulation
 	@STOWPLAN_FAULT_SEEDS=10 $(BIN)/python -m pytest -q --no-cov tests/integration/test_worker_faults.py tests/integration/test_operator_faults.py
 
 .PHONY: fuzz

@@ -42,7 +42,7 @@ class MachineDeployment:
         self._name = name
         self._labels = labels
         self._numbers = count()
-        self._named = {**self._head("MachineDeployment", name)}
+        self._named = self._head("MachineDeployment", name)
         self.deleted: list[Manifest] = []
         status = {"selector": f"{DEPLOYMENT_NAME}={name}"}
         sure(api.create({**self._named, "spec": {"replicas": 0}, "status": status}))
@@ -60,7 +60,7 @@ class MachineDeployment:
         """Create or delete Machines with their nodes; returns how many there are."""
         replicas, machines = self.replicas, self.machines
         for _ in range(replicas - len(machines)):
-            self._create(f"{self._name}-{next(self._numbers)}")
+            self.add_machine(f"{self._name}-{next(self._numbers)}")
         machines.sort(key=lambda each: DELETE_MACHINE not in each["metadata"].get("annotations", {}))
         for machine in machines[: max(0, len(machines) - replicas)]:
             self.deleted.append(machine)
@@ -68,7 +68,8 @@ class MachineDeployment:
             sure(self._api.request("DELETE", f"/api/v1/nodes/{machine['status']['nodeRef']['name']}"))
         return replicas
 
-    def _create(self, name: str) -> None:
+    def add_machine(self, name: str) -> None:
+        """A Machine and its node."""
         spec, amounts = {"providerID": f"test://{name}"}, {"cpu": "4", "memory": "16Gi", "pods": "110"}
         machine = self._head("Machine", name)
         machine["metadata"]["labels"] = {DEPLOYMENT_NAME: self._name}

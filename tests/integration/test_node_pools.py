@@ -86,7 +86,7 @@ def test_a_kwok_pool_grows_to_its_maximum_and_shrinks_to_its_minimum(bench, oper
 
 
 def test_a_pool_without_a_mode_only_recommends(bench, operator):
-    MachineDeployment(bench.api, "idle", {"team": "idle"})._create("idle-0")
+    MachineDeployment(bench.api, "idle", {"team": "idle"}).add_machine("idle-0")
     bench.pools.create("idle", nodeSelector={"team": "idle"})
     removal = {"add": 0, "remove": 1, "nodes": ["idle-0"], "savingsPerHour": "0.20"}
     bench.wait_figures(operator, "idle", nodes=1, desiredNodes=0, recommendation=removal)
@@ -123,7 +123,10 @@ def test_scale_mode_drains_by_eviction_and_marks_the_machine(bench, operator):
     # The engine remembers a blocked node for five minutes; a new operator does not.
     operator.kill()
     sure(bench.api.patch(budget, {"spec": {"maxUnavailable": 1}}))
-    bench.kubectl("wait", "pdb/md", "--for=jsonpath={.status.disruptionsAllowed}=1", "--timeout=50s")
+    # The Eviction API refuses pods with two budgets, so the drain cannot finish before the kill.
+    second = {**budget, "metadata": {"namespace": "default", "name": "second"}}
+    sure(bench.api.create({**second, "spec": {"maxUnavailable": 1, "selector": {"matchLabels": {"app": "md"}}}}))
+    bench.kubectl("wait", "pdb/md", "pdb/second", "--for=jsonpath={.status.disruptionsAllowed}=1", "--timeout=50s")
     operator.start()
     operator.until(lambda: cordoned(bench, "md"), "a drain has begun")
     operator.kill()
@@ -133,6 +136,7 @@ def test_scale_mode_drains_by_eviction_and_marks_the_machine(bench, operator):
     bench.wait(operator, "md", Paused="True", Ready="False Paused")
     operator.until(lambda: not cordoned(bench, "md"), "the cordon is undone")
 
+    sure(bench.api.delete(second))
     sure(bench.api.delete(switch))
     operator.until(lambda: deployment.replicas == 1, "the replicas are lowered")
     (drained,) = cordoned(bench, "md")

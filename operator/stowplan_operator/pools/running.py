@@ -78,6 +78,8 @@ class RunningPool:
         assert inventory is not None
         if self.stopped is not None:
             return PoolInput(definition=definition, inventory=replace(inventory, keeps="stopped"), may_grow=False)
+        if not definition.allows(EMPTY):
+            inventory = replace(inventory, keeps="consolidateAfter is Never")
         spare = inventory.size - definition.spec.min - len(self.drains)
         reasons = (EMPTY, UNDERUTILIZED)
         if not definition.acts:

@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from stowplan_operator.handlers.choosing import ProblemError
-from stowplan_operator.handlers.model_status import ModelVerdict, model_status
-from stowplan_operator.handlers.names import NODE_POOL, SIMULATION
+from stowplan_operator.handlers.names import NODE_POOL
 from stowplan_operator.handlers.observed import Health, observed
+from stowplan_operator.handlers.pool_status import pool_status
+from stowplan_operator.pools.report import Figures, PoolError, PoolReport
 from stowplan_operator.resources import SchedulerProfileStatus
 from stowplan_operator.resources.definitions import KINDS, definition
-from stowplan_operator.resources.envelope import ModelStatus
+from stowplan_operator.resources.node_pool import NodePoolStatus
 from support.situations import BAD, PACK, START, Cluster, profile
 
 
@@ -76,10 +76,11 @@ def test_every_field_of_a_profile_s_status_is_declared(name: str) -> None:
     SchedulerProfileStatus.model_validate(status)
 
 
-@pytest.mark.parametrize("kind", [NODE_POOL, SIMULATION])
-@pytest.mark.parametrize("problem", [None, ProblemError("spec.max", "is too much"), ProblemError("", "is wrong")])
-def test_every_field_of_a_model_s_status_is_declared(kind: str, problem: ProblemError | None) -> None:
-    about = observed({"metadata": {"name": "x", "uid": "u", "generation": 2}})
-    status = model_status(about, ModelVerdict(problem), START)
-    declared(status, schema_of(kind))
-    ModelStatus.model_validate(status)
+@pytest.mark.parametrize("figures", [None, Figures(ready=30, cost=1.5, remove=tuple(map(str, range(30))))])
+@pytest.mark.parametrize("reason", ["", "Invalid", "Paused", "Forbidden"])
+def test_every_field_of_a_pool_s_status_is_declared(figures: Figures | None, reason: str) -> None:
+    stopped = PoolError(reason, "why") if reason else None
+    report = PoolReport(name="x", generation=2, mode="Recommend", stopped=stopped, figures=figures)
+    status = pool_status(observed({}), report, START)
+    declared(status, schema_of(NODE_POOL))
+    assert NodePoolStatus.model_validate(status).conditions[0].status == str(not reason)
