@@ -51,6 +51,29 @@ workers:
   # env, envFrom, resources, labels, annotations.
   pod: {}
 
+# NodePools can always recommend. Each other mode adds only the RBAC rules that it needs.
+pools:
+  kwok:
+    # Lets pools create and delete fake nodes, and drain nodes.
+    enabled: false
+  # The objects that pools in Scale mode may resize. With a Cluster API object they may also drain nodes. For example:
+  #   - {resource: machinedeployments.cluster.x-k8s.io, namespace: fleet, name: md-0}
+  # The name may be "*". Leave out the namespace for a cluster-scoped object.
+  scaleTargets: []
+
+# Simulations can always run on their inline objects, in a child process of the operator.
+simulations:
+  live:
+    # Lets Simulations read this cluster.
+    enabled: false
+    # Those that Simulations may query; the first is the default. Each needs a rule in networkPolicy.extraEgress.
+    prometheusURLs: []
+  jobs:
+    # Lets Simulations run as Jobs in the release's namespace.
+    enabled: false
+  # Dask clusters that Simulations may run on. Each needs a rule in networkPolicy.extraEgress.
+  daskAddresses: []
+
 # ClusterRoles that extend the built-in roles view, edit and admin.
 userRoles:
   enabled: true

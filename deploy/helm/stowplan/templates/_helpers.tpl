@@ -46,3 +46,17 @@ and crds; the templates read those files and apply the values to them.
 {{- .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
 {{- end }}
 {{- end }}
+
+{{/* The directories under deploy/kustomize/components that the values switch on, as a JSON list. */}}
+{{- define "stowplan.components" -}}
+{{- $names := list }}
+{{- with .Values }}
+{{- $drains := .pools.kwok.enabled }}
+{{- range .pools.scaleTargets }}{{ $drains = or $drains (eq (splitn "." 2 .resource)._1 "cluster.x-k8s.io") }}{{ end }}
+{{- if $drains }}{{ $names = append $names "drains" }}{{ end }}
+{{- if .pools.kwok.enabled }}{{ $names = append $names "kwok-pools" }}{{ end }}
+{{- if .simulations.live.enabled }}{{ $names = append $names "live-simulations" }}{{ end }}
+{{- if .simulations.jobs.enabled }}{{ $names = append $names "simulation-jobs" }}{{ end }}
+{{- end }}
+{{- toJson $names }}
+{{- end }}

@@ -41,6 +41,21 @@
 {{- range $container.args }}
 {{- $args = append $args (ternary (printf "--runtime=%s" $values.workers.runtime) . (hasPrefix "--runtime=" .)) }}
 {{- end }}
+{{- range include "stowplan.components" $root | fromJsonArray }}
+{{- range ($root.Files.Get (printf "files/kustomize/components/%s/kustomization.yaml" .) | fromYaml).patches }}
+{{- range fromYamlArray .patch }}
+{{- if hasSuffix "/args/-" .path }}{{ $args = append $args .value }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- range $values.pools.scaleTargets }}
+{{- $args = append $args (printf "--allow-scale-target=%s/%s/%s" .resource (.namespace | default "") .name) }}
+{{- end }}
+{{- if and $values.simulations.live.prometheusURLs (not $values.simulations.live.enabled) }}
+{{- fail "simulations.live.prometheusURLs needs simulations.live.enabled=true" }}
+{{- end }}
+{{- range $values.simulations.live.prometheusURLs }}{{ $args = append $args (printf "--simulation-prometheus=%s" .) }}{{ end }}
+{{- range $values.simulations.daskAddresses }}{{ $args = append $args (printf "--simulation-dask=%s" .) }}{{ end }}
 {{- with $operator.logLevel }}{{ $args = append $args (printf "--log-level=%s" .) }}{{ end }}
 {{- with $operator.logFormat }}{{ $args = append $args (printf "--log-format=%s" .) }}{{ end }}
 {{- $_ := set $container "args" (concat $args $operator.extraArgs) }}

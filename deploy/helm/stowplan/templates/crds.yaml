@@ -5,7 +5,7 @@
 {{- $_ := set $annotations "helm.sh/resource-policy" "keep" }}
 {{- $_ := set $annotations "argocd.argoproj.io/sync-options" "Delete=false,Prune=false" }}
 {{- end }}
-{{- if .Values.argocd.syncWaves }}{{ $_ := set $annotations "argocd.argoproj.io/sync-wave" "-3" }}{{ end }}
+{{- if .Values.argocd.syncWaves }}{{ $_ := set $annotations "argocd.argoproj.io/sync-wave" "-1" }}{{ end }}
 {{- range (.Files.Get "files/crds/kustomization.yaml" | fromYaml).resources }}
 {{- $text := $.Files.Get (printf "files/crds/%s" .) }}
 {{- with $annotations }}

@@ -1,0 +1,31 @@
+{{- range include "stowplan.components" . | fromJsonArray }}
+{{- range include "stowplan.kustomization" (list $ (printf "components/%s" .)) | fromJsonArray }}
+{{- include "stowplan.print" (list $ .) }}
+{{- end }}
+{{- end }}
+
+{{- /* One role for the scale targets of each namespace; "" stands for cluster-scoped targets. */}}
+{{- $rules := dict }}
+{{- range .Values.pools.scaleTargets }}
+{{- $namespace := .namespace | default "" }}
+{{- $resource := splitn "." 2 .resource }}
+{{- $rule := dict "apiGroups" (list $resource._1) "resources" (list (printf "%s/scale" $resource._0)) "verbs" (list "get" "update") }}
+{{- if ne .name "*" }}{{ $_ := set $rule "resourceNames" (list .name) }}{{ end }}
+{{- $own := append (dig $namespace list $rules) $rule }}
+{{- if eq $resource._1 "cluster.x-k8s.io" }}
+{{- if not $namespace }}{{ fail (printf "pools.scaleTargets: %s needs a namespace" .resource) }}{{ end }}
+{{- $own = append $own (dict "apiGroups" (list $resource._1) "resources" (list "machines") "verbs" (list "list" "patch")) }}
+{{- end }}
+{{- $_ := set $rules $namespace (uniq $own) }}
+{{- end }}
+
+{{- range $namespace, $own := $rules }}
+{{- $kind := ternary "ClusterRole" "Role" (empty $namespace) }}
+{{- $metadata := dict "name" "stowplan-scale-targets" "labels" (dict "app.kubernetes.io/name" "stowplan-operator") }}
+{{- with $namespace }}{{ $_ := set $metadata "namespace" . }}{{ end }}
+{{- $common := dict "apiVersion" "rbac.authorization.k8s.io/v1" "metadata" $metadata }}
+{{- $role := dict "apiGroup" "rbac.authorization.k8s.io" "kind" $kind "name" $metadata.name }}
+{{- $account := dict "kind" "ServiceAccount" "name" "stowplan-operator" "namespace" $.Release.Namespace }}
+{{- include "stowplan.print" (list $ (merge (dict "kind" $kind "rules" $own) $common)) }}
+{{- include "stowplan.print" (list $ (merge (dict "kind" (printf "%sBinding" $kind) "roleRef" $role "subjects" (list $account)) $common)) }}
+{{- end }}

@@ -1,0 +1,4 @@
+# The chart's values for the kind cluster of up.sh.
+pools:
+  kwok:
+    enabled: true

@@ -1,0 +1,110 @@
+# What a snapshot lists. The account stowplan-simulation exists only with ../simulation-jobs.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: stowplan-snapshots
+  labels:
+    app.kubernetes.io/name: stowplan-operator
+    app.kubernetes.io/part-of: stowplan
+rules:
+- apiGroups: [""]
+  resources: [limitranges, namespaces, nodes, persistentvolumeclaims, persistentvolumes, pods, replicationcontrollers,
+    resourcequotas, services]
+  verbs: [list]
+- apiGroups: [apps]
+  resources: [daemonsets, deployments, replicasets, statefulsets]
+  verbs: [list]
+- apiGroups: [argoproj.io]
+  resources: [rollouts]
+  verbs: [list]
+- apiGroups: [autoscaling]
+  resources: [horizontalpodautoscalers]
+  verbs: [list]
+- apiGroups: [batch]
+  resources: [cronjobs, jobs]
+  verbs: [list]
+- apiGroups: [cluster.x-k8s.io]
+  resources: [machinedeployments, machinepools, machinesets]
+  verbs: [list]
+- apiGroups: [karpenter.k8s.aws]
+  resources: [ec2nodeclasses]
+  verbs: [list]
+- apiGroups: [karpenter.sh]
+  resources: [nodeclaims, nodepools]
+  verbs: [list]
+- apiGroups: [keda.sh]
+  resources: [scaledjobs, scaledobjects]
+  verbs: [list]
+- apiGroups: [policy]
+  resources: [poddisruptionbudgets]
+  verbs: [list]
+- apiGroups: [resource.k8s.io]
+  resources: [deviceclasses, devicetaintrules, resourceclaims, resourceclaimtemplates, resourceslices]
+  verbs: [list]
+- apiGroups: [scheduling.k8s.io]
+  resources: [priorityclasses]
+  verbs: [list]
+- apiGroups: [scheduling.x-k8s.io]
+  resources: [podgroups]
+  verbs: [list]
+- apiGroups: [storage.k8s.io]
+  resources: [csidrivers, csinodes, csistoragecapacities, storageclasses, volumeattachments]
+  verbs: [list]
+- apiGroups: [stowplan.io]
+  resources: [schedulerprofiles]
+  verbs: [list]
+- apiGroups: [""]
+  resources: [configmaps]
+  resourceNames: [cluster-autoscaler-status, cluster-autoscaler-priority-expander]
+  verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: stowplan-snapshots
+  labels:
+    app.kubernetes.io/name: stowplan-operator
+    app.kubernetes.io/part-of: stowplan
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: stowplan-snapshots
+subjects:
+- kind: ServiceAccount
+  name: stowplan-operator
+  namespace: stowplan-system
+- kind: ServiceAccount
+  name: stowplan-simulation
+  namespace: stowplan-system
+---
+# The report of a live Simulation is served only to those who may list pods.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: stowplan-report-access
+  labels:
+    app.kubernetes.io/name: stowplan-operator
+    app.kubernetes.io/part-of: stowplan
+rules:
+- apiGroups: [authentication.k8s.io]
+  resources: [tokenreviews]
+  verbs: [create]
+- apiGroups: [authorization.k8s.io]
+  resources: [subjectaccessreviews]
+  verbs: [create]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: stowplan-report-access
+  labels:
+    app.kubernetes.io/name: stowplan-operator
+    app.kubernetes.io/part-of: stowplan
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: stowplan-report-access
+subjects:
+- kind: ServiceAccount
+  name: stowplan-operator
+  namespace: stowplan-system

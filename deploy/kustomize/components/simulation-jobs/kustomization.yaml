@@ -1,0 +1,11 @@
+# Lets Simulations run as Jobs in the operator's namespace.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+resources:
+- rbac.yaml
+patches:
+- target: {kind: Deployment, name: stowplan-operator}
+  patch: |-
+    - op: add
+      path: /spec/template/spec/containers/0/args/-
+      value: --simulation-jobs

@@ -1,0 +1,98 @@
+"""Each optional mode grants the permissions that the operator's code names for it, and no others."""
+
+import os
+import re
+
+import pytest
+import yaml
+
+from deploy.linter import lint
+from deploy.manifests import grants
+from deploy.test_manifests import expected
+from gitops.helm import DEPLOY, REPOSITORY, HelmError, kustomized, rendered
+from stowplan_operator.api.pool_rights import KWOK_POOLS, POOL_DRAINS, scale_rights
+from stowplan_operator.cli.operator import operator
+from stowplan_operator.handlers.simulations.rights import SIMULATION_JOBS, SIMULATION_LIVE, SNAPSHOT
+
+ON = {"enabled": True}
+SMALL = {"crds": {"enabled": False}, "workers": {"runtime": "deployment"}}
+
+
+def operator_grants(values):
+    return grants(rendered({**SMALL, **values}).values(), "stowplan-operator")
+
+
+def flags(objects):
+    """Raises click's error for a flag that the operator does not know."""
+    (container,) = objects["Deployment stowplan-system/stowplan-operator"]["spec"]["template"]["spec"]["containers"]
+    operator.make_context("operator", container["args"][1:])
+    return container["args"]
+
+
+@pytest.mark.parametrize(
+    ("values", "rights", "components"),
+    [
+        ({"pools": {"kwok": ON}}, (*POOL_DRAINS, *KWOK_POOLS), ["drains", "kwok-pools"]),
+        ({"simulations": {"live": ON}}, SIMULATION_LIVE, ["live-simulations"]),
+        ({"simulations": {"jobs": ON}}, SIMULATION_JOBS, ["simulation-jobs"]),
+    ],
+)
+def test_a_mode_adds_its_own_permissions_as_its_kustomize_components_do(values, rights, components, tmp_path):
+    assert operator_grants(values) == operator_grants({}) | expected(rights)
+    root = os.path.relpath(DEPLOY / "kustomize", tmp_path)
+    overlay = {"resources": [f"{root}/base"], "components": [f"{root}/components/{name}" for name in components]}
+    (tmp_path / "kustomization.yaml").write_text(yaml.safe_dump(overlay))
+    objects = kustomized(tmp_path)
+    del objects["Namespace stowplan-system"]
+    assert rendered({**values, "crds": {"enabled": False}}) == objects
+    assert len(flags(objects)) == len(flags(rendered(SMALL))) + 1
+    assert lint(objects.values()) == []
+
+
+def test_jobs_read_the_cluster_only_for_live_simulations():
+    def of_jobs(**modes):
+        return grants(rendered({**SMALL, "simulations": modes}).values(), "stowplan-simulation")
+
+    assert of_jobs(jobs=ON) == set()
+    assert of_jobs(jobs=ON, live=ON) == expected(SNAPSHOT)
+
+
+def test_scale_targets_are_granted_by_name_and_namespace():
+    targets = [
+        {"resource": "machinedeployments.cluster.x-k8s.io", "namespace": "fleet", "name": "md-0"},
+        {"resource": "machinedeployments.cluster.x-k8s.io", "namespace": "fleet", "name": "md-1"},
+        {"resource": "groups.example.com", "name": "*"},
+    ]
+    values = {"pools": {"scaleTargets": targets}}
+    wanted = {("", "example.com", "groups/scale", verb, "") for verb in ("get", "update")}
+    for name in ("md-0", "md-1"):
+        rights = scale_rights("cluster.x-k8s.io", "machinedeployments", name, machines=True)
+        wanted |= {(namespace and "fleet", *rest) for namespace, *rest in expected(rights)}
+    assert operator_grants(values) == operator_grants({}) | wanted
+    without_cluster_api = operator_grants({"pools": {"scaleTargets": targets[-1:]}})
+    assert without_cluster_api - operator_grants({}) == {grant for grant in wanted if grant[1] == "example.com"}
+    assert flags(rendered(values))[-2:] == [
+        "--allow-scale-target=machinedeployments.cluster.x-k8s.io/fleet/md-1",
+        "--allow-scale-target=groups.example.com//*",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("values", "said"),
+    [
+        ("simulations: {live: {prometheusURLs: ['http://p:9090']}}", "needs simulations.live.enabled"),
+        ("pools: {scaleTargets: [{resource: machinesets.cluster.x-k8s.io, name: a}]}", "needs a namespace"),
+        ("pools: {scaleTargets: [{resource: MachineDeployment, name: a}]}", "/pools/scaleTargets/0/resource"),
+    ],
+)
+def test_an_incomplete_mode_is_refused(values, said):
+    with pytest.raises(HelmError, match=said):
+        rendered(yaml.safe_load(values))
+
+
+def test_the_values_in_the_docs_and_those_for_kind_render():
+    pages = "".join((REPOSITORY / "docs" / name).read_text() for name in ("helm.md", "monitoring.md"))
+    examples = re.findall(r"<!-- values -->\n```yaml\n(.*?)```", pages, re.DOTALL)
+    assert len(examples) == 2
+    for text in (*examples, (DEPLOY / "kind" / "values.yaml").read_text()):
+        assert flags(rendered(yaml.safe_load(text)))

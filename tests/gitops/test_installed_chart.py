@@ -1,0 +1,109 @@
+"""A fresh `helm install`: a real Prometheus scrapes its pods, and the API server runs its admission policy."""
+
+import json
+import math
+import re
+
+import pytest
+import requests
+
+from gitops.helm import CHART, REPOSITORY, helm
+from gitops.monitoring import alerts, dashboard_queries, scrape_configs
+from integration.kube_api import sure
+from integration.pod_cluster import pod_cluster
+from integration.scheduling_load import create_all, pod
+from support.prometheus import serving
+
+pytestmark = [pytest.mark.rig, pytest.mark.slow]
+
+
+@pytest.fixture(scope="module")
+def cluster(rig, tmp_path_factory):
+    values = {"namespaceProfiles": {"enabled": True}, "monitoring": {"dashboards": {"enabled": True}}}
+    with pod_cluster(rig, None, tmp_path_factory.mktemp("chart")) as made:
+        arguments = ("install", "stowplan", CHART, "--create-namespace", "--wait", "--timeout=240s")
+        helm(*arguments, values=values, kubeconfig=made.plane.kubeconfig)
+        made.profiles.create("child", "child-scheduler")
+        made.profiles.create("apart", workers={"group": "apart", "runtime": "Deployment"})
+        made.wait("child", Ready="True")
+        made.wait("apart", Ready="True")
+        yield made
+
+
+@pytest.fixture(scope="module")
+def prometheus(cluster, tmp_path_factory):
+    """The URL of a Prometheus that finds its targets as the PodMonitors say."""
+    config = {"global": {"scrape_interval": "1s"}, "scrape_configs": list(scrape_configs(cluster))}
+    with serving(None, tmp_path_factory.mktemp("prometheus"), config=json.dumps(config)) as url:
+        # Two operators with two endpoints each, and one worker's pod.
+        cluster.until(lambda: [value for _, value in query(url, "up")] == [1] * 5, "all targets are up")
+        yield url
+
+
+def query(url, expression):
+    answer = requests.get(f"{url}/api/v1/query", {"query": expression}, timeout=60).json()
+    assert answer["status"] == "success", (expression, answer)
+    return [(each["metric"], float(each["value"][1])) for each in answer["data"]["result"]]
+
+
+def test_every_dashboard_query_returns_data(cluster, prometheus):
+    for name in ("bookshop/node-pools.yaml", "gate/scenario.yaml", "gate/profile.yaml"):
+        cluster.kubectl("apply", "--filename", str(REPOSITORY / "examples" / name))
+    cluster.wait("packer", Ready="True")
+    create_all(cluster.plane, [pod("huge", "child-scheduler", cpu="1000")])
+    empty = list(dashboard_queries())
+    rounds = iter(range(1000))
+
+    def all_have_data():
+        # A rate needs a counter that grows between two scrapes.
+        cluster.wait_bound_once(cluster.create_pods("packer", f"load-{next(rounds)}", 1))
+        empty[:] = [each for each in empty if all(math.isnan(value) for _, value in query(prometheus, each))]
+        return not empty
+
+    try:
+        cluster.until(all_have_data, "every query returns data")
+    finally:
+        assert empty == []
+
+
+def test_the_alerts_read_metrics_that_exist_and_none_fires(cluster, prometheus):
+    expected = {"default": 1, "apart": 1}
+    leaders = "sum by (worker_group) (leader_election_master_status)"
+    cluster.until(lambda: {by["worker_group"]: n for by, n in query(prometheus, leaders)} == expected, "both lead")
+    declared = requests.get(f"{prometheus}/api/v1/metadata", timeout=60).json()["data"].keys()
+    for rule in alerts():
+        names = re.findall(r"\b(?:stowplan|scheduler|leader_election)_\w+", rule["expr"])
+        assert {name.removesuffix("_bucket") for name in names} - declared == set()
+        if rule["labels"]["severity"] == "critical":
+            assert query(prometheus, rule["expr"]) == [], rule["alert"]
+
+
+def test_a_labelled_namespace_gets_its_profile_only_while_that_binds_pods(cluster):
+    kubectl = cluster.kubectl
+    kubectl("create", "namespace", "team")
+    kubectl("wait", "--for=create", "--namespace=team", "serviceaccount/default", "--timeout=50s")
+
+    def admitted(scheduler="default-scheduler", namespace="team"):
+        manifest = pod("probe", scheduler)
+        del manifest["metadata"]["namespace"]
+        answer = cluster.api.request("POST", f"/api/v1/namespaces/{namespace}/pods?dryRun=All", manifest)
+        return sure(answer)["spec"]["schedulerName"]
+
+    def label(profile, expected):
+        kubectl("label", "--overwrite", "namespace", "team", "kube-system", f"stowplan.io/profile={profile}")
+        cluster.until(lambda: admitted() == expected, f"with the label {profile} pods get {expected}")
+
+    assert admitted() == "default-scheduler"
+    label("child", "child-scheduler")
+    assert admitted("other") == "other"
+    assert admitted(namespace="kube-system") == "default-scheduler"
+    label("typo", "default-scheduler")
+    label("apart", "apart")
+
+    cluster.profiles.edit("apart", rollout={"mode": "Shadow"})
+    cluster.until(lambda: admitted() == "default-scheduler", "a shadow gets no pods")
+    # The spec now says Active, but it is refused, and the shadow keeps running.
+    wrong = [{"name": "InterPodAffinity", "args": {"hardPodAffinityWeight": 1000}}]
+    cluster.profiles.edit("apart", rollout={"mode": "Active"}, pluginConfig=wrong)
+    cluster.wait("apart", Accepted="False")
+    assert admitted() == "default-scheduler"
