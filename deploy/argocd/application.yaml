@@ -1,0 +1,40 @@
+# Installs Stowplan and your profiles, pools and simulations. Set both repoURLs and the image. See docs/argo-cd.md.
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata:
+  name: stowplan
+  namespace: argocd
+spec:
+  project: default
+  destination:
+    server: https://kubernetes.default.svc
+    namespace: stowplan-system
+  sources:
+  - repoURL: https://git.example.com/stowplan.git
+    targetRevision: main
+    path: deploy/helm/stowplan
+    helm:
+      valuesObject:
+        image:
+          repository: registry.example.com/stowplan
+        argocd:
+          syncWaves: true
+  # A directory of Stowplan resources. They need no annotation: the default wave 0 comes after the operator's.
+  - repoURL: https://git.example.com/cluster-config.git
+    targetRevision: main
+    path: stowplan
+  syncPolicy:
+    automated:
+      prune: true
+      selfHeal: true
+    retry:
+      limit: 5
+      backoff: {duration: 5s, factor: 2, maxDuration: 1m}
+    syncOptions:
+    - CreateNamespace=true
+    - ServerSideApply=true
+    # Or every commit would apply the large CRDs again.
+    - ApplyOutOfSyncOnly=true
+    managedNamespaceMetadata:
+      labels:
+        pod-security.kubernetes.io/enforce: restricted

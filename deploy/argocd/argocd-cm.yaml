@@ -1,0 +1,53 @@
+# Teaches Argo CD the health of Stowplan's resources. A patch for its ConfigMap:
+#   kubectl --namespace argocd patch configmap argocd-cm --patch-file deploy/argocd/argocd-cm.yaml
+data:
+  resource.customizations.health.stowplan.io_SchedulerProfile: &conditions |
+    local conditions = {}
+    for _, condition in ipairs((obj.status or {}).conditions or {}) do
+      conditions[condition.type] = condition
+    end
+    local ready = conditions.Ready
+    if ready == nil or (ready.observedGeneration or 0) < (obj.metadata.generation or 0) then
+      return {status = "Progressing", message = "Waiting for the Stowplan operator"}
+    end
+    -- A refused spec comes before a pause: it needs attention even while the resource is paused.
+    for _, check in ipairs({
+      {"Degraded", "True", "Degraded"},
+      {"Accepted", "False", "Degraded"},
+      {"Paused", "True", "Suspended"},
+      {"Ready", "True", "Healthy"},
+    }) do
+      local condition = conditions[check[1]]
+      if condition ~= nil and condition.status == check[2] then
+        return {status = check[3], message = condition.message}
+      end
+    end
+    return {status = "Progressing", message = ready.message}
+  resource.customizations.health.stowplan.io_NodePool: *conditions
+  resource.customizations.health.stowplan.io_Simulation: |
+    local conditions = {}
+    for _, condition in ipairs((obj.status or {}).conditions or {}) do
+      conditions[condition.type] = condition
+    end
+    local ready, succeeded = conditions.Ready, conditions.Succeeded
+    if ready == nil or (ready.observedGeneration or 0) < (obj.metadata.generation or 0) then
+      return {status = "Progressing", message = "Waiting for the Stowplan operator"}
+    end
+    if conditions.Accepted ~= nil and conditions.Accepted.status == "False" then
+      return {status = "Degraded", message = conditions.Accepted.message}
+    end
+    -- Without spec.run it is only validated, as the scenario of a gate is.
+    if (obj.spec or {}).run == nil then
+      return {status = "Healthy", message = ready.message}
+    end
+    if succeeded == nil or succeeded.status == "Unknown" then
+      return {status = "Progressing", message = ready.message}
+    end
+    if succeeded.status == "False" then
+      return {status = "Degraded", message = succeeded.message}
+    end
+    local result = obj.status.result or {}
+    if result.verdict == "Failed" then
+      return {status = "Degraded", message = result.message or succeeded.message}
+    end
+    return {status = "Healthy", message = succeeded.message}

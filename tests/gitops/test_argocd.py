@@ -1,0 +1,116 @@
+"""deploy/argocd, judged by the real Argo CD."""
+
+import gzip
+import os
+import re
+import subprocess
+import sys
+
+import pytest
+import yaml
+
+from deploy.manifests import read
+from gitops.definitions import wait_established
+from gitops.helm import DEPLOY, REPOSITORY, kustomized, rendered
+from gitops.network_namespace import is_isolated, isolated
+from integration.control_plane import ControlPlane
+from integration.kubectl import Kubectl
+from support.programs import program
+
+ARGOCD = DEPLOY / "argocd"
+RUNS = {"spec": {"run": {}}}
+
+
+@pytest.mark.parametrize(
+    ("kind", "conditions", "more", "expected"),
+    [
+        ("SchedulerProfile", "", {}, ("Progressing", "Waiting for the Stowplan operator")),
+        ("SchedulerProfile", "Ready=True", {"generation": 3}, ("Progressing", "Waiting for the Stowplan operator")),
+        ("SchedulerProfile", "Ready=False Accepted=True Degraded=False", {}, ("Progressing", "Ready")),
+        ("SchedulerProfile", "Ready=True Accepted=True Degraded=False Paused=False", {}, ("Healthy", "Ready")),
+        ("SchedulerProfile", "Ready=False Accepted=False Degraded=False", {}, ("Degraded", "Accepted")),
+        ("SchedulerProfile", "Ready=False Accepted=False Degraded=True Paused=True", {}, ("Degraded", "Degraded")),
+        ("NodePool", "Ready=False Accepted=True Paused=True", {}, ("Suspended", "Paused")),
+        ("NodePool", "Ready=True Accepted=True Degraded=True", {}, ("Degraded", "Degraded")),
+        ("Simulation", "Ready=False Accepted=True", {}, ("Healthy", "Ready")),
+        ("Simulation", "Ready=False Accepted=False", {}, ("Degraded", "Accepted")),
+        ("Simulation", "Ready=True Succeeded=Unknown", RUNS, ("Progressing", "Ready")),
+        ("Simulation", "Ready=False Succeeded=False", RUNS, ("Degraded", "Succeeded")),
+        ("Simulation", "Ready=True Succeeded=True", RUNS, ("Healthy", "Succeeded")),
+        (
+            "Simulation",
+            "Ready=True Succeeded=True",
+            {**RUNS, "result": {"verdict": "Failed"}},
+            ("Degraded", "Succeeded"),
+        ),
+    ],
+)
+@pytest.mark.slow
+def test_health(kind, conditions, more, expected, tmp_path):
+    """Each condition's message is its type, so the message shows which one decided."""
+    entries = [
+        {"type": name, "status": status, "message": name, "observedGeneration": 2}
+        for name, status in re.findall(r"(\w+)=(\w+)", conditions)
+    ]
+    resource = {
+        "apiVersion": "stowplan.io/v1alpha1",
+        "kind": kind,
+        "metadata": {"name": "some", "generation": more.get("generation", 2)},
+        "spec": more.get("spec", {}),
+    }
+    if entries:
+        resource["status"] = {"conditions": entries, "result": more.get("result", {})}
+    (patch,) = read(ARGOCD / "argocd-cm.yaml")
+    settings = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "argocd-cm"}, **patch}
+    (tmp_path / "resource.yaml").write_text(yaml.safe_dump(resource))
+    (tmp_path / "settings.yaml").write_text(yaml.safe_dump(settings))
+    command = "admin settings resource-overrides health resource.yaml --argocd-cm-path settings.yaml".split()
+    said = subprocess.check_output([program("argocd"), *command], cwd=tmp_path, env={"HOME": tmp_path}, text=True)
+    assert tuple(re.findall(r"^(?:STATUS|MESSAGE): (.*)$", said, re.MULTILINE)) == expected
+
+
+def test_the_component_and_the_chart_set_the_same_sync_waves(tmp_path):
+    content = {
+        "resources": [os.path.relpath(DEPLOY / "kustomize" / "default", tmp_path)],
+        "components": [os.path.relpath(ARGOCD / "sync-waves", tmp_path)],
+    }
+    (tmp_path / "kustomization.yaml").write_text(yaml.safe_dump(content))
+    objects = kustomized(tmp_path)
+    del objects["Namespace stowplan-system"]
+    assert rendered({"argocd": {"syncWaves": True}}) == objects
+    waves = {
+        each["kind"]: int(each["metadata"]["annotations"]["argocd.argoproj.io/sync-wave"]) for each in objects.values()
+    }
+    assert waves["ResourceQuota"] == waves["Role"] < waves["CustomResourceDefinition"] == waves["Deployment"] < 0
+
+
+@pytest.mark.rig
+@pytest.mark.shared
+@pytest.mark.slow
+def test_the_example_application_fits_argo_cds_own_schema(rig, shared_data, tmp_path):
+    definitions = gzip.decompress(shared_data("crds/argo-cd.yaml.gz").read_bytes()).decode()
+    with ControlPlane(rig, tmp_path, components=()) as plane:
+        kubectl = Kubectl(plane)
+        kubectl("apply", "--server-side", "--filename=-", stdin=definitions)
+        wait_established(kubectl)
+        kubectl("create", "namespace", "argocd")
+        assert "created" in kubectl("create", "--validate=strict", "--filename", str(ARGOCD / "application.yaml"))
+
+
+@pytest.mark.rig
+@pytest.mark.slow
+@pytest.mark.timeout(1200)
+@pytest.mark.usefixtures("rig")
+def test_the_real_controller_syncs_from_git(tmp_path):
+    for name in ("argocd", "redis-server", "helm", "kustomize"):
+        program(name)
+    assert not is_isolated()
+    arguments = ["-x", "-v", "--tb=short", "--durations=0", "-p", "no:cacheprovider", f"--basetemp={tmp_path / 'run'}"]
+    command = isolated([sys.executable, "-m", "pytest", *arguments, "tests/gitops/argocd_scenarios.py"])
+    if command is None:
+        reason = "needs a network namespace: neither `unshare -n` nor `unshare -rn` works on this machine"
+        (pytest.fail if os.environ.get("STOWPLAN_REQUIRE_NETNS") == "1" else pytest.skip)(reason)
+    done = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=False)
+    sys.stdout.write(done.stdout + done.stderr)
+    assert done.returncode == 0
+    assert "SKIPPED" not in done.stdout
