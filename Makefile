@@ -119,6 +119,16 @@ test-old-kubernetes: venv ## the integration tests on Kubernetes 1.32 and 1.34 (
 coverage: venv ## all tests, with a coverage report
 	@$(PYTEST) --cov --cov-report=term $(PYTEST_ARGS)
 
+.PHONY: test-gitops
+test-gitops: venv ## the Helm, Argo CD and monitoring tests (Linux; needs Go, micromamba, git, prometheus)
+	@tests/conformance/build.sh rig >/dev/null
+	@tests/install-programs.sh >/dev/null
+	@STOWPLAN_REQUIRE_ORACLE=1 STOWPLAN_REQUIRE_NETNS=1 $(PYTEST) tests/gitops $(PYTEST_ARGS)
+
+.PHONY: test-kind
+test-kind: venv ## create a kind cluster, install the chart, run the tests marked any_cluster (needs docker, kind, kubectl, helm)
+	@deploy/kind/up.sh test
+
 # How many seeds `make soak` runs.
 SEEDS ?= 1000
 

@@ -24,12 +24,12 @@ jobs:
     - name: Environment
       run: make venv
     - name: kind
-      # The runner has docker and kubectl; kind is a Go program, which names its node image by digest.
+      # The runner has docker, helm and kubectl; kind is a Go program, which names its node image by digest.
       run: |
         go install sigs.k8s.io/kind@v0.33.0
         echo "$(go env GOPATH)/bin" >> "$GITHUB_PATH"
     - name: Install and test
-      run: deploy/kind/up.sh test
+      run: make test-kind
     - name: What the cluster says
       if: failure()
       run: |

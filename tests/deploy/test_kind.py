@@ -23,7 +23,7 @@ if [ "$1 $2" = "get clusters" ]; then printf '%s\\n' "$CLUSTERS"; fi
 @pytest.fixture
 def script(repository: Path, tmp_path: Path) -> Path:
     """A copy of what the script needs of the repository, so that it writes nothing into this one."""
-    for name in ("deploy/kind", "deploy/image", "deploy/kustomize", "crds"):
+    for name in ("deploy/kind", "deploy/image", "deploy/helm"):
         shutil.copytree(repository / name, tmp_path / "clone" / name)
     version = tmp_path / "clone/scheduler/stowplan_scheduler/__init__.py"
     version.parent.mkdir(parents=True)
@@ -32,7 +32,7 @@ def script(repository: Path, tmp_path: Path) -> Path:
 
 
 def run(
-    script: Path, *arguments: str, tools: str = "kind docker kubectl", recorder: str = RECORDER, **variables: str
+    script: Path, *arguments: str, tools: str = "kind docker kubectl helm", recorder: str = RECORDER, **variables: str
 ) -> tuple[int, str, list[str]]:
     """Exit code, standard error, and the calls of the tools."""
     folder, record = script.parent / "bin", script.parent / "record"
@@ -71,15 +71,14 @@ def test_it_creates_a_cluster_loads_the_image_and_installs(script: Path) -> None
         "kind create cluster",
         "docker build",
         f"kind load docker-image {image}",
-        "kubectl apply",
-        "kubectl wait",
+        "helm upgrade",
         "kubectl",
         "kubectl",
     ]
     assert f"--file {root}/deploy/image/Dockerfile --tag {image} {root}" in calls[2]
-    assert calls[4] == f"kubectl apply --server-side --kustomize {root}/deploy/kustomize/default"
+    assert calls[4].startswith(f"helm upgrade --install stowplan {root}/deploy/helm/stowplan --values ")
     paths = [word for call in calls for word in call.split() if word.startswith(f"{root}/deploy")]
-    assert len(paths) == 3
+    assert len(paths) == 4
     assert all(Path(path).exists() for path in paths)
     assert "--image" not in calls[1]
 
@@ -108,7 +107,7 @@ def test_the_tests_run_on_the_cluster_that_was_made(script: Path) -> None:
     code, said, calls = run(script, "test")
     assert (code, said) == (0, "")
     kubeconfig = script.parents[2] / "build" / "kind" / "kubeconfig"
-    assert calls[-1] == f"python {kubeconfig} -m pytest -m any_cluster tests/integration"
+    assert calls[-1] == f"python {kubeconfig} -m pytest -m any_cluster tests"
     assert f"--kubeconfig {kubeconfig}" in calls[1]
 
 
@@ -140,7 +139,7 @@ def test_the_workflow_runs_the_script_and_may_read_the_repository_only(
     assert workflow["permissions"] == {"contents": "read"}
     (job,) = workflow["jobs"].values()
     commands = [step["run"] for step in job["steps"] if "run" in step]
-    assert "deploy/kind/up.sh test" in commands
+    assert "make test-kind" in commands
     assert os.access(repository / "deploy/kind/up.sh", os.X_OK)
     assert job["steps"][0]["with"] == {"persist-credentials": False}
     actions = [step["uses"] for step in job["steps"] if "uses" in step]

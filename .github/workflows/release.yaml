@@ -1,0 +1,45 @@
+# A tag such as v0.1.0 publishes the image and the chart to an OCI registry, and the wheel with a GitHub release.
+# The environment "release" needs the variable REGISTRY (host and path, as in registry.example.com/team) and the secrets
+# REGISTRY_USER and REGISTRY_PASSWORD.
+name: release
+on:
+  push:
+    tags: ["v[0-9]+.[0-9]+.[0-9]+"]
+permissions:
+  contents: read
+jobs:
+  release:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    environment: release
+    permissions:
+      contents: write
+    env:
+      REGISTRY: ${{ vars.REGISTRY }}
+    # The runner has docker, gh and helm.
+    steps:
+    - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      with:
+        persist-credentials: false
+    - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+      with:
+        python-version: "3.13"
+    - name: Test
+      run: make test-quick
+    - name: Build
+      run: |
+        deploy/release.sh "$GITHUB_REF_NAME" "${REGISTRY:?set the variable REGISTRY}/stowplan" dist
+        docker build --file deploy/image/Dockerfile --tag "$REGISTRY/stowplan:${GITHUB_REF_NAME#v}" .
+    - name: Publish the image and the chart
+      env:
+        REGISTRY_USER: ${{ secrets.REGISTRY_USER }}
+        REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
+      run: |
+        docker login "${REGISTRY%%/*}" --username "$REGISTRY_USER" --password-stdin <<<"$REGISTRY_PASSWORD"
+        helm registry login "${REGISTRY%%/*}" --username "$REGISTRY_USER" --password-stdin <<<"$REGISTRY_PASSWORD"
+        docker push "$REGISTRY/stowplan:${GITHUB_REF_NAME#v}"
+        helm push "dist/stowplan-${GITHUB_REF_NAME#v}.tgz" "oci://$REGISTRY/charts"
+    - name: Publish the release
+      env:
+        GH_TOKEN: ${{ github.token }}
+      run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --notes "See CHANGELOG.md."
