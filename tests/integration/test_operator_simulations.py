@@ -27,6 +27,8 @@ from support.recorded_cluster import Life, RecordedCluster, hpa
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
+LIVE = {"duration": "10m", "seeds": 1, "settle": "0s", "run": {"live": {}}}
+"""The load is steady: without time to settle, the pods are scheduled during the run."""
 RAN = {"Ready": "True Completed", "Accepted": "True Accepted", "Succeeded": "True Completed"}
 
 
@@ -98,7 +100,7 @@ def test_a_simulation_on_dask_has_a_verdict_and_a_report(site, repository):
 
 
 def test_a_live_simulation_is_backtested_and_its_report_is_for_those_who_may_list_pods(site):
-    status = run(site, "live", {"duration": "10m", "seeds": 1, "run": {"live": {}}})
+    status = run(site, "live", LIVE)
     assert conditions(status) == RAN, status
     assert status["result"]["backtestErrorPercent"] == 0
     path, plane = status["result"]["report"], site.bench.plane
@@ -114,7 +116,7 @@ def test_a_live_simulation_is_backtested_and_its_report_is_for_those_who_may_lis
 
 def test_a_live_gate_judges_a_profile_on_the_cluster_s_own_workloads(site):
     if not site.api.read(simulation("live")).is_success:
-        run(site, "live", {"duration": "10m", "seeds": 1, "run": {"live": {}}})
+        run(site, "live", LIVE)
     profiles = site.bench.profiles
     profiles.create("gated", scoringStrategy={"type": "MostAllocated"}, rollout={"gate": {"simulation": "live"}})
     site.bench.wait(site.operator, "gated", Ready="True")

@@ -14,7 +14,7 @@ from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.loading.pool_members import offering_of
 
-from .messages import COMPLETED, FAILED, NO_LIMITS, PASSED, Outcome, Trial, price_key
+from .messages import COMPLETED, FAILED, INVALID, NO_LIMITS, PASSED, Outcome, RunError, Trial, price_key
 
 _NO_WORSE: Final = ("recommended", "better", "no difference", "inconclusive")
 
@@ -42,6 +42,14 @@ def outcome_of(plan: Plan, report: ComparisonReport, trial: Trial | None) -> Out
         predicted=_predicted(report),
         prices=_prices(plan.loaded[PROPOSED]),
     )
+
+
+def check_exercised(report: ComparisonReport) -> None:
+    """A live cluster's pods have their nodes already: on a steady load any profile would pass. Raises RunError."""
+    attempts = next(each.metrics for each in report.candidates if each.name == PROPOSED).get("attempts")
+    if attempts is None or attempts.high == 0:
+        advice = "lengthen spec.duration, or add spec.faults that move pods"
+        raise RunError(INVALID, f"no pod was scheduled during the run, so it cannot judge the profile: {advice}")
 
 
 def _objection(report: ComparisonReport, trial: Trial, backtest_error: int | None) -> str:

@@ -29,7 +29,7 @@ from stowplan_autoscaling.loading.schedulers import users_of
 from stowplan_operator.resources import ProfileError
 from stowplan_scheduler.plugins.registry import load_third_party
 
-from .judging import outcome_of
+from .judging import check_exercised, outcome_of
 from .messages import (
     EXECUTOR_UNAVAILABLE,
     INVALID,
@@ -82,6 +82,8 @@ def run_request(request: Request, folder: Path) -> Outcome:
         raise failure(EXECUTOR_UNAVAILABLE, error) from None
     if not report.is_complete:
         raise RunError(RUN_FAILED, "not all runs were finished")
+    if request.trial is not None and request.live is not None:
+        check_exercised(report)
     return _with_page(outcome_of(plan, report, request.trial), report, results)
 
 

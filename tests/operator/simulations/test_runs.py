@@ -11,7 +11,7 @@ from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_operator.handlers.simulations.child import run_child
 from stowplan_operator.simulations import running
-from stowplan_operator.simulations.messages import Request, RunError, Trial
+from stowplan_operator.simulations.messages import Live, Request, RunError, Trial
 
 PACK = {
     "schedulerName": "packer",
@@ -70,6 +70,13 @@ def test_a_poor_backtest_passes_nothing(run, scenario, monkeypatch):
     outcome = run(scenario, PACK, PACK)
     assert (outcome.verdict, outcome.backtest_error_percent) == ("Failed", 30)
     assert "maxBacktestErrorPercent" in outcome.message
+
+
+def test_a_live_run_that_schedules_no_pod_passes_nothing(scenario, tmp_path, monkeypatch):
+    monkeypatch.setattr("stowplan_operator.simulations.live.fitted", lambda *_: ({**scenario, "settle": "5m"}, {}))
+    trial = Trial(current=PACK, proposed=PACK, require="NoWorse", max_backtest_error_percent=25)
+    with pytest.raises(RunError, match="no pod was scheduled"):
+        running.run_request(Request(name="x", spec=scenario, seconds=60, memory=0, live=Live(), trial=trial), tmp_path)
 
 
 def test_a_profile_that_no_workload_names_is_given_the_workloads(run, scenario):
