@@ -145,6 +145,24 @@ def random_simulation(seed: int) -> dict[str, Any]:
         spec["faults"] = [
             {"at": f"{moment(rng, 300) - 120}s", "duration": "4m", rng.choice(["nodeLost", "cordon"]): nodes}
         ]
+    return with_recorded_usage_and_jobs(document, rng) if seed % 4 == 0 else document
+
+
+def with_recorded_usage_and_jobs(document: dict[str, Any], rng: Random) -> dict[str, Any]:
+    """The first load as recorded usage with a memory series, a few Jobs, and spot interruptions."""
+    spec = document["spec"]
+    first = spec["demand"][0]
+    del first["web"]
+    first["series"] = steps(("0s", 1), (f"{moment(rng)}s", rng.randint(0, 3)))
+    first["usage"] = {"memorySeries": steps(("0s", 200 * 2**20), (f"{moment(rng)}s", rng.choice([300, 600]) * 2**20))}
+    spec["slo"] = []
+    pod = {**deployment("job")["spec"]["template"]["spec"], "restartPolicy": "Never"}
+    jobs = {"namespace": "shop", "runTime": {"median": "1m"}, "template": {"spec": {"template": {"spec": pod}}}}
+    spec["demand"].append({"name": "jobs", "series": {"constant": {"value": 3}, "per": "1h"}, "jobs": jobs})
+    if "supply" in spec:
+        spec["instanceTypes"] = [{**each, "spotPrice": "0.1"} for each in spec["instanceTypes"]]
+        spec["nodePools"][0]["capacityTypes"] = ["spot"]
+        spec["provider"] = {"spot": {"interruptionsPerHour": "0.5"}}
     return document
 
 
