@@ -238,7 +238,8 @@ class WorkerMachine:
         """Why the device kinds cannot be watched; "" once they are. Claims then count for the barrier, too."""
         self.scheduler.stores.devices.unavailable = unavailable
         self._barrier_kinds = BARRIER_KINDS if unavailable else (*BARRIER_KINDS, "ResourceClaim")
-        self._look_for_freshness()
+        if not self._is_fresh:
+            self._look_for_freshness()
         event = ClusterEvent(Resource.RESOURCE_SLICE, Action.ADD)
         self.scheduler.queue.move_all_to_active_or_backoff(event, None, None, now)
 

@@ -29,6 +29,20 @@ def test_after_winning_nothing_is_bound_before_nodes_and_pods_have_been_heard_of
     assert the(BindPod, desk.tick()).epoch == 4
 
 
+def test_resource_claims_are_part_of_the_barrier_while_they_are_watched() -> None:
+    """The leader before may have allocated devices. Claims that appear later must not stop the leader again."""
+    machine = Desk(small(), leading=False).machine
+    machine.devices_changed("", 0)
+    machine.lead(4, 100, 0)
+    machine.heard("Pod", 100, 0)
+    machine.heard("Node", 100, 0)
+    assert not machine.fresh
+    machine.devices_changed("no access", 0)
+    assert machine.fresh
+    machine.devices_changed("", 0)
+    assert machine.fresh
+
+
 def test_nothing_is_tried_before_every_kind_has_been_heard_of() -> None:
     desk = Desk(small(), waiting(), leading=False)
     machine = type(desk.machine)(settings(), desk.machine.scheduler.rng, start=0)

@@ -113,6 +113,8 @@ class DynamicResources(FilterPlugin, PostFilterPlugin, ScorePlugin, PreEnqueuePl
     # ---- filter ------------------------------------------------------------------------------
 
     def pre_filter(self, pod: PodInfo, cluster: Cluster) -> PreFilterResult:
+        if not (pod.pod.spec.resource_claims or pod.shape.fit.scalar):
+            return _SKIP_FILTER
         stores, request, has_claims = cluster.stores, pod.shape.fit, pod.pod.spec.resource_claims
         served = served_requests(request, stores.served) if request.scalar and stores.served else ()
         if not (has_claims or served):
@@ -186,9 +188,9 @@ class DynamicResources(FilterPlugin, PostFilterPlugin, ScorePlugin, PreEnqueuePl
     # ---- Reserve, PreBind --------------------------------------------------------------------
 
     def reserve(self, state: CycleState, pod: PodInfo, node_name: str) -> Status:
-        demand = cast("Demand | None", state.filters.get(self.name))
-        if demand is None:
+        if not state.filters or self.name not in state.filters:
             return SUCCESS
+        demand = cast("Demand", state.filters[self.name])
         table = demand.cluster.table
         row = table.row_of[node_name]
         node = table.infos[row].node
@@ -207,7 +209,7 @@ class DynamicResources(FilterPlugin, PostFilterPlugin, ScorePlugin, PreEnqueuePl
             state.releases += tuple(reservation.undo())
 
     def pre_bind(self, state: CycleState, pod: PodInfo, node_name: str) -> Status:
-        return SUCCESS if self.name in state.data else SKIP
+        return SUCCESS if state.data and self.name in state.data else SKIP
 
     def preparation(self, state: CycleState) -> Preparation:
         return cast("Reservation", state.data[self.name])

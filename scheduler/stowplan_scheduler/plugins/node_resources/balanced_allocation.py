@@ -21,7 +21,7 @@ from stowplan_scheduler.framework.interface import (
 from stowplan_scheduler.framework.status import SKIP
 
 from .allocation import Scored, scored_resources
-from .devices import scores_devices, with_devices
+from .devices import for_scoring, scores_devices, with_devices
 
 if TYPE_CHECKING:
     from stowplan_scheduler.cache.node_table import Int64s
@@ -53,8 +53,8 @@ class NodeResourcesBalancedAllocation(ScorePlugin):
     def __init__(self, args: NodeResourcesBalancedAllocationArgs, stores: Stores | None = None) -> None:
         """`args` are validated and defaulted; `stores` knows the devices that serve extended resources."""
         super().__init__()
-        self._stores = stores
         self._resources = tuple((r.name, r.weight) for r in args.resources)
+        self._devices = for_scoring(stores, self._resources)
 
     def events(self) -> tuple[EventRegistration, ...]:
         """It rejects nobody."""
@@ -62,7 +62,7 @@ class NodeResourcesBalancedAllocation(ScorePlugin):
 
     def reads_cluster(self, pod: PodInfo) -> bool:
         """Devices are no part of a row."""
-        return scores_devices(self._stores, self._resources, pod.shape.balanced)
+        return scores_devices(self._devices, self._resources, pod.shape.balanced)
 
     def score_key(self, pod: PodInfo) -> Hashable:
         """The amounts of the configured resources."""
@@ -79,7 +79,8 @@ class NodeResourcesBalancedAllocation(ScorePlugin):
     def score(self, state: object, view: NodeView) -> Scores:
         """How much the balance improves: 50 + (50 + S(with pod) - S(without)) // 2."""
         resources = cast("Scored", state)
-        view = with_devices(view, resources.names, self._stores)
+        if self._devices is not None:
+            view = with_devices(view, resources.names, self._devices)
         capacity = view.allocatable(resources.names)
         used = view.requested(resources.names)
         has_two = len(resources.names) == 2 and view.all_have(resources.names)

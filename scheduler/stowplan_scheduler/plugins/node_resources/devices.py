@@ -15,11 +15,17 @@ from stowplan_scheduler.cache.node_view import NodeView
 from stowplan_scheduler.devices import cel
 from stowplan_scheduler.devices.index import DeviceIndex
 from stowplan_scheduler.framework.cluster import Stores
+from stowplan_scheduler.names import is_dra_extended_resource
 from stowplan_scheduler.objects import DeviceClass, Node
 from stowplan_scheduler.quantity import QuantityError
 from stowplan_scheduler.resources import Resource
 
 _BITS: Final = 32
+
+
+def for_scoring(stores: Stores | None, resources: Iterable[tuple[str, int]]) -> Stores | None:
+    """The stores, unless devices can serve none of the scored resources: the usual profile then pays nothing."""
+    return stores if any(is_dra_extended_resource(name) for name, _ in resources) else None
 
 
 def scores_devices(stores: Stores | None, resources: Iterable[tuple[str, int]], request: Resource) -> bool:
@@ -29,9 +35,9 @@ def scores_devices(stores: Stores | None, resources: Iterable[tuple[str, int]], 
     return any(request.scalar.get(name) and name in stores.served for name, _ in resources)
 
 
-def with_devices(view: NodeView, names: tuple[str, ...], stores: Stores | None) -> NodeView:
+def with_devices(view: NodeView, names: tuple[str, ...], stores: Stores) -> NodeView:
     """A view that answers for `names` with devices counted in."""
-    if stores is None or not stores.served or not any(name in stores.served for name in names):
+    if not any(name in stores.served for name in names):
         return view
     return _WithDevices(view, names, stores)
 

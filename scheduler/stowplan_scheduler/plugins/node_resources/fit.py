@@ -30,7 +30,7 @@ from stowplan_scheduler.resources import Resource, is_extended_resource
 
 from . import hints
 from .allocation import Scored, scored_resources
-from .devices import scores_devices, with_devices
+from .devices import for_scoring, scores_devices, with_devices
 from .strategies import Strategy, least_allocated, most_allocated, requested_to_capacity_ratio
 
 if TYPE_CHECKING:
@@ -75,6 +75,7 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
         strategy = args.scoring_strategy or ScoringStrategy()
         self._resources = tuple((r.name, r.weight) for r in strategy.resources)
         self._strategy = _strategy(strategy)
+        self._devices = for_scoring(stores, self._resources)
 
     def events(self) -> tuple[EventRegistration, ...]:
         """See hints."""
@@ -82,7 +83,7 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
 
     def reads_cluster(self, pod: PodInfo) -> bool:
         """Devices are no part of a row."""
-        return scores_devices(self._stores, self._resources, pod.shape.score)
+        return scores_devices(self._devices, self._resources, pod.shape.score)
 
     # ---- filter ------------------------------------------------------------------------------
 
@@ -171,7 +172,9 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
     def score(self, state: object, view: NodeView) -> Scores:
         """The strategy's score, 0..100."""
         scored = cast("Scored", state)
-        return self._strategy(scored, with_devices(view, scored.names, self._stores))
+        if self._devices is not None:
+            view = with_devices(view, scored.names, self._devices)
+        return self._strategy(scored, view)
 
 
 def _key(request: Resource) -> Hashable:
