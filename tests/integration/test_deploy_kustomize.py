@@ -234,10 +234,10 @@ def test_requests_of_our_accounts_get_their_own_levels_of_priority(
 
 
 def test_removing_it_leaves_nothing_behind(applied: dict[str, str], kubectl: Kubectl, separate: str) -> None:
-    """Also after a change to the other way of running workers, which takes the operator's rights on pods away."""
+    """Also after a change to the other way of running workers, in which the operator cannot change pods."""
     kubectl("apply", "--server-side", "--force-conflicts", "--kustomize", separate)
     operator = f"system:serviceaccount:{OWN_NAMESPACE}:stowplan-operator"
     kubectl("--namespace", OWN_NAMESPACE, "delete", "rolebinding,clusterrolebinding", "stowplan-child-workers")
-    assert kubectl.run("auth", "can-i", "list", "pods", "--as", operator).stdout.strip() == "no"
+    assert kubectl.run("auth", "can-i", "delete", "pods", "--as", operator).stdout.strip() == "no"
     kubectl("delete", "--kustomize", separate, "--timeout=50s")
     assert objects(kubectl) == {}
