@@ -109,7 +109,7 @@ def nodes_at_start(
 
 
 def _sort(node: Object) -> object:
-    return offering_of(dig(node, "metadata", "labels") or {}), dig(node, "status", "capacity", "cpu")
+    return offering_of(dig(node, "metadata", "labels") or {}), dig(node, "status", "allocatable", "cpu")
 
 
 def _as_node(model: Object, name: str, created: float | None) -> Object:

@@ -20,6 +20,7 @@ from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.workloads import REVISION_HASH_LABEL, template_hash
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_scheduler.objects import ObjectMeta, PodStatus
+from stowplan_scheduler.quantity import parse_quantity
 from stowplan_scheduler.timestamps import TimestampError, parse_time
 
 from .manifests import Manifest
@@ -47,7 +48,30 @@ def resumed(objects: Sequence[Manifest]) -> tuple[list[Manifest], list[str]]:
     warning = (
         f"the dump: nodes that are not ready stay so, {some_of(unready)}: they use up Karpenter's disruption budgets"
     )
-    return [*left, *_priority_classes(left)], [warning] if unready else []
+    warnings = [warning] if unready else []
+    short = {each.name: raised for each in left if each.dumped and each.kind == "Node" and (raised := _raised(each))}
+    if short:
+        warnings.append(
+            f"the dump: {some_of(sorted(short))}: capacity is below allocatable, so the allocatable amounts are used"
+        )
+        left = [short.get(each.name, each) if each.kind == "Node" else each for each in left]
+    return [*left, *_priority_classes(left)], warnings
+
+
+def _raised(node: Manifest) -> Manifest | None:
+    """The node with a capacity of at least what is allocatable; None if it has that.
+
+    No kubelet reports less. Karpenter's kwok provider does: it writes the requests of the node's first pods there.
+    """
+    status = typed_object(node).status
+    larger = {
+        name: amount
+        for name, amount in status.allocatable.items()
+        if name in status.capacity and parse_quantity(amount) > parse_quantity(status.capacity[name])
+    }
+    if not larger:
+        return None
+    return replace(node, value={**node.value, "status": {**node.value["status"], "capacity": status.capacity | larger}})
 
 
 def without_generated(objects: Sequence[Manifest]) -> list[Manifest]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
@@ -34,6 +35,8 @@ from .pool_types import InstanceTypes
 
 _VERSIONS: Final = (f"{KARPENTER}/v1", f"{KARPENTER}/v1beta1")
 _TEMPLATE: Final = "spec.template"
+_OF_A_PROVIDER: Final = re.compile(r"[^/]*karpenter[^/]*/(instance|sku)-")
+"""Labels that other Karpenter providers derive from the instance type."""
 _OF_PLACES: Final = (keys.ZONE, ZONE_ID, keys.CAPACITY_TYPE, keys.NODE_POOL)
 
 
@@ -142,6 +145,11 @@ class KarpenterPools:
         except FieldError as error:
             raise UnusableError(error.field, error.message) from None
         custom = [each for each in wanted if each not in of_types and each.key not in _OF_PLACES]
+        notes += [
+            f"{each.key} is not known of any instance type, so that requirement excludes none"
+            for each in custom
+            if _OF_A_PROVIDER.match(each.key)
+        ]
         labels = {**resolved.labels, **{each.key: each.single for each in custom if each.single is not None}}
         taints = _plain(template.spec.taints)
         if all(each[keys.OS] == "windows" for each in allowed.values()) and self._keeps_pods_off(

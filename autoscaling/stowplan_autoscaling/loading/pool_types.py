@@ -6,6 +6,7 @@ the catalog, the built-in generic catalog.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
@@ -15,7 +16,7 @@ from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.checks.node_labels import check_labels, check_value
 from stowplan_autoscaling.prices import PriceBook, generic, reservations
 from stowplan_autoscaling.prices.book import DEFAULT_CURRENCY
-from stowplan_autoscaling.prices.hardware import GPU_RESOURCES, TYPE_PREFIXES, Cloud, Hardware, cloud_of
+from stowplan_autoscaling.prices.hardware import GPU_RESOURCES, KWOK_PREFIX, TYPE_PREFIXES, Cloud, Hardware, cloud_of
 from stowplan_autoscaling.prices.reservations import CPU, DEFAULT_SETTINGS, MEMORY, MIB, PODS, SIGNALS, NodeSettings
 from stowplan_autoscaling.spec.cluster import Reservations
 from stowplan_autoscaling.spec.errors import some_of
@@ -157,6 +158,8 @@ class InstanceTypes:
         labels: dict[str, str] = {}
         if node_class is not None or (name in self._hardware and self._has_provider_labels):
             labels = self.hardware(name).labels(node_class.prefix if node_class else "")
+        if node_class is not None and name in self.catalog.complete:
+            labels.update(_kwok_labels(self.catalog.complete[name]))
         if node is not None:
             labels.update((key, value) for key, value in node.labels.items() if key.startswith(TYPE_PREFIXES))
         own, complete = self.own(name), self.catalog.complete.get(name)
@@ -328,6 +331,18 @@ def _hardware_of(name: str, capacity: Mapping[str, int], architecture: str) -> H
         architecture=architecture,
         gpus=sum(capacity.get(resource, 0) for resource in GPU_RESOURCES) // NANOS,
     )
+
+
+def _kwok_labels(machine: MachineType) -> dict[str, str]:
+    """What Karpenter's kwok provider derives from a type of its catalog (kwok/cloudprovider/helpers.go, v1.15.0)."""
+    cpu = quantity_text(parse_quantity(machine.capacity.get("cpu", 0)))
+    amount = parse_quantity(machine.capacity.get("memory", 0)) // NANOS
+    units = {"Ti": 2**40, "Gi": 2**30, "Mi": 2**20, "Ki": 2**10, "": 1}
+    memory = next(f"{amount // unit}{suffix}" for suffix, unit in units.items() if amount % unit == 0)
+    size = re.fullmatch(r"\w+\.(nano|micro|small|medium|large|\d*xlarge|metal)", machine.name)
+    family, *rest = re.split(r"[.-]", machine.name, maxsplit=1)
+    values = {"cpu": cpu, "memory": memory, "size": size[1] if size else cpu, "family": family if rest else family[:1]}
+    return {KWOK_PREFIX + key: value for key, value in values.items()}
 
 
 def _is_whole(own: InstanceType) -> bool:

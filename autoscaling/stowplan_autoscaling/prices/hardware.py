@@ -17,7 +17,8 @@ AUTO_MODE_PREFIX: Final = "eks.amazonaws.com/instance-"
 AZURE_PREFIX: Final = "karpenter.azure.com/sku-"
 GCP_PREFIX: Final = "karpenter.k8s.gcp/instance-"
 GKE_FAMILY: Final = "cloud.google.com/machine-family"
-TYPE_PREFIXES: Final = (AWS_PREFIX, AUTO_MODE_PREFIX, AZURE_PREFIX, GCP_PREFIX, GKE_FAMILY)
+KWOK_PREFIX: Final = "karpenter.kwok.sh/instance-"
+TYPE_PREFIXES: Final = (AWS_PREFIX, AUTO_MODE_PREFIX, AZURE_PREFIX, GCP_PREFIX, GKE_FAMILY, KWOK_PREFIX)
 """Labels that start with one of these describe the instance type."""
 
 _PREFIXES: Final[Mapping[Cloud, str]] = {"aws": AWS_PREFIX, "azure": AZURE_PREFIX, "gcp": GCP_PREFIX}

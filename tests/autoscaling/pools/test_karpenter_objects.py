@@ -20,6 +20,7 @@ from autoscaling.pools.objects import (
     running,
     said,
 )
+from live.prediction import write_catalogue
 from stowplan_autoscaling.experiment.settings import changes, settings_of
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.kernel import MINUTE
@@ -300,3 +301,20 @@ def test_a_candidate_replaces_a_pool_that_is_not_from_a_dump(tmp_path):
     loaded = load(tmp_path, node_pool(M5), candidates=candidates, candidate="x")
     assert names(loaded) == ["c5.large"]
     assert "change nothing" not in said(loaded)
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "wanted"),
+    [("cpu", "4", "c-4x m-4x s-4x"), ("memory", "8Gi", "c-4x m-1x s-2x"), ("size", "256", "c-256x m-256x s-256x")],
+)
+def test_requirements_on_the_labels_of_the_kwok_provider_select_types(tmp_path, key, value, wanted):
+    write_catalogue(tmp_path / "kwok.json")
+    linux = needs("kubernetes.io/os", "In", "linux"), needs("kubernetes.io/arch", "In", "amd64")
+    pool = node_pool(*linux, needs(f"karpenter.kwok.sh/instance-{key}", "In", value))
+    loaded = load(tmp_path, pool, catalog="", instanceTypesFile="kwok.json")
+    assert sorted(name.removesuffix("-amd64-linux") for name in names(loaded)) == wanted.split()
+
+
+def test_a_requirement_on_the_types_of_an_unknown_provider_is_a_warning(tmp_path):
+    loaded = load(tmp_path, node_pool(needs("karpenter.example.com/instance-cpu", "In", "4")))
+    assert "karpenter.example.com/instance-cpu is not known of any instance type" in said(loaded)
