@@ -13,6 +13,7 @@ import pytest
 from integration.control_plane import API_SERVER, CONTROLLER_MANAGER, SCHEDULER, ControlPlane
 from integration.kube_api import sure
 from integration.scheduling_load import NAMESPACE, create_all, node, pod, pods_of
+from integration.versions import reference_only
 from integration.worker_account import worker_kubeconfig
 from integration.worker_process import WorkerProcess, worker_configuration
 from stowplan_scheduler.objects import SELECTED_NODE
@@ -96,6 +97,7 @@ def places(api, name, scheduler):
     return found
 
 
+@reference_only
 def test_a_stateful_set_lands_where_kube_scheduler_puts_it(plane, tmp_path):
     with closing(plane.api) as api:
         theirs = places(api, "theirs", "default-scheduler")
