@@ -11,7 +11,12 @@ def test_a_dumped_node_with_less_capacity_than_allocatable_has_its_allocatable_c
         "conditions": [{"type": "Ready", "status": "True"}],
     }
     node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "fake", "uid": "fake"}, "status": status}
-    demand = {"name": "web", "target": {"name": "web"}, "series": {"constant": {"value": "3"}}, "usage": {}}
+    demand = {
+        "name": "web",
+        "target": {"namespace": "shop", "name": "web"},
+        "series": {"constant": {"value": "3"}},
+        "usage": {},
+    }
     report = play(
         tmp_path, scene(deployment(replicas=3), demand=[demand], settle="1m", cluster={"objects": [node]})
     ).report
