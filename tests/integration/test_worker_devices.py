@@ -11,13 +11,13 @@ import pytest
 from integration.control_plane import API_SERVER, CONTROLLER_MANAGER, SCHEDULER, ControlPlane
 from integration.kube_api import sure
 from integration.scheduling_load import NAMESPACE, create_all, node, pod, pods_of
-from integration.versions import reference_only
+from integration.versions import minor_version, reference_only
 from integration.worker_account import ACCOUNT, worker_kubeconfig
 from integration.worker_process import WorkerProcess, worker_configuration
 from support import devices
 from support.devices import DRIVER, RESOURCE, from_template, gpus, named, selectors, wanting
 
-pytestmark = [pytest.mark.rig, pytest.mark.slow, reference_only]
+pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
 ROLE = {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "metadata": {"name": ACCOUNT}}
 LARGE = selectors(f'device.capacity["{DRIVER}"].memory.compareTo(quantity("40Gi")) >= 0')
@@ -40,9 +40,14 @@ def plane(rig, tmp_path_factory):
         # The sizes differ, so no choice is a tie.
         create_all(made, [node("small", cpu="64"), node("large", cpu="8"), node("shared", cpu="2")])
         slices = [gpus("small", 5), gpus("large", 1, "80Gi"), gpus("shared", 1, "10", allowMultipleAllocations=True)]
-        create_all(made, [*slices, devices.device_class(extendedResourceName=RESOURCE, config=CONFIG)])
-        create_all(made, [devices.taint_rule("worn", pool="small", device="gpu-0")])
-        create_all(made, [devices.claim_template(name, spec, NAMESPACE) for name, spec in TEMPLATES.items()])
+        with closing(made.api) as api:
+            minor = minor_version(api)
+        if minor >= 34:
+            create_all(made, [*slices, devices.device_class(extendedResourceName=RESOURCE, config=CONFIG)])
+            create_all(made, [devices.claim_template("either", TEMPLATES["either"], NAMESPACE)])
+        if minor >= 37:
+            create_all(made, [devices.claim_template("part", TEMPLATES["part"], NAMESPACE)])
+            create_all(made, [devices.taint_rule("worn", pool="small", device="gpu-0")])
         yield made
 
 
@@ -110,6 +115,7 @@ def placements(api, name, scheduler):
     return found, mappings, why
 
 
+@reference_only
 def test_pods_get_the_devices_that_kube_scheduler_gives_them(plane, kubeconfig, tmp_path):
     with closing(plane.api) as api:
         theirs = placements(api, "theirs", "default-scheduler")
@@ -130,6 +136,8 @@ def test_without_the_permissions_other_pods_are_placed_and_later_these_too(plane
         with WorkerProcess(plane, tmp_path, worker_configuration("dense"), kubeconfig=kubeconfig) as worker:
             worker.wait_leading()
             assert tried(api, pod("plain", "dense", cpu="100m")) == "small"
+            if minor_version(api) < 34:
+                return
             waits = pod("waits", "dense", cpu="100m", resourceClaims=from_template("either"))
             assert "may not list resourceclaims.resource.k8s.io: apply its ClusterRole again" in tried(api, waits)
             assert worker.status()["error"] == ""
