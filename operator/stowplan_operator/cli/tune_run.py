@@ -140,7 +140,6 @@ def _of_cluster(arguments: TuneArguments) -> dict[str, Any]:
         _say(f"resuming with the data of {age / 60:.0f} min ago; remove {marker} to read it again", arguments)
     else:
         marker.unlink(missing_ok=True)
-        _remove_answer(Path(arguments.results))
         unused: dict[str, Any] = {"files": (), "scheduler_for": (), "jobs": None, "output": "", "details": False}
         write_plan(
             PlanArguments(
@@ -158,7 +157,7 @@ def _of_cluster(arguments: TuneArguments) -> dict[str, Any]:
 
 
 def _remove_answer(root: Path) -> None:
-    """An earlier answer must not pass for this one's if this one fails."""
+    """An earlier answer must not pass for that of a search that fails or finds nothing. Bad input leaves it."""
     shutil.rmtree(root / PATCHES_FOLDER, ignore_errors=True)
     for name in (TUNING_FILE, COMPARISON_FILE, TABLE_FILE, _PAGE):
         (root / name).unlink(missing_ok=True)
@@ -179,7 +178,6 @@ def _tuned(
     document = {**document, "spec": {**document["spec"], **seeds}}
     if arguments.file is not None:
         (root / _UNFINISHED).unlink(missing_ok=True)
-    _remove_answer(root)
     _write_simulation(source, document)
     plan = plan_of(str(source), third_party=third_party)
     for warning in plan.first.warnings:
@@ -193,6 +191,7 @@ def _tuned(
         with tune_progress(left, quiet=arguments.quiet) as progress:
             trials = Trials(str(source), document, executor, progress, third_party)
             search = Search(trials, plan, rules, Budget(left=left, is_interrupted=stop))
+            _remove_answer(root)
             search.run()
         result = _write_answer(search, arguments, executor)
     if search.confirmed is None and not stop() and progress.pace:

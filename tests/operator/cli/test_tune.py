@@ -61,6 +61,9 @@ def test_the_results_are_an_ordinary_comparison_and_too_small_a_budget_leaves_no
     assert offline.stdout == (out / "comparison.json").read_text()
     assert json.loads(offline.stdout)["verdict"]["recommended"] == "tuned"
 
+    invoke("tune", "-f", source, "--only", "shpo", "--results", out, code=2)
+    assert files_of(out / "patches") == patches
+
     short = json.loads(
         invoke("tune", "-f", source, "--budget", "1ms", "--seed", "7", "--results", out, "-o", "json").stdout
     )
