@@ -92,6 +92,7 @@ class Search:
         self._safe: dict[str, Setting] = {}
         """What each workload falls back to."""
         self._reserve = 0.0
+        self._was_interrupted = False
 
     def changes(self, advice: Advice) -> list[Change]:
         """Those of the workloads, then those of the cluster."""
@@ -129,8 +130,10 @@ class Search:
         return runs
 
     def _cut_short(self, what: str) -> None:
-        if what not in self.unfinished:
+        """After an interrupt, only the step that it hit is named."""
+        if what not in self.unfinished and not self._was_interrupted:
             self.unfinished.append(what)
+        self._was_interrupted = self.budget.is_interrupted()
 
     def _allowed(self, count: int) -> int:
         """How many of so many more trials the fixed number leaves."""

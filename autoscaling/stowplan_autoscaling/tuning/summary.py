@@ -176,7 +176,7 @@ def _unconfirmed(search: Search) -> str:
 def _caveats(search: Search, report: TuningReport, comparison: ComparisonReport) -> Iterator[str]:
     length = report.searched + report.held_out
     if length < _WEEK:
-        yield f"The advice rests on {seconds(length)} of load; a peak outside of them is not accounted for."
+        yield f"The advice rests on {seconds(length)} of load; a peak outside it is not accounted for."
     if any(entry.usage for entry in search.trials.today.spec.demand):
         yield "Recorded usage has no latency: busier pods may answer more slowly."
     if comparison.is_estimate:

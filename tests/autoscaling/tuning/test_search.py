@@ -108,14 +108,15 @@ def small(**spec):
 def test_a_search_that_is_stopped_anywhere_advises_only_what_it_validated_and_resumes_to_the_same_end(tmp_path):
     uninterrupted = Here()
     whole = searched(tmp_path / "whole", small(seeds=2), uninterrupted, trials=2)
-    seeds = []
+    seeds, summaries = [], []
     for _ in range(uninterrupted.runs):
         here = Here()
         budget = Budget(is_interrupted=lambda here=here: here.runs >= 1)
         search = searched(tmp_path / "stopped", small(seeds=2), here, budget, trials=2)
         seeds.append(len(search.confirmed.runs) if search.confirmed else 0)
         if search.confirmed is None:
-            assert result_of(search, None).summary.startswith("No advice yet: it was interrupted")
+            summaries.append(result_of(search, None).summary)
+    assert summaries[1].startswith("No advice yet: it was interrupted while trying the finalists")
     assert seeds == [0, 0, 0, 0, 1, 1, 2]
     assert (search.confirmed.advice, search.unfinished) == (whole.confirmed.advice, [])
     assert search.confirmed.runs[1].measures == whole.confirmed.runs[1].measures
