@@ -180,6 +180,11 @@ oracle: ## build the real kube-scheduler, controllers, control plane and kwok th
 study: venv ## the study on recorded demand and real prices, about ten minutes: docs/study.md (needs the shared data)
 	@docs/study/run.sh $(BIN)/stowplan $(ARGS)
 
+.PHONY: study-tune
+study-tune: venv ## the advice of stowplan tune on the real controllers, about three minutes: docs/study.md (needs the shared data and Go)
+	@tests/conformance/build.sh controllers >/dev/null
+	@PYTHONPATH=tests $(BIN)/python tests/benchmarks/tune_study.py $${STOWPLAN_SHARED:-../shared}/data/history $(or $(ARGS),--budget 5m)
+
 .PHONY: conformance
 conformance: venv ## compare with the recorded answers: tag, scenarios, identical, different, unsupported
 	@$(BIN)/python tests/conformance/run.py $(ARGS)
