@@ -104,7 +104,7 @@ class SnapshotDevices(PerNodeFilter):
             )
             if claim is None:
                 # The pod of a DaemonSet on a template node has no claims of its own.
-                spec = models and models.template(f"{namespace}/{entry.resource_claim_template_name}")
+                spec = None if models is None else models.template(f"{namespace}/{entry.resource_claim_template_name}")
                 if spec is None:
                     raise ClaimError(f'pod "{pod.key}": ResourceClaim not created yet')
                 claim = ResourceClaim(metadata=ObjectMeta(name=f"{pod.key}/{entry.name}"), spec=spec)
