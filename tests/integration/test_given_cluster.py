@@ -19,6 +19,7 @@ from integration.control_plane import API_SERVER, ControlPlane
 from integration.given_cluster import Access, GivenCluster, KubeconfigError
 from integration.kube_api import sure
 from integration.pod_cluster import pod_cluster
+from support.programs import program
 
 REASON = "STOWPLAN_KUBECONFIG names somebody else's"
 
@@ -50,17 +51,21 @@ def test_the_suite_runs_against_the_cluster_of_a_kubeconfig_and_says_what_it_ski
 def test_all_that_runs_on_any_cluster_passes_on_one_with_stowplan_in_it(
     rig: Path, repository: Path, tmp_path: Path
 ) -> None:
-    """What `deploy/kind/up.sh test` does on kind: the manifests as shipped, pods that run, the tests beside them."""
+    """What `make test-kind` does on kind: the chart with its values, pods that run, and the tests beside them."""
     (tmp_path / "bin").mkdir()
     kubectl = tmp_path / "bin" / "kubectl"
     kubectl.write_text(f'#!/bin/sh\nexec {shlex.quote(str(rig.absolute()))} kubectl "$@"\n', encoding="utf-8")
     kubectl.chmod(0o755)
-    with pod_cluster(rig, repository / "deploy" / "kustomize" / "default", tmp_path / "cluster") as cluster:
+    helm = program("helm")
+    with pod_cluster(rig, None, tmp_path / "cluster") as cluster:
+        install = [helm, "install", "stowplan", "deploy/helm/stowplan", "--values", "deploy/kind/values.yaml"]
+        install += ["--namespace", "stowplan-system", "--create-namespace", "--kubeconfig", cluster.plane.kubeconfig]
+        subprocess.run(install, cwd=repository, check=True, capture_output=True)
         cluster.wait_ready("app.kubernetes.io/name=stowplan-operator", 2)
         done = subprocess.run(
             [
                 *(sys.executable, "-m", "pytest", "--no-header", "--no-cov", "-p", "no:cacheprovider"),
-                *("-m", "any_cluster", "tests/integration"),
+                *("-m", "any_cluster", "tests/integration", "tests/scaling"),
             ],
             cwd=repository,
             env={
