@@ -50,6 +50,8 @@ class Plan:
     score_error: Status | None
     """A PreScore failure that follows from the pod alone; it counts only when nodes are scored."""
     has_scores: bool
+    score_failure: str = ""
+    """Why Score fails for every pod of the profile, if it does."""
     visited: int = 0
     """How many nodes the last sampled search looked at: a guess for the next one, without effect on its outcome."""
     asked: dict[tuple[str, ...], TakingPart] = field(default_factory=dict)
@@ -110,11 +112,13 @@ class Planner:
         filters: Sequence[FilterPlugin],
         scores: Sequence[tuple[ScorePlugin, int]],
         memo: Memo,
+        score_failure: str = "",
     ) -> None:
         """`scores` holds plugins with their weights; all in the profile's order."""
         self._pre_filters = frozenset(plugin.name for plugin in pre_filters)
         self._has_scores = bool(scores)
         self._memo = memo
+        self._score_failure = score_failure
         slots = list(enumerate(filters, 1))
         local = [(slot, plugin) for slot, plugin in slots if plugin.filter_inputs is not Inputs.CLUSTER]
         self._all = tuple(pre_filters), tuple(slots), tuple(scores)
@@ -167,6 +171,7 @@ class Planner:
             cluster_scores=every_cycle.scores,
             score_error=min(errors, key=lambda error: error[0])[1] if errors else None,
             has_scores=self._has_scores,
+            score_failure=self._score_failure,
         )
 
     def _asked_every_cycle(self, also: frozenset[str]) -> _EveryCycle:

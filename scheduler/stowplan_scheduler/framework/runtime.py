@@ -36,7 +36,7 @@ from .interface import (
 )
 from .memo import Memo
 from .plan import Plan, Planner
-from .scoring import total_scores
+from .scoring import score_failure, total_scores
 from .search import Found, Nominations, RowArray, Search, nodes_to_find, none_of
 from .selection import HeapOrder, Rng, TieBreak, choose
 from .status import SUCCESS, Code, Status, unresolvable
@@ -129,7 +129,8 @@ class Profile:
         self.post_bind = self._at("postBind", PostBindPlugin)
         self.extenders = () if made_of is None else in_calling_order(made_of.extenders)
         self._compares_nodes = bool(self.scores) or any(e.filter_verb or e.prioritize_verb for e in self.extenders)
-        self._planner = Planner(self.pre_filters, self.filters, self.scores, self.memo)
+        failure = "" if made_of is None else score_failure(points)
+        self._planner = Planner(self.pre_filters, self.filters, self.scores, self.memo, failure)
         self._reasons = [plugin.reasons for plugin in self.filters]
         self._heap_order = HeapOrder()
 

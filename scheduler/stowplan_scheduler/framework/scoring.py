@@ -8,6 +8,7 @@ computed and normalised.
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -60,7 +61,26 @@ def pre_scores(plan: Plan, pod: PodInfo, cluster: Cluster, view: NodeView) -> As
         if not outcome.status.is_success:
             raise _pre_score_error(outcome.status.of(plugin.name))
         asked.append((plugin, outcome.state, weight))
+    if plan.score_failure:
+        raise SchedulingError(plan.score_failure)
     return asked
+
+
+_NEED_PRE_SCORE = {
+    "TaintToleration": "failed to read",
+    "InterPodAffinity": "failed to read",
+    "PodTopologySpread": "error reading",
+}
+"""Upstream's other plugins compute in Score what their PreScore would have."""
+
+
+def score_failure(points: Mapping[str, Sequence[str]]) -> str:
+    """Upstream's error for a profile that has the Score of such a plugin without its PreScore; "" for any other."""
+    for name in points.get("score", ()):
+        if name in _NEED_PRE_SCORE and name not in points.get("preScore", ()):
+            why = f'{_NEED_PRE_SCORE[name]} "PreScore{name}" from cycleState: not found'
+            return f'running Score plugins: plugin "{name}" failed with: {why}'
+    return ""
 
 
 def sum_scores(plan: Plan, cluster: Cluster, view: NodeView, asked: Asked) -> Scores:

@@ -39,7 +39,7 @@ def test_plugin_is_made_with_its_name_and_its_extension_points(name: str) -> Non
     args = default_args(f"{name}Args") if f"{name}Args" in ARGS_TYPES else None
     plugin = IN_TREE[name](args, PluginHandle(Stores()))
     assert plugin.name == name
-    points = extension_points(type(plugin)) - ({"preScore"} if name == "ImageLocality" else set())
+    points = extension_points(type(plugin)) - ({"preScore"} if name in {"ImageLocality", "DynamicResources"} else set())
     assert points == REGISTRY[name].points - LEFT_OUT.get(name, set())
 
 
