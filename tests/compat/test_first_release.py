@@ -21,6 +21,7 @@ from click.testing import CliRunner
 
 from stowplan_autoscaling.experiment import read_comparison
 from stowplan_autoscaling.report import write_report
+from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import read_summary
 from stowplan_operator.cli import cli
 
@@ -134,6 +135,12 @@ def test_a_stored_simulation_runs_into_a_stored_results_directory(stored, file):
     assert read_summary(str(stored / "run")).complete
     printed = stowplan("simulate", "-f", stored / file, "--results", stored / "run", "-o", "json")
     assert json.loads(printed)["complete"]
+
+
+def test_new_fields_leave_the_digest_of_a_stored_simulation_as_it_was(stored):
+    """A report shows only the runs whose digest is that of their input."""
+    recorded = read_summary(str(stored / "run")).inputs
+    assert load_simulation(str(stored / "tiny.yaml"), seed=recorded.seed).digest == recorded.digest
 
 
 def test_a_stored_profile_is_valid(stored):

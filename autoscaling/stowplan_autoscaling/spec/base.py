@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cache
 from typing import Annotated, Any, ClassVar, Final, Literal, Self
 
 from pydantic import (
@@ -13,6 +14,7 @@ from pydantic import (
     Field,
     GetJsonSchemaHandler,
     SerializerFunctionWrapHandler,
+    TypeAdapter,
     WithJsonSchema,
     model_serializer,
     model_validator,
@@ -57,13 +59,17 @@ class GrownPart(Part):
     def _write(self, handler: SerializerFunctionWrapHandler) -> dict[str, Any]:
         written: dict[str, Any] = handler(self)
         for name in self.LATER:
-            value, default = getattr(self, name), type(self).model_fields[name].default
-            if isinstance(value, Part) and isinstance(default, dict):
-                default = type(value).model_validate(default)
-            if value == default:
+            if getattr(self, name) == _default_of(type(self), name):
                 written.pop(name, None)
                 written.pop(to_camel(name), None)
         return written
+
+
+@cache
+def _default_of(model: type[BaseModel], name: str) -> object:
+    """As it is after validation: defaults are written as in YAML."""
+    field = model.model_fields[name]
+    return TypeAdapter(field.rebuild_annotation()).validate_python(field.default)
 
 
 class Choice(Part):
