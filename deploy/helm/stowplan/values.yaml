@@ -20,7 +20,7 @@ commonLabels: {}
 
 operator:
   replicas: 2
-  # Merged over the defaults: 250m, 512Mi, limit 2Gi; with workers.runtime=deployment 50m, 128Mi, limit 512Mi.
+  # Merged over the defaults: 250m, 512Mi, limit 2Gi; with workers.runtime=deployment the requests are 50m, 128Mi.
   resources: {}
   logLevel: ""
   logFormat: ""

@@ -1,4 +1,4 @@
-# All workers as Deployments of their own: the operator then holds no right on pods.
+# All workers as Deployments of their own: the operator then cannot bind or delete pods.
 #   kubectl apply -k deploy/kustomize/separate-workers
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
@@ -32,4 +32,4 @@ patches:
       path: /spec/template/spec/containers/0/resources
       value:
         requests: {cpu: 50m, memory: 128Mi}
-        limits: {memory: 512Mi}
+        limits: {memory: 2Gi} # a Simulation in a child process may take 1Gi
