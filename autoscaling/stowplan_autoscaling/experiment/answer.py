@@ -163,6 +163,9 @@ def table_note(report: ComparisonReport) -> str:
     """What the figures are."""
     count = len(report.seeds)
     seeds = "One seed" if count == 1 else f"Medians of {count} seeds"
+    if not report.is_complete:
+        count = min(sum(run.is_complete for run in each.runs) for each in report.candidates)
+        seeds = "Medians of the runs that finished"
     is_few = count < CONCLUSIVE_SEEDS and len(report.candidates) > 1
     return seeds + " (too few to be conclusive)" * is_few + "." + " Costs are estimates." * report.is_estimate
 
