@@ -71,7 +71,7 @@ spec:
     - name: PRICE
       type: string
       jsonPath: .spec.machines[0].price
-      description: Per hour, of the first machine.
+      description: Hourly price of the first instance type.
       priority: 1
     - name: WEIGHT
       type: integer
@@ -176,7 +176,7 @@ spec:
                     default: 15m
                 default: {}
               machines:
-                description: Kinds of machines that nodes of the pool are made of. The Cluster Autoscaler takes one per pool.
+                description: Instance types for the pool's nodes. The Cluster Autoscaler takes one per pool.
                 type: array
                 items:
                   description: A kind of machine.
@@ -190,7 +190,7 @@ spec:
                       maxLength: 63
                       minLength: 1
                     capacity:
-                      description: Capacity by resource. What is left out comes from dumped nodes of the type, or else from
+                      description: Capacity by resource. Omitted resources come from dumped nodes of the type, or else from
                         the catalog. Without either, cpu and memory are required and pods is 110, kubelet's --max-pods.
                       type: object
                       additionalProperties:
@@ -202,8 +202,8 @@ spec:
                         maxLength: 64
                       maxProperties: 32
                     reserved:
-                      description: 'What pods cannot have of the capacity. For resources that it omits: as on dumped nodes
-                        or by the catalog.'
+                      description: Capacity that is not allocatable to pods. Omitted resources come from dumped nodes or the
+                        catalog.
                       type: object
                       properties:
                         kube:
@@ -284,7 +284,7 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
               capacityTypes:
-                description: How machines may be bought.
+                description: Allowed capacity types.
                 type: array
                 items:
                   type: string
@@ -297,22 +297,22 @@ spec:
                 - on-demand
                 x-kubernetes-list-type: atomic
               zones:
-                description: 'Zones that machines are taken from; none: no label of a zone, with Karpenter zone-a.'
+                description: 'Zones to launch instances in. Empty: no zone label, or zone-a with Karpenter.'
                 type: array
                 items:
                   type: string
                 maxItems: 16
                 x-kubernetes-list-type: atomic
               min:
-                description: 'Fewest nodes. Karpenter knows no minimum: it must be 0 there.'
+                description: Minimum number of nodes. Must be 0 with Karpenter, which has no minimum.
                 type: integer
                 maximum: 100000
                 minimum: 0
                 default: 0
                 format: int32
               max:
-                description: 'Most nodes. Absent: as many as the limits allow (Cluster Autoscaler: 1000). Karpenter, as upstream,
-                  counts nodes between its rounds only, so that one round can go beyond.'
+                description: 'Maximum number of nodes. Absent: as many as the limits allow (Cluster Autoscaler: 1000). As
+                  upstream, Karpenter checks it only between provisioning rounds, so one round can exceed it.'
                 type: integer
                 maximum: 100000
                 minimum: 0
@@ -354,7 +354,7 @@ spec:
                       type: string
                       maxLength: 63
                     effect:
-                      description: What happens to pods without toleration.
+                      description: Effect on pods that do not tolerate the taint.
                       type: string
                       enum:
                       - NoSchedule
@@ -382,7 +382,7 @@ spec:
                       type: string
                       maxLength: 63
                     effect:
-                      description: What happens to pods without toleration.
+                      description: Effect on pods that do not tolerate the taint.
                       type: string
                       enum:
                       - NoSchedule
@@ -398,7 +398,7 @@ spec:
                 default: 0
                 format: int32
               limits:
-                description: Most that the nodes of the pool may have together (Karpenter's limits).
+                description: Maximum total resources of the pool's nodes (Karpenter's limits).
                 type: object
                 additionalProperties:
                   anyOf:
@@ -409,7 +409,7 @@ spec:
                   maxLength: 64
                 maxProperties: 8
               disruption:
-                description: When nodes may go.
+                description: When nodes may be consolidated or replaced.
                 type: object
                 properties:
                   consolidationPolicy:
@@ -421,8 +421,8 @@ spec:
                     - Balanced
                     default: WhenEmptyOrUnderutilized
                   consolidateAfter:
-                    description: Time without change of a node's pods before it is looked at, or Never. Default from Karpenter
-                      v1.15.0.
+                    description: How long a node's pods must be unchanged before it can be consolidated, or Never. Default
+                      from Karpenter v1.15.0.
                     type: string
                     maxLength: 64
                     default: 0s
@@ -430,7 +430,7 @@ spec:
                     - rule: self.matches('^(Never|([0-9]+(\\.[0-9]+)?(h|ms|us|ns|m|s))+)$')
                       message: consolidateAfter must be a duration such as 10m, or Never
                   budgets:
-                    description: How many nodes at once. Default from Karpenter v1.15.0.
+                    description: Limits on how many nodes are disrupted at once. Default from Karpenter v1.15.0.
                     type: array
                     items:
                       description: How many nodes of a pool may be disrupted at once (Karpenter's spec.disruption.budgets).
@@ -443,7 +443,7 @@ spec:
                           pattern: ^((100|[0-9]{1,2})%|[0-9]+)$
                           default: 10%
                         reasons:
-                          description: 'Reasons that it is about; none: all.'
+                          description: 'Disruption reasons that the budget applies to. Empty: all.'
                           type: array
                           items:
                             type: string
@@ -455,11 +455,11 @@ spec:
                           maxItems: 4
                           x-kubernetes-list-type: atomic
                         schedule:
-                          description: 'Cron schedule (UTC) of its beginnings; empty: always.'
+                          description: 'Cron schedule (UTC) on which the budget becomes active. Empty: always active.'
                           type: string
                           maxLength: 128
                         duration:
-                          description: How long after each beginning it holds.
+                          description: How long the budget stays active each time.
                           type: string
                           maxLength: 64
                           pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -479,7 +479,7 @@ spec:
                     - rule: self.matches('^(Never|([0-9]+(\\.[0-9]+)?(h|ms|us|ns|m|s))+)$')
                       message: expireAfter must be a duration such as 10m, or Never
                   terminationGracePeriod:
-                    description: 'How long a node may take to be emptied before its pods are deleted. Absent: for ever.'
+                    description: 'How long a node may drain before its pods are deleted. Absent: no limit.'
                     type: string
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -492,12 +492,12 @@ spec:
                 default: 0
                 format: int32
               provider:
-                description: 'Whoever rents out the machines: how long they take to come, and how they go.'
+                description: 'The cloud provider: how long instances take to launch and terminate.'
                 type: object
                 properties:
                   request:
-                    description: 'From a request for a machine until it is launched and paid for. Default from EC2 CreateFleet,
-                      2022: 2 s.'
+                    description: 'Time from requesting an instance until it is launched and billing starts. Default from EC2
+                      CreateFleet, 2022: 2 s.'
                     type: string
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -507,14 +507,13 @@ spec:
                     type: object
                     properties:
                       median:
-                        description: 'Half of the machines take longer. Default from a Karpenter node on EC2, 2022: registered
-                          after 22 s.'
+                        description: 'Median time. Default from a Karpenter node on EC2, 2022: registered after 22 s.'
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         default: 22s
                       sigma:
-                        description: 'Standard deviation of its logarithm: nine of ten below 1.57 times the median.'
+                        description: Standard deviation of its logarithm. With the default, 90% are below 1.57 times the median.
                         anyOf:
                         - type: integer
                         - type: string
@@ -542,13 +541,13 @@ spec:
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     default: 4s
                   shutdown:
-                    description: From the request to delete a machine until it is gone and no longer paid for.
+                    description: Time from the request to terminate an instance until it is gone and billing stops.
                     type: string
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     default: 30s
                   failures:
-                    description: Share of machines that never register.
+                    description: Share of instances that never register as nodes.
                     anyOf:
                     - type: integer
                     - type: string
@@ -557,13 +556,13 @@ spec:
                     default: 0
                     maxLength: 64
                   minimumBill:
-                    description: 'Shortest time that is paid for. Default from Amazon EC2: a minute.'
+                    description: 'Minimum billed time per instance. Default from Amazon EC2: a minute.'
                     type: string
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     default: 60s
                   stockOuts:
-                    description: Machines that cannot be had.
+                    description: Periods in which the provider has insufficient capacity.
                     type: array
                     items:
                       description: Machines that cannot be had for a time. Fields that are left out mean any.
@@ -606,7 +605,7 @@ spec:
                     type: object
                     properties:
                       interruptionsPerHour:
-                        description: Mean number of times per hour that a spot machine is taken back; each has its own draw.
+                        description: Mean interruptions per hour of a spot instance, drawn independently for each instance.
                         anyOf:
                         - type: integer
                         - type: string
@@ -615,7 +614,7 @@ spec:
                         default: 0
                         maxLength: 64
                       notice:
-                        description: Time between the notice and the end. Default from Amazon EC2.
+                        description: Time from the interruption notice to termination. Default from Amazon EC2.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -632,7 +631,7 @@ spec:
                         maxLength: 64
                     default: {}
                   region:
-                    description: 'Whose prices to take from a catalog with several regions. Empty: the region of the nodes.'
+                    description: 'Region whose prices are used if the catalog has several. Empty: the region of the nodes.'
                     type: string
                     maxLength: 63
                 default: {}
@@ -654,7 +653,7 @@ spec:
             type: object
             properties:
               observedGeneration:
-                description: The metadata.generation that this status is about.
+                description: The metadata.generation that this status is based on.
                 type: integer
                 minimum: 0
                 format: int64
@@ -671,19 +670,19 @@ spec:
                   - lastTransitionTime
                   properties:
                     type:
-                      description: What it is about.
+                      description: Type of the condition.
                       type: string
                       maxLength: 316
                       minLength: 1
                     status:
-                      description: Whether it is so.
+                      description: Status of the condition.
                       type: string
                       enum:
                       - 'True'
                       - 'False'
                       - Unknown
                     reason:
-                      description: Why, as a word for programs.
+                      description: Machine-readable reason for the status.
                       type: string
                       maxLength: 1024
                       minLength: 1
@@ -692,12 +691,12 @@ spec:
                       type: string
                       maxLength: 32768
                     observedGeneration:
-                      description: The metadata.generation that it is about.
+                      description: The metadata.generation that the condition is based on.
                       type: integer
                       minimum: 0
                       format: int64
                     lastTransitionTime:
-                      description: When `status` changed last.
+                      description: When `status` last changed.
                       type: string
                       format: date-time
                 maxItems: 16

@@ -100,8 +100,8 @@ spec:
             - schedulerName
             properties:
               schedulerName:
-                description: The name that pods ask for with spec.schedulerName. It cannot be changed. Of two profiles with
-                  one name the older one counts.
+                description: The name that pods set in spec.schedulerName. Immutable. If two profiles have the same one, the
+                  older profile wins.
                 type: string
                 maxLength: 63
                 minLength: 1
@@ -111,28 +111,28 @@ spec:
                   message: 'schedulerName cannot be changed: make another profile'
                   reason: FieldValueForbidden
               takeOver:
-                description: 'Must be true for the name default-scheduler: its pods would otherwise be bound by two schedulers.
-                  Set it when kube-scheduler no longer runs, or no longer has this name.'
+                description: Must be true if schedulerName is default-scheduler, to prevent two schedulers from binding the
+                  same pods. Set it only when kube-scheduler no longer runs under this name.
                 type: boolean
                 default: false
               percentageOfNodesToScore:
-                description: 'The search ends when so many nodes, in percent of all, are found feasible; never before 100
-                  are. Absent or 0: 50 less the number of nodes divided by 125, at least 5.'
+                description: 'Stop filtering once this percentage of all nodes is found feasible, but not before 100 nodes
+                  are. Absent or 0: 50 - nodes / 125, at least 5.'
                 type: integer
                 maximum: 100
                 minimum: 0
                 format: int32
               plugins:
-                description: Changes of the default plugins.
+                description: Changes to the default plugins.
                 type: object
                 properties:
                   preEnqueue:
-                    description: Before a pod enters the queue.
+                    description: Plugins that run before a pod enters the queue.
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -146,8 +146,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -164,7 +163,7 @@ spec:
                         x-kubernetes-list-map-keys:
                         - name
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -173,12 +172,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -186,12 +185,13 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                   queueSort:
-                    description: 'The order of the queue: exactly one, and the same for a group of workers.'
+                    description: 'The plugin that sorts the queue: exactly one, and the same for all profiles of a worker
+                      group.'
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -205,8 +205,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -226,7 +225,7 @@ spec:
                         - rule: size(self) <= 1
                           message: at most one plugin at queueSort
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -235,12 +234,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -248,12 +247,12 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                   preFilter:
-                    description: What filter needs to know about the pod, once per attempt.
+                    description: Plugins that prepare state for filter, once per attempt.
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -267,8 +266,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -285,7 +283,7 @@ spec:
                         x-kubernetes-list-map-keys:
                         - name
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -294,12 +292,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -307,12 +305,12 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                   filter:
-                    description: Which nodes a pod can run on.
+                    description: Plugins that filter out nodes that cannot run the pod.
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -326,8 +324,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -344,7 +341,7 @@ spec:
                         x-kubernetes-list-map-keys:
                         - name
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -353,12 +350,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -366,12 +363,12 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                   postFilter:
-                    description: 'What is tried if there is none: preemption.'
+                    description: Plugins that run when no node is feasible, such as preemption.
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -385,8 +382,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -403,7 +399,7 @@ spec:
                         x-kubernetes-list-map-keys:
                         - name
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -412,12 +408,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -425,12 +421,12 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                   preScore:
-                    description: What score needs to know about the pod, once per attempt.
+                    description: Plugins that prepare state for score, once per attempt.
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -444,8 +440,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -462,7 +457,7 @@ spec:
                         x-kubernetes-list-map-keys:
                         - name
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -471,12 +466,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -484,12 +479,12 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                   score:
-                    description: Which of the nodes is best.
+                    description: Plugins that rank the feasible nodes.
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -503,8 +498,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -518,7 +512,7 @@ spec:
                         x-kubernetes-list-map-keys:
                         - name
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -527,12 +521,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -540,12 +534,12 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                   reserve:
-                    description: What is set aside before binding, and given back if that fails.
+                    description: Plugins that reserve resources before binding, and release them if it fails.
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -559,8 +553,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -577,7 +570,7 @@ spec:
                         x-kubernetes-list-map-keys:
                         - name
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -586,12 +579,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -599,12 +592,12 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                   permit:
-                    description: Whether binding begins, waits, or is denied.
+                    description: Plugins that allow, delay or deny binding.
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -618,8 +611,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -636,7 +628,7 @@ spec:
                         x-kubernetes-list-map-keys:
                         - name
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -645,12 +637,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -658,12 +650,12 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                   preBind:
-                    description: What must be done before binding.
+                    description: Plugins that run before binding.
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -677,8 +669,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -695,7 +686,7 @@ spec:
                         x-kubernetes-list-map-keys:
                         - name
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -704,12 +695,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -717,12 +708,12 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                   bind:
-                    description: How a pod is bound; at least one.
+                    description: Plugins that bind the pod; at least one.
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -736,8 +727,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -754,7 +744,7 @@ spec:
                         x-kubernetes-list-map-keys:
                         - name
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -763,12 +753,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -776,12 +766,12 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                   postBind:
-                    description: What is done after binding.
+                    description: Plugins that run after binding.
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -795,8 +785,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -813,7 +802,7 @@ spec:
                         x-kubernetes-list-map-keys:
                         - name
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -822,12 +811,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -835,12 +824,12 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                   multiPoint:
-                    description: Plugins at every point that they implement.
+                    description: Plugins to enable or disable at every extension point that they implement.
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -854,8 +843,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -869,7 +857,7 @@ spec:
                         x-kubernetes-list-map-keys:
                         - name
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -878,12 +866,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -891,12 +879,12 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                   placementGenerate:
-                    description: Placements of a group of pods; at most one.
+                    description: The plugin that generates placements for a pod group; at most one.
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -910,8 +898,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -931,7 +918,7 @@ spec:
                         - rule: size(self) <= 1
                           message: at most one plugin at placementGenerate
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -940,12 +927,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -953,12 +940,12 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                   placementScore:
-                    description: Which of the placements is best.
+                    description: Plugins that rank the placements of a pod group.
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -972,8 +959,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -987,7 +973,7 @@ spec:
                         x-kubernetes-list-map-keys:
                         - name
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -996,12 +982,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -1009,12 +995,12 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
                   podGroupPostFilter:
-                    description: What is tried for a group of pods that fits nowhere.
+                    description: Plugins that run when a pod group is unschedulable.
                     type: object
                     properties:
                       enabled:
-                        description: Plugins that are added after the default ones, in this order. A default plugin that is
-                          named here takes this place and weight.
+                        description: Plugins to run after the default ones, in this order. A default plugin listed here gets
+                          this position and weight.
                         type: array
                         items:
                           description: 'A plugin at an extension point (upstream: Plugin).'
@@ -1028,8 +1014,7 @@ spec:
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: 'How much its score counts. Absent or 0: 1. It counts at score, placementScore
-                                and multiPoint only.'
+                              description: Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.
                               type: integer
                               maximum: 2147483647
                               minimum: 0
@@ -1046,7 +1031,7 @@ spec:
                         x-kubernetes-list-map-keys:
                         - name
                       disabled:
-                        description: Default plugins that are left out.
+                        description: Default plugins to disable.
                         type: array
                         items:
                           description: A default plugin that is left out.
@@ -1055,12 +1040,12 @@ spec:
                           - name
                           properties:
                             name:
-                              description: Name of the plugin; * stands for all default plugins.
+                              description: Name of the plugin; * means all default plugins.
                               type: string
                               maxLength: 128
                               minLength: 1
                             weight:
-                              description: Must be 0 or absent; configurations that kube-scheduler writes itself have it.
+                              description: Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.
                               type: integer
                               maximum: 0
                               minimum: 0
@@ -1068,7 +1053,7 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: atomic
               pluginConfig:
-                description: Arguments of plugins. Plugins that are not listed have their default ones.
+                description: Plugin arguments. Plugins that are not listed use their defaults.
                 type: array
                 items:
                   description: 'Arguments of one plugin (upstream: PluginConfig).'
@@ -1082,9 +1067,8 @@ spec:
                       maxLength: 128
                       minLength: 1
                     args:
-                      description: Its arguments, of the kind <name>Args of kubescheduler.config.k8s.io/v1. apiVersion and
-                        kind may be left out. They are checked by the operator, as a configuration file is; the condition
-                        Accepted says what is wrong.
+                      description: Plugin arguments, of kind <name>Args in kubescheduler.config.k8s.io/v1. apiVersion and
+                        kind are optional. The operator validates them and reports errors in the Accepted condition.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                 maxItems: 64
@@ -1092,21 +1076,22 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
               scoringStrategy:
-                description: Short for scoringStrategy in the args of NodeResourcesFit; instead of an entry in pluginConfig.
+                description: Shorthand for scoringStrategy in the NodeResourcesFit args. Cannot be combined with a pluginConfig
+                  entry for that plugin.
                 type: object
                 required:
                 - type
                 properties:
                   type:
-                    description: LeastAllocated prefers empty nodes and so spreads pods. MostAllocated prefers full nodes
-                      and so packs them. RequestedToCapacityRatio follows the function that is given.
+                    description: LeastAllocated prefers empty nodes, which spreads pods. MostAllocated prefers full nodes,
+                      which bin-packs them. RequestedToCapacityRatio uses the given scoring function.
                     type: string
                     enum:
                     - LeastAllocated
                     - MostAllocated
                     - RequestedToCapacityRatio
                   resources:
-                    description: 'Resources that count. None: cpu and memory alike.'
+                    description: 'Resources to score. Empty: cpu and memory with equal weight.'
                     type: array
                     items:
                       description: 'A resource and how much it counts (upstream: ResourceSpec).'
@@ -1120,7 +1105,7 @@ spec:
                           maxLength: 317
                           minLength: 1
                         weight:
-                          description: 'How much it counts beside the others. Absent: 1.'
+                          description: Weight of the resource. Absent means 1.
                           type: integer
                           maximum: 100
                           minimum: 1
@@ -1130,13 +1115,13 @@ spec:
                     x-kubernetes-list-map-keys:
                     - name
                   requestedToCapacityRatio:
-                    description: The function; for RequestedToCapacityRatio, and for that only.
+                    description: The scoring function. Required for RequestedToCapacityRatio, and not allowed otherwise.
                     type: object
                     required:
                     - shape
                     properties:
                       shape:
-                        description: Its points by rising utilization; straight lines between them.
+                        description: Points in order of increasing utilization, interpolated linearly.
                         type: array
                         items:
                           description: 'A point of a piecewise linear function (upstream: UtilizationShapePoint).'
@@ -1152,7 +1137,7 @@ spec:
                               minimum: 0
                               format: int32
                             score:
-                              description: Score there, 0 to 10.
+                              description: Score at this utilization, 0 to 10.
                               type: integer
                               maximum: 10
                               minimum: 0
@@ -1178,59 +1163,59 @@ spec:
                   - urlPrefix
                   properties:
                     urlPrefix:
-                      description: URL at which it is reached, without the verb.
+                      description: Base URL of the extender, without the verb.
                       type: string
                       maxLength: 2048
                       minLength: 1
                     filterVerb:
-                      description: 'Appended to the URL for filter. Empty: it does not filter.'
+                      description: 'Verb appended to urlPrefix for filter calls. Empty: not called.'
                       type: string
                       maxLength: 253
                     preemptVerb:
-                      description: The same for preemption.
+                      description: 'Verb appended to urlPrefix for preempt calls. Empty: not called.'
                       type: string
                       maxLength: 253
                     prioritizeVerb:
-                      description: The same for scores.
+                      description: 'Verb appended to urlPrefix for prioritize calls. Empty: not called.'
                       type: string
                       maxLength: 253
                     weight:
-                      description: How much its scores count.
+                      description: Weight of the extender's scores.
                       type: integer
                       maximum: 2147483647
                       minimum: 0
                       default: 0
                       format: int32
                     bindVerb:
-                      description: The same as the other verbs, for binding.
+                      description: 'Verb appended to urlPrefix for bind calls. Empty: not called.'
                       type: string
                       maxLength: 253
                     enableHTTPS:
-                      description: Whether to talk HTTPS.
+                      description: Whether to use HTTPS.
                       type: boolean
                       default: false
                     tlsConfig:
-                      description: How to talk HTTPS.
+                      description: TLS settings.
                       type: object
                       properties:
                         insecure:
-                          description: Do not verify its certificate.
+                          description: Skip verification of the server certificate.
                           type: boolean
                           default: false
                         serverName:
-                          description: Name that its certificate must have.
+                          description: Server name to verify the certificate against.
                           type: string
                           maxLength: 253
                         certFile:
-                          description: File with the client's certificate.
+                          description: Path of the client certificate.
                           type: string
                           maxLength: 4096
                         keyFile:
-                          description: File with the client's key.
+                          description: Path of the client key.
                           type: string
                           maxLength: 4096
                         caFile:
-                          description: File with the authority's certificates.
+                          description: Path of the CA certificates.
                           type: string
                           maxLength: 4096
                         certData:
@@ -1238,23 +1223,23 @@ spec:
                           type: string
                           maxLength: 65536
                         keyData:
-                          description: The client's key, base64. Who may read the profile reads it.
+                          description: The client key, base64. Anyone who can read the profile can read it.
                           type: string
                           maxLength: 65536
                         caData:
-                          description: The authority's certificates, base64.
+                          description: The CA certificates, base64.
                           type: string
                           maxLength: 65536
                     httpTimeout:
-                      description: 'Longest time for an answer, as in 5s. Empty: 5s.'
+                      description: 'Timeout of each call, such as 5s. Empty: 5s.'
                       type: string
                       maxLength: 64
                     nodeCacheCapable:
-                      description: Whether it knows the nodes, so that names are enough.
+                      description: Whether the extender caches nodes, so that only node names are sent.
                       type: boolean
                       default: false
                     managedResources:
-                      description: 'Resources that it looks after. None: it is asked about every pod.'
+                      description: 'Extended resources that the extender manages. Empty: it is called for every pod.'
                       type: array
                       items:
                         description: 'A resource that an extender looks after (upstream: ExtenderManagedResource).'
@@ -1268,13 +1253,13 @@ spec:
                             maxLength: 317
                             minLength: 1
                           ignoredByScheduler:
-                            description: Whether NodeResourcesFit leaves it to the extender.
+                            description: Whether NodeResourcesFit ignores this resource.
                             type: boolean
                             default: false
                       maxItems: 64
                       x-kubernetes-list-type: atomic
                     ignorable:
-                      description: Whether pods are scheduled if it does not answer.
+                      description: Whether scheduling continues if the extender fails or is unreachable.
                       type: boolean
                       default: false
                 maxItems: 16
@@ -1288,12 +1273,13 @@ spec:
                 type: boolean
                 default: false
               rollout:
-                description: What is done with the profile's decisions.
+                description: Whether the profile binds pods, runs as a shadow or is paused, and what gates its changes.
                 type: object
                 properties:
                   mode:
-                    description: Active binds the pods that ask for schedulerName. Shadow decides about the pods of shadowOf,
-                      without binding any, and reports how often it agrees with what happened. Paused does nothing; pods wait.
+                    description: Active binds the pods that use schedulerName. Shadow computes placements for the pods of
+                      shadowOf without binding them, and reports how often it agrees with that scheduler. Paused schedules
+                      nothing; pods stay pending.
                     type: string
                     enum:
                     - Active
@@ -1301,7 +1287,7 @@ spec:
                     - Paused
                     default: Active
                   shadowOf:
-                    description: The scheduler whose pods a shadow decides about.
+                    description: The scheduler whose pods are evaluated in Shadow mode.
                     type: string
                     maxLength: 63
                     minLength: 1
@@ -1341,7 +1327,7 @@ spec:
                 type: object
                 properties:
                   group:
-                    description: Name of the group. It cannot be changed.
+                    description: Name of the worker group. Immutable.
                     type: string
                     maxLength: 40
                     minLength: 1
@@ -1352,15 +1338,15 @@ spec:
                       message: 'group cannot be changed: delete the profile and make it anew'
                       reason: FieldValueForbidden
                   replicas:
-                    description: Workers of the group. One of them leads, the others stand by and take over from it.
+                    description: Number of workers in the group. One is the leader; the others are on standby.
                     type: integer
                     maximum: 10
                     minimum: 1
                     default: 1
                     format: int32
                   runtime:
-                    description: 'Child: a process beside the operator, without stand-by. Deployment: pods of their own. Absent:
-                      what the operator was started with.'
+                    description: 'Child: a child process of the operator, without standby. Deployment: separate pods. Absent:
+                      the operator''s --runtime.'
                     type: string
                     enum:
                     - Child
@@ -1385,7 +1371,7 @@ spec:
             type: object
             properties:
               observedGeneration:
-                description: The metadata.generation that this status is about.
+                description: The metadata.generation that this status is based on.
                 type: integer
                 minimum: 0
                 format: int64
@@ -1394,7 +1380,7 @@ spec:
                 type: string
                 maxLength: 64
               hashVersion:
-                description: How hashes are computed. Hashes of different versions say nothing about each other.
+                description: Version of the hash algorithm. Hashes of different versions are not comparable.
                 type: integer
                 minimum: 0
                 format: int64
@@ -1438,34 +1424,34 @@ spec:
                       type: string
                       maxLength: 64
                     leading:
-                      description: Whether it is the one that acts.
+                      description: Whether this worker is the leader.
                       type: boolean
                 maxItems: 64
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - name
               pending:
-                description: 'Pods of the profile that wait. Absent: not known.'
+                description: Pending pods of the profile. Absent if unknown.
                 type: integer
                 minimum: 0
                 format: int64
               utilizationPercent:
-                description: 'Share of the nodes'' allocatable that pods request, in percent: cpu or memory, whichever is
-                  more. Absent: not known.'
+                description: Pod requests as a percentage of node allocatable, for cpu or memory, whichever is higher. Absent
+                  if unknown.
                 type: integer
                 minimum: 0
                 format: int64
               shadow:
-                description: 'Figures of a shadow since its worker started. agreementPercent: the share of compared pods for
-                  which it chose the same node (agreed) or an equally good one (tied). Names that end in Percent are percentages;
-                  the others count pods.'
+                description: Shadow mode statistics since the worker started. agreementPercent is the share of compared pods
+                  for which it chose the same node (agreed) or an equally good one (tied). Keys that end in Percent are percentages;
+                  the others are pod counts.
                 type: object
                 additionalProperties:
                   type: integer
                   format: int64
                 maxProperties: 64
               shadowSummary:
-                description: The figures of a shadow in words.
+                description: Human-readable summary of the shadow mode statistics.
                 type: string
                 maxLength: 1024
               gate:
@@ -1632,19 +1618,19 @@ spec:
                   - lastTransitionTime
                   properties:
                     type:
-                      description: What it is about.
+                      description: Type of the condition.
                       type: string
                       maxLength: 316
                       minLength: 1
                     status:
-                      description: Whether it is so.
+                      description: Status of the condition.
                       type: string
                       enum:
                       - 'True'
                       - 'False'
                       - Unknown
                     reason:
-                      description: Why, as a word for programs.
+                      description: Machine-readable reason for the status.
                       type: string
                       maxLength: 1024
                       minLength: 1
@@ -1653,12 +1639,12 @@ spec:
                       type: string
                       maxLength: 32768
                     observedGeneration:
-                      description: The metadata.generation that it is about.
+                      description: The metadata.generation that the condition is based on.
                       type: integer
                       minimum: 0
                       format: int64
                     lastTransitionTime:
-                      description: When `status` changed last.
+                      description: When `status` last changed.
                       type: string
                       format: date-time
                 maxItems: 16

@@ -78,34 +78,33 @@ spec:
             - duration
             properties:
               duration:
-                description: How much virtual time passes.
+                description: Length of the run in simulated time.
                 type: string
                 maxLength: 64
                 pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
               seed:
-                description: 'For everything that is drawn by chance. The same seed gives the same results, byte by byte.
-                  Default: 0.'
+                description: 'Random seed. The same seed gives byte-identical results. Default: 0.'
                 type: integer
                 minimum: 0
                 format: int64
               start:
-                description: 'The virtual clock at the start, for CronJobs and times of day. The default is a Monday. Default:
+                description: 'Simulated time at the start, for CronJobs and times of day. The default is a Monday. Default:
                   2026-01-05T00:00:00Z.'
                 type: string
                 format: date-time
               settle:
-                description: 'Time before the start in which the workloads come up, without demand and without being recorded.
+                description: 'Warm-up period before the start, in which workloads come up without demand and nothing is recorded.
                   Pods get nodes, but no autoscaler rescales a workload or removes a node. 0s: the run begins with their creation.
                   Default: 0s.'
                 type: string
                 maxLength: 64
                 pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
               cluster:
-                description: Nodes, and objects that are there. Not needed where all nodes come from pools.
+                description: Nodes and other objects that exist at the start. Optional if all nodes come from pools.
                 type: object
                 properties:
                   objects:
-                    description: 'Kubernetes objects: nodes, namespaces, priority classes and whatever else is there.'
+                    description: Kubernetes objects that exist at the start, such as Nodes, Namespaces and PriorityClasses.
                     type: array
                     items:
                       type: object
@@ -125,8 +124,8 @@ spec:
                     maxItems: 10000
                     x-kubernetes-list-type: atomic
                   files:
-                    description: Files, folders and patterns (nodes/*.yaml), relative to this file. Only `stowplan simulate`
-                      can read files.
+                    description: Files, directories and glob patterns (nodes/*.yaml), relative to this file. Only the command
+                      line can read files.
                     type: array
                     items:
                       type: string
@@ -136,15 +135,15 @@ spec:
                     - rule: size(self) == 0
                       message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'
                   snapshot:
-                    description: A dump of a cluster, of `kubectl get nodes,pods,... -A -o json`, relative to this file. Its
-                      objects are taken as they are; pods stay on their nodes.
+                    description: A cluster dump (`kubectl get nodes,pods,... -A -o json`), relative to this file. Its objects
+                      are used unchanged; pods stay on their nodes.
                     type: string
                     maxLength: 4096
                     x-kubernetes-validations:
                     - rule: size(self) == 0
                       message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'
                   nodeGroups:
-                    description: Nodes, by the number.
+                    description: Fixed-size groups of identical nodes.
                     type: array
                     items:
                       description: Nodes that are alike. They are there from the start and stay.
@@ -166,11 +165,11 @@ spec:
                           minimum: 0
                           format: int32
                         namePrefix:
-                          description: 'Nodes are called PREFIX1, PREFIX2, ... Empty: the group''s name and a dash.'
+                          description: 'Nodes are named PREFIX1, PREFIX2, ... Empty: the group''s name and a dash.'
                           type: string
                           maxLength: 200
                         capacity:
-                          description: Capacity by resource (status.capacity of each node). Without pods it is 110, kubelet's
+                          description: Capacity by resource (status.capacity of each node). pods defaults to 110, kubelet's
                             --max-pods.
                           type: object
                           additionalProperties:
@@ -183,7 +182,7 @@ spec:
                           maxProperties: 32
                           minProperties: 1
                         reserved:
-                          description: What pods cannot have of the capacity.
+                          description: Capacity that is not allocatable to pods.
                           type: object
                           properties:
                             kube:
@@ -216,7 +215,7 @@ spec:
                                 type: string
                               maxProperties: 16
                         labels:
-                          description: Labels of every node, beside those that kubelet sets.
+                          description: Labels of every node, in addition to those that kubelet sets.
                           type: object
                           additionalProperties:
                             type: string
@@ -241,7 +240,7 @@ spec:
                                 type: string
                                 maxLength: 63
                               effect:
-                                description: What happens to pods without toleration.
+                                description: Effect on pods that do not tolerate the taint.
                                 type: string
                                 enum:
                                 - NoSchedule
@@ -250,8 +249,8 @@ spec:
                           maxItems: 32
                           x-kubernetes-list-type: atomic
                         zones:
-                          description: 'Zones (label topology.kubernetes.io/zone) that the nodes are dealt to in turn; none:
-                            no such label.'
+                          description: 'Zones (label topology.kubernetes.io/zone), assigned to the nodes round-robin. Empty:
+                            no zone label.'
                           type: array
                           items:
                             type: string
@@ -262,8 +261,8 @@ spec:
                           type: string
                           maxLength: 63
                         price:
-                          description: 'Price of each node per hour. Absent: that of its instance type, if there is one; else
-                            it costs nothing.'
+                          description: 'Hourly price of each node. Absent: the price of its instance type, or 0 if it has
+                            none.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -275,13 +274,13 @@ spec:
                     x-kubernetes-list-map-keys:
                     - name
                   podIPs:
-                    description: 'IP addresses there are for pods in all; a pod beyond that waits on its node for one. Absent:
-                      no limit.'
+                    description: 'Total number of pod IP addresses. When they run out, a new pod waits on its node for one.
+                      Absent: no limit.'
                     type: integer
                     minimum: 0
                     format: int64
               instanceTypes:
-                description: Kinds of machines that node pools are made of.
+                description: Instance types that node pools can use.
                 type: array
                 items:
                   description: A kind of machine.
@@ -295,7 +294,7 @@ spec:
                       maxLength: 63
                       minLength: 1
                     capacity:
-                      description: Capacity by resource. What is left out comes from dumped nodes of the type, or else from
+                      description: Capacity by resource. Omitted resources come from dumped nodes of the type, or else from
                         the catalog. Without either, cpu and memory are required and pods is 110, kubelet's --max-pods.
                       type: object
                       additionalProperties:
@@ -307,8 +306,8 @@ spec:
                         maxLength: 64
                       maxProperties: 32
                     reserved:
-                      description: 'What pods cannot have of the capacity. For resources that it omits: as on dumped nodes
-                        or by the catalog.'
+                      description: Capacity that is not allocatable to pods. Omitted resources come from dumped nodes or the
+                        catalog.
                       type: object
                       properties:
                         kube:
@@ -385,7 +384,7 @@ spec:
                 - rule: size(self) == 0
                   message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'
               nodePools:
-                description: Nodes that come and go, as spec.supply decides.
+                description: Autoscaled node pools, managed by the node autoscaler in spec.supply.
                 type: array
                 items:
                   description: Nodes that come and go.
@@ -409,7 +408,7 @@ spec:
                       minItems: 1
                       x-kubernetes-list-type: atomic
                     capacityTypes:
-                      description: How machines may be bought.
+                      description: Allowed capacity types.
                       type: array
                       items:
                         type: string
@@ -420,21 +419,21 @@ spec:
                       minItems: 1
                       x-kubernetes-list-type: atomic
                     zones:
-                      description: 'Zones that machines are taken from; none: no label of a zone, with Karpenter zone-a.'
+                      description: 'Zones to launch instances in. Empty: no zone label, or zone-a with Karpenter.'
                       type: array
                       items:
                         type: string
                       maxItems: 16
                       x-kubernetes-list-type: atomic
                     min:
-                      description: 'Fewest nodes. Karpenter knows no minimum: it must be 0 there. Default: 0.'
+                      description: 'Minimum number of nodes. Must be 0 with Karpenter, which has no minimum. Default: 0.'
                       type: integer
                       maximum: 100000
                       minimum: 0
                       format: int32
                     max:
-                      description: 'Most nodes. Absent: as many as the limits allow (Cluster Autoscaler: 1000). Karpenter,
-                        as upstream, counts nodes between its rounds only, so that one round can go beyond.'
+                      description: 'Maximum number of nodes. Absent: as many as the limits allow (Cluster Autoscaler: 1000).
+                        As upstream, Karpenter checks it only between provisioning rounds, so one round can exceed it.'
                       type: integer
                       maximum: 100000
                       minimum: 0
@@ -471,7 +470,7 @@ spec:
                             type: string
                             maxLength: 63
                           effect:
-                            description: What happens to pods without toleration.
+                            description: Effect on pods that do not tolerate the taint.
                             type: string
                             enum:
                             - NoSchedule
@@ -499,7 +498,7 @@ spec:
                             type: string
                             maxLength: 63
                           effect:
-                            description: What happens to pods without toleration.
+                            description: Effect on pods that do not tolerate the taint.
                             type: string
                             enum:
                             - NoSchedule
@@ -514,7 +513,7 @@ spec:
                       minimum: 0
                       format: int32
                     limits:
-                      description: Most that the nodes of the pool may have together (Karpenter's limits).
+                      description: Maximum total resources of the pool's nodes (Karpenter's limits).
                       type: object
                       additionalProperties:
                         anyOf:
@@ -525,7 +524,7 @@ spec:
                         maxLength: 64
                       maxProperties: 8
                     disruption:
-                      description: When nodes may go.
+                      description: When nodes may be consolidated or replaced.
                       type: object
                       properties:
                         consolidationPolicy:
@@ -536,12 +535,12 @@ spec:
                           - WhenEmptyOrUnderutilized
                           - Balanced
                         consolidateAfter:
-                          description: Time without change of a node's pods before it is looked at, or Never. Default from
-                            Karpenter v1.15.0.
+                          description: How long a node's pods must be unchanged before it can be consolidated, or Never. Default
+                            from Karpenter v1.15.0.
                           type: string
                           maxLength: 64
                         budgets:
-                          description: How many nodes at once. Default from Karpenter v1.15.0.
+                          description: Limits on how many nodes are disrupted at once. Default from Karpenter v1.15.0.
                           type: array
                           items:
                             description: How many nodes of a pool may be disrupted at once (Karpenter's spec.disruption.budgets).
@@ -553,7 +552,7 @@ spec:
                                 maxLength: 10
                                 pattern: ^((100|[0-9]{1,2})%|[0-9]+)$
                               reasons:
-                                description: 'Reasons that it is about; none: all.'
+                                description: 'Disruption reasons that the budget applies to. Empty: all.'
                                 type: array
                                 items:
                                   type: string
@@ -565,11 +564,11 @@ spec:
                                 maxItems: 4
                                 x-kubernetes-list-type: atomic
                               schedule:
-                                description: 'Cron schedule (UTC) of its beginnings; empty: always.'
+                                description: 'Cron schedule (UTC) on which the budget becomes active. Empty: always active.'
                                 type: string
                                 maxLength: 128
                               duration:
-                                description: How long after each beginning it holds.
+                                description: How long the budget stays active each time.
                                 type: string
                                 maxLength: 64
                                 pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -583,7 +582,7 @@ spec:
                           type: string
                           maxLength: 64
                         terminationGracePeriod:
-                          description: 'How long a node may take to be emptied before its pods are deleted. Absent: for ever.'
+                          description: 'How long a node may drain before its pods are deleted. Absent: no limit.'
                           type: string
                           maxLength: 64
                           pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -595,8 +594,8 @@ spec:
                       minimum: 0
                       format: int32
                     changes:
-                      description: Changes of the pool during the run, in the order of their times. Nodes that are no longer
-                        what the pool asks for have drifted, and Karpenter replaces them; it must be the one who decides.
+                      description: Changes to the pool during the run, in time order. Nodes that no longer match the pool
+                        have drifted and are replaced. Requires Karpenter.
                       type: array
                       items:
                         description: What a pool asks for from a moment on; what is left out stays as it was by then.
@@ -610,7 +609,7 @@ spec:
                             maxLength: 64
                             pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                           instanceTypes:
-                            description: Other types of machines.
+                            description: Replaces the pool's instance types.
                             type: array
                             items:
                               type: string
@@ -637,13 +636,13 @@ spec:
                             minItems: 1
                             x-kubernetes-list-type: atomic
                           labels:
-                            description: Labels of every new node, in the place of those before.
+                            description: Replaces the labels of new nodes.
                             type: object
                             additionalProperties:
                               type: string
                             maxProperties: 64
                           taints:
-                            description: Taints of every new node, in the place of those before.
+                            description: Replaces the taints of new nodes.
                             type: array
                             items:
                               description: A taint of the nodes of a group.
@@ -662,7 +661,7 @@ spec:
                                   type: string
                                   maxLength: 63
                                 effect:
-                                  description: What happens to pods without toleration.
+                                  description: Effect on pods that do not tolerate the taint.
                                   type: string
                                   enum:
                                   - NoSchedule
@@ -671,7 +670,7 @@ spec:
                             maxItems: 32
                             x-kubernetes-list-type: atomic
                           startupTaints:
-                            description: Startup taints of every new node, in the place of those before.
+                            description: Replaces the startup taints of new nodes.
                             type: array
                             items:
                               description: A taint of the nodes of a group.
@@ -690,7 +689,7 @@ spec:
                                   type: string
                                   maxLength: 63
                                 effect:
-                                  description: What happens to pods without toleration.
+                                  description: Effect on pods that do not tolerate the taint.
                                   type: string
                                   enum:
                                   - NoSchedule
@@ -715,7 +714,7 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
               supply:
-                description: 'The node autoscaler. Absent: Karpenter if there is a NodePool of it among the objects.'
+                description: 'The node autoscaler. Absent: Karpenter if the objects include a Karpenter NodePool.'
                 type: object
                 oneOf:
                 - required:
@@ -730,8 +729,7 @@ spec:
                     type: object
                     properties:
                       scanInterval:
-                        description: Time between two loops (--scan-interval). Default from cluster-autoscaler, main, August
-                          2026.
+                        description: Time between scans (--scan-interval). Default from cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -752,36 +750,36 @@ spec:
                         minItems: 1
                         x-kubernetes-list-type: atomic
                       balanceSimilarNodeGroups:
-                        description: Spread new nodes over pools that are alike (--balance-similar-node-groups). Default from
+                        description: Balance new nodes across similar pools (--balance-similar-node-groups). Default from
                           cluster-autoscaler, main, August 2026.
                         type: boolean
                       maxNodesTotal:
-                        description: 'Most nodes in all; 0: any (--max-nodes-total). Default from cluster-autoscaler, main,
-                          August 2026.'
+                        description: 'Maximum total number of nodes; 0: no limit (--max-nodes-total). Default from cluster-autoscaler,
+                          main, August 2026.'
                         type: integer
                         minimum: 0
                         format: int64
                       newPodScaleUpDelay:
-                        description: Pods younger than this are left alone (--new-pod-scale-up-delay). Default from cluster-autoscaler,
-                          main, August 2026.
+                        description: Pods younger than this do not trigger a scale-up (--new-pod-scale-up-delay). Default
+                          from cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       maxNodeProvisionTime:
-                        description: A node that has not come by then is given up (--max-node-provision-time). Default from
+                        description: How long to wait for a node to be provisioned (--max-node-provision-time). Default from
                           cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       initialNodeGroupBackoffDuration:
-                        description: First pause of a pool that failed (--initial-node-group-backoff-duration). Default from
-                          cluster-autoscaler, main, August 2026.
+                        description: Initial backoff of a pool after a failed scale-up (--initial-node-group-backoff-duration).
+                          Default from cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       maxNodeGroupBackoffDuration:
-                        description: Longest pause (--max-node-group-backoff-duration). Default from cluster-autoscaler, main,
-                          August 2026.
+                        description: Maximum backoff (--max-node-group-backoff-duration). Default from cluster-autoscaler,
+                          main, August 2026.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -790,14 +788,14 @@ spec:
                           August 2026.
                         type: boolean
                       scaleDownDelayAfterAdd:
-                        description: No node is removed for so long after one was added (--scale-down-delay-after-add). Default
-                          from cluster-autoscaler, main, August 2026.
+                        description: How long scale-down pauses after a scale-up (--scale-down-delay-after-add). Default from
+                          cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       scaleDownDelayAfterDelete:
-                        description: The same after one was removed (--scale-down-delay-after-delete). Default from cluster-autoscaler,
-                          main, August 2026.
+                        description: How long scale-down pauses after a node is deleted (--scale-down-delay-after-delete).
+                          Default from cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -812,13 +810,13 @@ spec:
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       scaleDownUnreadyTime:
-                        description: The same for a node that is not ready (--scale-down-unready-time). Default from cluster-autoscaler,
+                        description: How long a NotReady node must be unneeded (--scale-down-unready-time). Default from cluster-autoscaler,
                           main, August 2026.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       scaleDownUtilizationThreshold:
-                        description: Share of requests up to which a node can be unneeded (--scale-down-utilization-threshold).
+                        description: Utilization (requests over allocatable) up to which a node can be scaled down (--scale-down-utilization-threshold).
                           Default from cluster-autoscaler, main, August 2026.
                         anyOf:
                         - type: integer
@@ -827,13 +825,13 @@ spec:
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       maxScaleDownParallelism:
-                        description: Nodes that are removed at once (--max-scale-down-parallelism). Default from cluster-autoscaler,
+                        description: Maximum nodes removed in parallel (--max-scale-down-parallelism). Default from cluster-autoscaler,
                           main, August 2026.
                         type: integer
                         minimum: 1
                         format: int64
                       maxDrainParallelism:
-                        description: Of those, nodes with pods (--max-drain-parallelism). Default from cluster-autoscaler,
+                        description: Maximum nodes drained in parallel (--max-drain-parallelism). Default from cluster-autoscaler,
                           main, August 2026.
                         type: integer
                         minimum: 1
@@ -865,16 +863,16 @@ spec:
                           type: string
                         maxProperties: 100
                       terminationHandler:
-                        description: Whether something beside it, such as AWS Node Termination Handler, cordons and drains
-                          spot machines at the notice. The Cluster Autoscaler itself does not hear of notices. Default from
-                          EKS managed node groups, which do that.
+                        description: Whether another component, such as AWS Node Termination Handler, cordons and drains spot
+                          instances on an interruption notice. The Cluster Autoscaler itself does not handle notices. Default
+                          from EKS managed node groups, which do that.
                         type: boolean
                   karpenter:
                     description: Karpenter.
                     type: object
                     properties:
                       batchIdleDuration:
-                        description: A batch closes after so long without a new pod (--batch-idle-duration). Default from
+                        description: A batch closes after this long without a new pod (--batch-idle-duration). Default from
                           Karpenter v1.15.0.
                         type: string
                         maxLength: 64
@@ -885,7 +883,8 @@ spec:
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       preferencePolicy:
-                        description: Whether preferences of pods count (--preference-policy). Default from Karpenter v1.15.0.
+                        description: Whether pod scheduling preferences are respected (--preference-policy). Default from
+                          Karpenter v1.15.0.
                         type: string
                         enum:
                         - Respect
@@ -894,15 +893,15 @@ spec:
                         description: Feature gate SpotToSpotConsolidation. Default from Karpenter v1.15.0.
                         type: boolean
                   none:
-                    description: 'Nobody: pools keep their initial nodes.'
+                    description: 'No node autoscaler: pools keep their initial nodes.'
                     type: object
               provider:
-                description: Whoever rents out the machines of the pools.
+                description: 'The cloud provider: launch times, billing, spot interruptions and capacity shortages.'
                 type: object
                 properties:
                   request:
-                    description: 'From a request for a machine until it is launched and paid for. Default from EC2 CreateFleet,
-                      2022: 2 s.'
+                    description: 'Time from requesting an instance until it is launched and billing starts. Default from EC2
+                      CreateFleet, 2022: 2 s.'
                     type: string
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -911,14 +910,13 @@ spec:
                     type: object
                     properties:
                       median:
-                        description: 'Half of the machines take longer. Default from a Karpenter node on EC2, 2022: registered
-                          after 22 s.'
+                        description: 'Median time. Default from a Karpenter node on EC2, 2022: registered after 22 s.'
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       sigma:
-                        description: 'Standard deviation of its logarithm: nine of ten below 1.57 times the median. Default:
-                          0.35.'
+                        description: 'Standard deviation of its logarithm. With the default, 90% are below 1.57 times the
+                          median. Default: 0.35.'
                         anyOf:
                         - type: integer
                         - type: string
@@ -942,12 +940,13 @@ spec:
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   shutdown:
-                    description: 'From the request to delete a machine until it is gone and no longer paid for. Default: 30s.'
+                    description: 'Time from the request to terminate an instance until it is gone and billing stops. Default:
+                      30s.'
                     type: string
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   failures:
-                    description: 'Share of machines that never register. Default: 0.'
+                    description: 'Share of instances that never register as nodes. Default: 0.'
                     anyOf:
                     - type: integer
                     - type: string
@@ -955,12 +954,12 @@ spec:
                     x-kubernetes-int-or-string: true
                     maxLength: 64
                   minimumBill:
-                    description: 'Shortest time that is paid for. Default from Amazon EC2: a minute.'
+                    description: 'Minimum billed time per instance. Default from Amazon EC2: a minute.'
                     type: string
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   stockOuts:
-                    description: Machines that cannot be had.
+                    description: Periods in which the provider has insufficient capacity.
                     type: array
                     items:
                       description: Machines that cannot be had for a time. Fields that are left out mean any.
@@ -1003,7 +1002,7 @@ spec:
                     type: object
                     properties:
                       interruptionsPerHour:
-                        description: 'Mean number of times per hour that a spot machine is taken back; each has its own draw.
+                        description: 'Mean interruptions per hour of a spot instance, drawn independently for each instance.
                           Default: 0.'
                         anyOf:
                         - type: integer
@@ -1012,7 +1011,7 @@ spec:
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       notice:
-                        description: Time between the notice and the end. Default from Amazon EC2.
+                        description: Time from the interruption notice to termination. Default from Amazon EC2.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -1027,7 +1026,7 @@ spec:
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                   region:
-                    description: 'Whose prices to take from a catalog with several regions. Empty: the region of the nodes.'
+                    description: 'Region whose prices are used if the catalog has several. Empty: the region of the nodes.'
                     type: string
                     maxLength: 63
               schedulerProfiles:
@@ -1039,14 +1038,14 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   file:
-                    description: A file that holds one, relative to this file.
+                    description: Path of a KubeSchedulerConfiguration, relative to this file.
                     type: string
                     maxLength: 4096
                     x-kubernetes-validations:
                     - rule: size(self) == 0
                       message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'
               workloads:
-                description: What runs, autoscalers included.
+                description: Workloads and their autoscalers.
                 type: object
                 properties:
                   objects:
@@ -1070,7 +1069,7 @@ spec:
                     maxItems: 10000
                     x-kubernetes-list-type: atomic
                   files:
-                    description: Files, folders and patterns, relative to this file.
+                    description: Files, directories and glob patterns, relative to this file.
                     type: array
                     items:
                       type: string
@@ -1080,7 +1079,8 @@ spec:
                     - rule: size(self) == 0
                       message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'
                   tasks:
-                    description: What pods of Jobs and CronJobs among them do. Of others they run for a minute.
+                    description: Run time and resource usage of the pods of Jobs and CronJobs. Pods of unlisted Jobs run for
+                      one minute.
                     type: array
                     items:
                       description: What the pods of a Job or CronJob do that no entry of spec.demand makes.
@@ -1120,18 +1120,18 @@ spec:
                               maxLength: 253
                               minLength: 1
                         runTime:
-                          description: How long each pod runs with the cpu it wants, once its containers have started.
+                          description: Run time of each pod after its containers start, if it gets all the CPU that it needs.
                           type: object
                           required:
                           - median
                           properties:
                             median:
-                              description: Half of the pods take longer.
+                              description: Median run time.
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             sigma:
-                              description: 'Standard deviation of the logarithm; 0: all take the same time. Default: 0.'
+                              description: 'Standard deviation of the logarithm of the run time; 0: constant. Default: 0.'
                               anyOf:
                               - type: integer
                               - type: string
@@ -1139,17 +1139,17 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             minimum:
-                              description: 'None is shorter. Default: 0s.'
+                              description: 'Minimum run time. Default: 0s.'
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             maximum:
-                              description: 'None is longer. Absent: no limit.'
+                              description: 'Maximum run time. Absent: no limit.'
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         cpu:
-                          description: 'Cores that a running pod wants. Absent: what it requests.'
+                          description: 'CPU demand of a running pod, in cores. Absent: its request.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1157,7 +1157,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         wait:
-                          description: 'Share of the run time that uses no cpu; it comes first. Default: 0.'
+                          description: 'Fraction of the run time that uses no CPU; it comes first. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1165,7 +1165,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memory:
-                          description: 'Working set of a running pod. Absent: what it requests.'
+                          description: 'Working set of a running pod. Absent: its request.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1175,7 +1175,7 @@ spec:
                     maxItems: 1000
                     x-kubernetes-list-type: atomic
               demand:
-                description: What is asked of the workloads.
+                description: Load on the workloads.
                 type: array
                 items:
                   description: One source of work. Several may have the same target; they add up.
@@ -1230,7 +1230,7 @@ spec:
                           maxLength: 253
                           minLength: 1
                     series:
-                      description: 'How much comes: requests, items, Jobs or cores; for all but trace.'
+                      description: 'The load over time: requests, items, Jobs or cores. Not used with trace.'
                       type: object
                       oneOf:
                       - required:
@@ -1245,7 +1245,7 @@ spec:
                         - csv
                       properties:
                         constant:
-                          description: The same all the time.
+                          description: A constant rate.
                           type: object
                           required:
                           - value
@@ -1259,7 +1259,7 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                         steps:
-                          description: A value from each moment on.
+                          description: A rate that changes at given times.
                           type: object
                           required:
                           - points
@@ -1291,11 +1291,10 @@ spec:
                               minItems: 1
                               x-kubernetes-list-type: atomic
                             interpolate:
-                              description: 'Go from one value to the next in a straight line instead of at once. Default:
-                                false.'
+                              description: 'Interpolate linearly between values instead of stepping. Default: false.'
                               type: boolean
                         ramp:
-                          description: From one value to another.
+                          description: A ramp from one rate to another.
                           type: object
                           required:
                           - start
@@ -1303,7 +1302,7 @@ spec:
                           - over
                           properties:
                             start:
-                              description: The rate before.
+                              description: The rate before the ramp.
                               anyOf:
                               - type: integer
                               - type: string
@@ -1311,7 +1310,7 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             end:
-                              description: The rate after.
+                              description: The rate after the ramp.
                               anyOf:
                               - type: integer
                               - type: string
@@ -1324,12 +1323,12 @@ spec:
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             over:
-                              description: How long it takes.
+                              description: Duration of the ramp.
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         diurnal:
-                          description: A day that repeats.
+                          description: A repeating daily cycle.
                           type: object
                           required:
                           - low
@@ -1352,12 +1351,12 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             peak:
-                              description: 'Time of day of the highest rate, by the virtual clock in UTC. Default: 14h.'
+                              description: 'Time of day of the peak, in simulated UTC time. Default: 14h.'
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             period:
-                              description: 'How long a day is. Default: 24h.'
+                              description: 'Length of one cycle. Default: 24h.'
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -1371,7 +1370,7 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             noiseStep:
-                              description: 'How long a factor of the noise holds. Default: 1m.'
+                              description: 'How long each noise factor lasts. Default: 1m.'
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -1400,7 +1399,7 @@ spec:
                               - Point
                               - Comma
                             percentOf:
-                              description: 'Values are percent of this. Absent: they are the rate.'
+                              description: 'Treat values as percentages of this rate. Absent: the values are the rate.'
                               anyOf:
                               - type: integer
                               - type: string
@@ -1408,21 +1407,20 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             interpolate:
-                              description: 'Go from one value to the next in a straight line instead of holding it. Default:
-                                false.'
+                              description: 'Interpolate linearly between values instead of holding each one. Default: false.'
                               type: boolean
                             begin:
-                              description: 'Leave out so much of the beginning. Default: 0s.'
+                              description: 'Time to skip at the beginning of the series. Default: 0s.'
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             length:
-                              description: 'Use so much of it. Absent: all.'
+                              description: 'Length of the series to use. Absent: all of it.'
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             stretch:
-                              description: 'Play it so many times as slowly. Default: 1.'
+                              description: 'Time stretch factor: 2 replays the series at half speed. Default: 1.'
                               anyOf:
                               - type: integer
                               - type: string
@@ -1433,26 +1431,26 @@ spec:
                               description: 'Start over at the end. Otherwise the last value holds. Default: false.'
                               type: boolean
                             equal:
-                              description: 'Of values with the same time the last counts, or their sum. Add also sums series,
-                                such as one per pod. Default: Last.'
+                              description: 'For values with the same timestamp: keep the last, or add them up. Add also sums
+                                multiple series, such as one per pod. Default: Last.'
                               type: string
                               enum:
                               - Last
                               - Add
                             gaps:
-                              description: 'What becomes of a hole of more than three usual steps: an error, or the value
-                                before it. Default: Refuse.'
+                              description: 'How to handle a gap longer than three typical steps: fail, or hold the previous
+                                value. Default: Refuse.'
                               type: string
                               enum:
                               - Refuse
                               - Hold
                             bin:
-                              description: 'Rows that are requests are counted in bins of this length. Default: 1s.'
+                              description: 'Bin width for files with one row per request. Default: 1s.'
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             contextCost:
-                              description: 'What a context token counts for; with both costs 0, requests are counted. Default:
+                              description: 'Cost of one context token. If both token costs are 0, requests are counted. Default:
                                 0.'
                               anyOf:
                               - type: integer
@@ -1461,7 +1459,7 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             generatedCost:
-                              description: 'What a generated token counts for. Default: 0.'
+                              description: 'Cost of one generated token. Default: 0.'
                               anyOf:
                               - type: integer
                               - type: string
@@ -1469,7 +1467,7 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                         per:
-                          description: 'Time that the values are counts of: 1s for requests per second. Default: 1s.'
+                          description: 'The time unit of the rate: 1s for requests per second. Default: 1s.'
                           type: string
                           maxLength: 64
                           pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -1482,7 +1480,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         spikes:
-                          description: Times with more than that.
+                          description: Temporary bursts on top of the series.
                           type: array
                           items:
                             description: For a while, more than the series says.
@@ -1522,13 +1520,13 @@ spec:
                         message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'
                         fieldPath: .csv
                     web:
-                      description: Requests that somebody waits for.
+                      description: Synchronous requests, such as HTTP traffic.
                       type: object
                       required:
                       - cpuPerRequest
                       properties:
                         idleCPU:
-                          description: 'Cores that a pod uses without work. Default: 0.'
+                          description: 'CPU usage of an idle pod, in cores. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1536,7 +1534,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memory:
-                          description: 'Working set of a pod without work. Default: 0.'
+                          description: 'Working set of an idle pod. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1544,7 +1542,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memoryGrowthPerHour:
-                          description: 'By how much it grows: a leak, a cache. Default: 0.'
+                          description: 'Memory growth, such as from a leak or a cache. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1552,7 +1550,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         startup:
-                          description: What it uses while it starts.
+                          description: Resource usage during startup.
                           type: object
                           properties:
                             cpu:
@@ -1564,7 +1562,7 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             memory:
-                              description: 'Bytes beyond `memory`. Default: 0.'
+                              description: 'Bytes in addition to `memory`. Default: 0.'
                               anyOf:
                               - type: integer
                               - type: string
@@ -1572,17 +1570,17 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                         warmup:
-                          description: What its work costs more at first.
+                          description: Extra cost of work while a new pod warms up.
                           type: object
                           properties:
                             duration:
-                              description: 'For how long after readiness; the factor falls to 1 in a straight line. Default:
+                              description: 'Duration after the pod becomes ready; the factor falls linearly to 1. Default:
                                 0s.'
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             factor:
-                              description: 'So many times as much at first, at least 1. Default: 1.'
+                              description: 'Initial cost multiplier, at least 1. Default: 1.'
                               anyOf:
                               - type: integer
                               - type: string
@@ -1597,9 +1595,9 @@ spec:
                           maxItems: 16
                           x-kubernetes-list-type: atomic
                         container:
-                          description: 'The main container: it uses all that `sidecars` do not, within its own limits. Empty:
-                            the one in the annotation kubectl.kubernetes.io/default-container, or the first that is not a
-                            service mesh proxy.'
+                          description: 'The main container, which gets all usage not assigned to `sidecars`, within its own
+                            limits. Empty: the one in the annotation kubectl.kubernetes.io/default-container, or the first
+                            that is not a service mesh proxy.'
                           type: string
                           maxLength: 63
                         sidecars:
@@ -1644,7 +1642,7 @@ spec:
                           maxItems: 32
                           x-kubernetes-list-type: atomic
                         cpuPerRequest:
-                          description: 'Core seconds of a request: "12m" is 12 ms of one core.'
+                          description: 'CPU time per request, in core-seconds: "12m" is 12 ms of one core.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1652,12 +1650,12 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         waitPerRequest:
-                          description: 'Time of a request that is no cpu: it waits for others. Default: 0s.'
+                          description: 'Time per request spent waiting, such as for I/O, without using CPU. Default: 0s.'
                           type: string
                           maxLength: 64
                           pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         memoryPerRequest:
-                          description: 'Bytes of each request under way. Default: 0.'
+                          description: 'Memory per request in flight, in bytes. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1665,13 +1663,12 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         threads:
-                          description: 'Requests that a pod has in hand at once. Absent: any number.'
+                          description: 'Maximum concurrent requests per pod. Absent: no limit.'
                           type: integer
                           minimum: 1
                           format: int64
                         waiting:
-                          description: 'Requests that may wait for a pod; more are dropped. Absent: as many as the timeout
-                            lets.'
+                          description: 'Maximum queued requests per pod; more are dropped. Absent: limited only by the timeout.'
                           type: integer
                           minimum: 0
                           format: int64
@@ -1686,7 +1683,7 @@ spec:
                       type: object
                       properties:
                         idleCPU:
-                          description: 'Cores that a pod uses without work. Default: 0.'
+                          description: 'CPU usage of an idle pod, in cores. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1694,7 +1691,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memory:
-                          description: 'Working set of a pod without work. Default: 0.'
+                          description: 'Working set of an idle pod. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1702,7 +1699,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memoryGrowthPerHour:
-                          description: 'By how much it grows: a leak, a cache. Default: 0.'
+                          description: 'Memory growth, such as from a leak or a cache. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1710,7 +1707,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         startup:
-                          description: What it uses while it starts.
+                          description: Resource usage during startup.
                           type: object
                           properties:
                             cpu:
@@ -1722,7 +1719,7 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             memory:
-                              description: 'Bytes beyond `memory`. Default: 0.'
+                              description: 'Bytes in addition to `memory`. Default: 0.'
                               anyOf:
                               - type: integer
                               - type: string
@@ -1730,17 +1727,17 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                         warmup:
-                          description: What its work costs more at first.
+                          description: Extra cost of work while a new pod warms up.
                           type: object
                           properties:
                             duration:
-                              description: 'For how long after readiness; the factor falls to 1 in a straight line. Default:
+                              description: 'Duration after the pod becomes ready; the factor falls linearly to 1. Default:
                                 0s.'
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             factor:
-                              description: 'So many times as much at first, at least 1. Default: 1.'
+                              description: 'Initial cost multiplier, at least 1. Default: 1.'
                               anyOf:
                               - type: integer
                               - type: string
@@ -1755,9 +1752,9 @@ spec:
                           maxItems: 16
                           x-kubernetes-list-type: atomic
                         container:
-                          description: 'The main container: it uses all that `sidecars` do not, within its own limits. Empty:
-                            the one in the annotation kubectl.kubernetes.io/default-container, or the first that is not a
-                            service mesh proxy.'
+                          description: 'The main container, which gets all usage not assigned to `sidecars`, within its own
+                            limits. Empty: the one in the annotation kubectl.kubernetes.io/default-container, or the first
+                            that is not a service mesh proxy.'
                           type: string
                           maxLength: 63
                         sidecars:
@@ -1802,8 +1799,7 @@ spec:
                           maxItems: 32
                           x-kubernetes-list-type: atomic
                         cpuPerMessage:
-                          description: 'Core seconds of a message: "1500m" is one and a half seconds of one core. Default:
-                            0.'
+                          description: 'CPU time per message, in core-seconds: "1500m" is 1.5 s of one core. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1811,12 +1807,13 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         waitPerMessage:
-                          description: 'Time of a message that is no cpu. It must take some time in all. Default: 0s.'
+                          description: 'Time per message spent waiting, without using CPU. The total time per message must
+                            be above zero. Default: 0s.'
                           type: string
                           maxLength: 64
                           pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         memoryPerMessage:
-                          description: 'Bytes of each message in hand. Default: 0.'
+                          description: 'Memory per message in flight, in bytes. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1829,12 +1826,12 @@ spec:
                           minimum: 1
                           format: int64
                         initialBacklog:
-                          description: 'Messages that wait at the start. Default: 0.'
+                          description: 'Backlog at the start, in messages. Default: 0.'
                           type: integer
                           minimum: 0
                           format: int64
                     jobs:
-                      description: Jobs that are made.
+                      description: Jobs created over time.
                       type: object
                       required:
                       - template
@@ -1850,25 +1847,25 @@ spec:
                           maxLength: 63
                           minLength: 1
                         arrivals:
-                          description: 'Poisson: independent of each other. Even: at equal distances where the rate is constant.
+                          description: 'Poisson: independent random arrivals. Even: evenly spaced while the rate is constant.
                             Default: Poisson.'
                           type: string
                           enum:
                           - Poisson
                           - Even
                         runTime:
-                          description: How long each pod runs with the cpu it wants, once its containers have started.
+                          description: Run time of each pod after its containers start, if it gets all the CPU that it needs.
                           type: object
                           required:
                           - median
                           properties:
                             median:
-                              description: Half of the pods take longer.
+                              description: Median run time.
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             sigma:
-                              description: 'Standard deviation of the logarithm; 0: all take the same time. Default: 0.'
+                              description: 'Standard deviation of the logarithm of the run time; 0: constant. Default: 0.'
                               anyOf:
                               - type: integer
                               - type: string
@@ -1876,17 +1873,17 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             minimum:
-                              description: 'None is shorter. Default: 0s.'
+                              description: 'Minimum run time. Default: 0s.'
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             maximum:
-                              description: 'None is longer. Absent: no limit.'
+                              description: 'Maximum run time. Absent: no limit.'
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         cpu:
-                          description: 'Cores that a running pod wants. Absent: what it requests.'
+                          description: 'CPU demand of a running pod, in cores. Absent: its request.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1894,7 +1891,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         wait:
-                          description: 'Share of the run time that uses no cpu; it comes first. Default: 0.'
+                          description: 'Fraction of the run time that uses no CPU; it comes first. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1902,7 +1899,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memory:
-                          description: 'Working set of a running pod. Absent: what it requests.'
+                          description: 'Working set of a running pod. Absent: its request.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1910,7 +1907,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                     trace:
-                      description: Objects of a recording.
+                      description: Objects replayed from a trace.
                       type: object
                       required:
                       - file
@@ -1926,7 +1923,7 @@ spec:
                           maxLength: 64
                           pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         stretch:
-                          description: 'Make the distances of the events so many times as long. Default: 1.'
+                          description: 'Time stretch factor: 2 doubles the time between events. Default: 1.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1934,11 +1931,11 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                     usage:
-                      description: CPU and memory as they were recorded.
+                      description: Recorded CPU and memory usage.
                       type: object
                       properties:
                         idleCPU:
-                          description: 'Cores that a pod uses without work. Default: 0.'
+                          description: 'CPU usage of an idle pod, in cores. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1946,7 +1943,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memory:
-                          description: 'Working set of a pod without work. Default: 0.'
+                          description: 'Working set of an idle pod. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1954,7 +1951,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memoryGrowthPerHour:
-                          description: 'By how much it grows: a leak, a cache. Default: 0.'
+                          description: 'Memory growth, such as from a leak or a cache. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
@@ -1962,7 +1959,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         startup:
-                          description: What it uses while it starts.
+                          description: Resource usage during startup.
                           type: object
                           properties:
                             cpu:
@@ -1974,7 +1971,7 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             memory:
-                              description: 'Bytes beyond `memory`. Default: 0.'
+                              description: 'Bytes in addition to `memory`. Default: 0.'
                               anyOf:
                               - type: integer
                               - type: string
@@ -1982,17 +1979,17 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                         warmup:
-                          description: What its work costs more at first.
+                          description: Extra cost of work while a new pod warms up.
                           type: object
                           properties:
                             duration:
-                              description: 'For how long after readiness; the factor falls to 1 in a straight line. Default:
+                              description: 'Duration after the pod becomes ready; the factor falls linearly to 1. Default:
                                 0s.'
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             factor:
-                              description: 'So many times as much at first, at least 1. Default: 1.'
+                              description: 'Initial cost multiplier, at least 1. Default: 1.'
                               anyOf:
                               - type: integer
                               - type: string
@@ -2007,9 +2004,9 @@ spec:
                           maxItems: 16
                           x-kubernetes-list-type: atomic
                         container:
-                          description: 'The main container: it uses all that `sidecars` do not, within its own limits. Empty:
-                            the one in the annotation kubectl.kubernetes.io/default-container, or the first that is not a
-                            service mesh proxy.'
+                          description: 'The main container, which gets all usage not assigned to `sidecars`, within its own
+                            limits. Empty: the one in the annotation kubectl.kubernetes.io/default-container, or the first
+                            that is not a service mesh proxy.'
                           type: string
                           maxLength: 63
                         sidecars:
@@ -2054,8 +2051,8 @@ spec:
                           maxItems: 32
                           x-kubernetes-list-type: atomic
                         memorySeries:
-                          description: Working set of one pod over time, in bytes, in the place of `memory`. Sidecars keep
-                            theirs.
+                          description: Working set of one pod over time, in bytes; overrides `memory`. Sidecars keep their
+                            own.
                           type: object
                           oneOf:
                           - required:
@@ -2070,7 +2067,7 @@ spec:
                             - csv
                           properties:
                             constant:
-                              description: The same all the time.
+                              description: A constant rate.
                               type: object
                               required:
                               - value
@@ -2084,7 +2081,7 @@ spec:
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                             steps:
-                              description: A value from each moment on.
+                              description: A rate that changes at given times.
                               type: object
                               required:
                               - points
@@ -2116,11 +2113,10 @@ spec:
                                   minItems: 1
                                   x-kubernetes-list-type: atomic
                                 interpolate:
-                                  description: 'Go from one value to the next in a straight line instead of at once. Default:
-                                    false.'
+                                  description: 'Interpolate linearly between values instead of stepping. Default: false.'
                                   type: boolean
                             ramp:
-                              description: From one value to another.
+                              description: A ramp from one rate to another.
                               type: object
                               required:
                               - start
@@ -2128,7 +2124,7 @@ spec:
                               - over
                               properties:
                                 start:
-                                  description: The rate before.
+                                  description: The rate before the ramp.
                                   anyOf:
                                   - type: integer
                                   - type: string
@@ -2136,7 +2132,7 @@ spec:
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                                 end:
-                                  description: The rate after.
+                                  description: The rate after the ramp.
                                   anyOf:
                                   - type: integer
                                   - type: string
@@ -2150,12 +2146,12 @@ spec:
                                   maxLength: 64
                                   pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                 over:
-                                  description: How long it takes.
+                                  description: Duration of the ramp.
                                   type: string
                                   maxLength: 64
                                   pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                             diurnal:
-                              description: A day that repeats.
+                              description: A repeating daily cycle.
                               type: object
                               required:
                               - low
@@ -2178,12 +2174,12 @@ spec:
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                                 peak:
-                                  description: 'Time of day of the highest rate, by the virtual clock in UTC. Default: 14h.'
+                                  description: 'Time of day of the peak, in simulated UTC time. Default: 14h.'
                                   type: string
                                   maxLength: 64
                                   pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                 period:
-                                  description: 'How long a day is. Default: 24h.'
+                                  description: 'Length of one cycle. Default: 24h.'
                                   type: string
                                   maxLength: 64
                                   pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -2197,7 +2193,7 @@ spec:
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                                 noiseStep:
-                                  description: 'How long a factor of the noise holds. Default: 1m.'
+                                  description: 'How long each noise factor lasts. Default: 1m.'
                                   type: string
                                   maxLength: 64
                                   pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -2226,7 +2222,7 @@ spec:
                                   - Point
                                   - Comma
                                 percentOf:
-                                  description: 'Values are percent of this. Absent: they are the rate.'
+                                  description: 'Treat values as percentages of this rate. Absent: the values are the rate.'
                                   anyOf:
                                   - type: integer
                                   - type: string
@@ -2234,21 +2230,21 @@ spec:
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                                 interpolate:
-                                  description: 'Go from one value to the next in a straight line instead of holding it. Default:
+                                  description: 'Interpolate linearly between values instead of holding each one. Default:
                                     false.'
                                   type: boolean
                                 begin:
-                                  description: 'Leave out so much of the beginning. Default: 0s.'
+                                  description: 'Time to skip at the beginning of the series. Default: 0s.'
                                   type: string
                                   maxLength: 64
                                   pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                 length:
-                                  description: 'Use so much of it. Absent: all.'
+                                  description: 'Length of the series to use. Absent: all of it.'
                                   type: string
                                   maxLength: 64
                                   pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                 stretch:
-                                  description: 'Play it so many times as slowly. Default: 1.'
+                                  description: 'Time stretch factor: 2 replays the series at half speed. Default: 1.'
                                   anyOf:
                                   - type: integer
                                   - type: string
@@ -2259,26 +2255,26 @@ spec:
                                   description: 'Start over at the end. Otherwise the last value holds. Default: false.'
                                   type: boolean
                                 equal:
-                                  description: 'Of values with the same time the last counts, or their sum. Add also sums
-                                    series, such as one per pod. Default: Last.'
+                                  description: 'For values with the same timestamp: keep the last, or add them up. Add also
+                                    sums multiple series, such as one per pod. Default: Last.'
                                   type: string
                                   enum:
                                   - Last
                                   - Add
                                 gaps:
-                                  description: 'What becomes of a hole of more than three usual steps: an error, or the value
-                                    before it. Default: Refuse.'
+                                  description: 'How to handle a gap longer than three typical steps: fail, or hold the previous
+                                    value. Default: Refuse.'
                                   type: string
                                   enum:
                                   - Refuse
                                   - Hold
                                 bin:
-                                  description: 'Rows that are requests are counted in bins of this length. Default: 1s.'
+                                  description: 'Bin width for files with one row per request. Default: 1s.'
                                   type: string
                                   maxLength: 64
                                   pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                 contextCost:
-                                  description: 'What a context token counts for; with both costs 0, requests are counted.
+                                  description: 'Cost of one context token. If both token costs are 0, requests are counted.
                                     Default: 0.'
                                   anyOf:
                                   - type: integer
@@ -2287,7 +2283,7 @@ spec:
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                                 generatedCost:
-                                  description: 'What a generated token counts for. Default: 0.'
+                                  description: 'Cost of one generated token. Default: 0.'
                                   anyOf:
                                   - type: integer
                                   - type: string
@@ -2295,7 +2291,7 @@ spec:
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                             per:
-                              description: 'Time that the values are counts of: 1s for requests per second. Default: 1s.'
+                              description: 'The time unit of the rate: 1s for requests per second. Default: 1s.'
                               type: string
                               maxLength: 64
                               pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -2308,7 +2304,7 @@ spec:
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             spikes:
-                              description: Times with more than that.
+                              description: Temporary bursts on top of the series.
                               type: array
                               items:
                                 description: For a while, more than the series says.
@@ -2357,7 +2353,7 @@ spec:
                             workload alone. Default: false.'
                           type: boolean
                         metrics:
-                          description: What the target's autoscaler reads, in the place of spec.metrics.sources.
+                          description: Recorded metrics for the target's autoscaler; they override spec.metrics.sources.
                           type: array
                           items:
                             description: A custom or external metric as it was recorded. It does not react to the replicas.
@@ -2367,8 +2363,7 @@ spec:
                             - series
                             properties:
                               name:
-                                description: Name of the metric as the target's HPA gives it; for a trigger of KEDA, as in
-                                  s0-kafka-orders.
+                                description: Metric name as used in the target's HPA; for a KEDA trigger, a name such as s0-kafka-orders.
                                 type: string
                                 maxLength: 253
                                 minLength: 1
@@ -2388,7 +2383,7 @@ spec:
                                   - csv
                                 properties:
                                   constant:
-                                    description: The same all the time.
+                                    description: A constant rate.
                                     type: object
                                     required:
                                     - value
@@ -2402,7 +2397,7 @@ spec:
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                   steps:
-                                    description: A value from each moment on.
+                                    description: A rate that changes at given times.
                                     type: object
                                     required:
                                     - points
@@ -2434,11 +2429,10 @@ spec:
                                         minItems: 1
                                         x-kubernetes-list-type: atomic
                                       interpolate:
-                                        description: 'Go from one value to the next in a straight line instead of at once.
-                                          Default: false.'
+                                        description: 'Interpolate linearly between values instead of stepping. Default: false.'
                                         type: boolean
                                   ramp:
-                                    description: From one value to another.
+                                    description: A ramp from one rate to another.
                                     type: object
                                     required:
                                     - start
@@ -2446,7 +2440,7 @@ spec:
                                     - over
                                     properties:
                                       start:
-                                        description: The rate before.
+                                        description: The rate before the ramp.
                                         anyOf:
                                         - type: integer
                                         - type: string
@@ -2454,7 +2448,7 @@ spec:
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                       end:
-                                        description: The rate after.
+                                        description: The rate after the ramp.
                                         anyOf:
                                         - type: integer
                                         - type: string
@@ -2468,12 +2462,12 @@ spec:
                                         maxLength: 64
                                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                       over:
-                                        description: How long it takes.
+                                        description: Duration of the ramp.
                                         type: string
                                         maxLength: 64
                                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                   diurnal:
-                                    description: A day that repeats.
+                                    description: A repeating daily cycle.
                                     type: object
                                     required:
                                     - low
@@ -2496,13 +2490,12 @@ spec:
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                       peak:
-                                        description: 'Time of day of the highest rate, by the virtual clock in UTC. Default:
-                                          14h.'
+                                        description: 'Time of day of the peak, in simulated UTC time. Default: 14h.'
                                         type: string
                                         maxLength: 64
                                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                       period:
-                                        description: 'How long a day is. Default: 24h.'
+                                        description: 'Length of one cycle. Default: 24h.'
                                         type: string
                                         maxLength: 64
                                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -2516,7 +2509,7 @@ spec:
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                       noiseStep:
-                                        description: 'How long a factor of the noise holds. Default: 1m.'
+                                        description: 'How long each noise factor lasts. Default: 1m.'
                                         type: string
                                         maxLength: 64
                                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -2545,7 +2538,8 @@ spec:
                                         - Point
                                         - Comma
                                       percentOf:
-                                        description: 'Values are percent of this. Absent: they are the rate.'
+                                        description: 'Treat values as percentages of this rate. Absent: the values are the
+                                          rate.'
                                         anyOf:
                                         - type: integer
                                         - type: string
@@ -2553,21 +2547,21 @@ spec:
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                       interpolate:
-                                        description: 'Go from one value to the next in a straight line instead of holding
-                                          it. Default: false.'
+                                        description: 'Interpolate linearly between values instead of holding each one. Default:
+                                          false.'
                                         type: boolean
                                       begin:
-                                        description: 'Leave out so much of the beginning. Default: 0s.'
+                                        description: 'Time to skip at the beginning of the series. Default: 0s.'
                                         type: string
                                         maxLength: 64
                                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                       length:
-                                        description: 'Use so much of it. Absent: all.'
+                                        description: 'Length of the series to use. Absent: all of it.'
                                         type: string
                                         maxLength: 64
                                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                       stretch:
-                                        description: 'Play it so many times as slowly. Default: 1.'
+                                        description: 'Time stretch factor: 2 replays the series at half speed. Default: 1.'
                                         anyOf:
                                         - type: integer
                                         - type: string
@@ -2578,27 +2572,26 @@ spec:
                                         description: 'Start over at the end. Otherwise the last value holds. Default: false.'
                                         type: boolean
                                       equal:
-                                        description: 'Of values with the same time the last counts, or their sum. Add also
-                                          sums series, such as one per pod. Default: Last.'
+                                        description: 'For values with the same timestamp: keep the last, or add them up. Add
+                                          also sums multiple series, such as one per pod. Default: Last.'
                                         type: string
                                         enum:
                                         - Last
                                         - Add
                                       gaps:
-                                        description: 'What becomes of a hole of more than three usual steps: an error, or
-                                          the value before it. Default: Refuse.'
+                                        description: 'How to handle a gap longer than three typical steps: fail, or hold the
+                                          previous value. Default: Refuse.'
                                         type: string
                                         enum:
                                         - Refuse
                                         - Hold
                                       bin:
-                                        description: 'Rows that are requests are counted in bins of this length. Default:
-                                          1s.'
+                                        description: 'Bin width for files with one row per request. Default: 1s.'
                                         type: string
                                         maxLength: 64
                                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                                       contextCost:
-                                        description: 'What a context token counts for; with both costs 0, requests are counted.
+                                        description: 'Cost of one context token. If both token costs are 0, requests are counted.
                                           Default: 0.'
                                         anyOf:
                                         - type: integer
@@ -2607,7 +2600,7 @@ spec:
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                       generatedCost:
-                                        description: 'What a generated token counts for. Default: 0.'
+                                        description: 'Cost of one generated token. Default: 0.'
                                         anyOf:
                                         - type: integer
                                         - type: string
@@ -2615,8 +2608,7 @@ spec:
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                   per:
-                                    description: 'Time that the values are counts of: 1s for requests per second. Default:
-                                      1s.'
+                                    description: 'The time unit of the rate: 1s for requests per second. Default: 1s.'
                                     type: string
                                     maxLength: 64
                                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -2629,7 +2621,7 @@ spec:
                                     x-kubernetes-int-or-string: true
                                     maxLength: 64
                                   spikes:
-                                    description: Times with more than that.
+                                    description: Temporary bursts on top of the series.
                                     type: array
                                     items:
                                       description: For a while, more than the series says.
@@ -2675,7 +2667,7 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
               downstreams:
-                description: What caps the workloads from behind.
+                description: 'Dependencies that limit throughput: databases, rate-limited APIs and partitioned topics.'
                 type: array
                 items:
                   description: Something behind the pods that caps what they can do, however many there are.
@@ -2704,7 +2696,7 @@ spec:
                       - held
                       properties:
                         pool:
-                          description: Connections that are granted.
+                          description: Maximum number of connections.
                           type: integer
                           minimum: 1
                           format: int64
@@ -2719,7 +2711,7 @@ spec:
                           maxLength: 64
                           pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     quota:
-                      description: Calls per time.
+                      description: A rate limit on calls.
                       type: object
                       required:
                       - limit
@@ -2733,7 +2725,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         per:
-                          description: 'In this time. Default: 1s.'
+                          description: 'The period of the rate limit. Default: 1s.'
                           type: string
                           maxLength: 64
                           pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -2759,11 +2751,11 @@ spec:
                 maxItems: 256
                 x-kubernetes-list-type: atomic
               metrics:
-                description: The way of the metrics.
+                description: The metrics pipeline, from kubelet to the HPA.
                 type: object
                 properties:
                   housekeeping:
-                    description: Measuring on the node.
+                    description: Metrics collection on the node.
                     type: object
                     properties:
                       interval:
@@ -2772,8 +2764,8 @@ spec:
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       jitter:
-                        description: 'A wait is between interval and (1 + jitter) times interval; 0: a fixed rhythm. Default
-                          from cAdvisor.'
+                        description: 'Each wait is between interval and (1 + jitter) times interval; 0: a fixed interval.
+                          Default from cAdvisor.'
                         anyOf:
                         - type: integer
                         - type: string
@@ -2797,13 +2789,13 @@ spec:
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       phase:
-                        description: 'When the first scrape begins. Absent: drawn from the seed, since it hangs on when metrics-server
+                        description: 'Time of the first scrape. Absent: drawn from the seed, because it depends on when metrics-server
                           started.'
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       chance:
-                        description: Scrapes of single nodes that fail, rounds that are published late.
+                        description: Failed node scrapes and delayed scrape rounds.
                         type: object
                         properties:
                           missing:
@@ -2815,7 +2807,7 @@ spec:
                             x-kubernetes-int-or-string: true
                             maxLength: 64
                           late:
-                            description: 'Share of the others whose samples arrive late. Default: 0.'
+                            description: 'Share of the successful scrapes whose samples arrive late. Default: 0.'
                             anyOf:
                             - type: integer
                             - type: string
@@ -2837,7 +2829,7 @@ spec:
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       lookback:
-                        description: A sample that is older counts as missing. Default from Prometheus' --query.lookback-delta.
+                        description: Samples older than this count as missing. Default from Prometheus' --query.lookback-delta.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -2854,7 +2846,7 @@ spec:
                             x-kubernetes-int-or-string: true
                             maxLength: 64
                           late:
-                            description: 'Share of the others whose samples arrive late. Default: 0.'
+                            description: 'Share of the successful scrapes whose samples arrive late. Default: 0.'
                             anyOf:
                             - type: integer
                             - type: string
@@ -2871,8 +2863,8 @@ spec:
                     type: object
                     properties:
                       relistInterval:
-                        description: 'Time between two looks for new series: a new one stays unseen until then. Default from
-                          prometheus-adapter''s --metrics-relist-interval.'
+                        description: Time between relists. A new series is not visible until the next one. Default from prometheus-adapter's
+                          --metrics-relist-interval.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -2895,15 +2887,15 @@ spec:
                       - value
                       properties:
                         type:
-                          description: Which kind of metric it is offered as.
+                          description: The HPA metric type that it is served as.
                           type: string
                           enum:
                           - Pods
                           - Object
                           - External
                         name:
-                          description: 'Name of the metric, as HPAs give it. For a trigger of KEDA: its name, or that of its
-                            external metric (s0-kafka-orders; s0-TYPE for scalers that are not modelled one by one).'
+                          description: 'Metric name as used in HPAs. For a KEDA trigger: its name, or that of its external
+                            metric (s0-kafka-orders; s0-TYPE for scalers without a dedicated model).'
                           type: string
                           maxLength: 253
                           minLength: 1
@@ -2914,7 +2906,7 @@ spec:
                           minLength: 1
                         value:
                           description: 'What is measured: requests or messages per second, mean latency in seconds, requests
-                            under way, messages waiting, age of the oldest message in seconds. Pods metrics are per pod.'
+                            in flight, queue length, or age of the oldest message in seconds. Pods metrics are per pod.'
                           type: string
                           enum:
                           - Rate
@@ -2939,23 +2931,22 @@ spec:
                           type: string
                           maxLength: 317
                         whenStale:
-                          description: 'What becomes of a value that gets old. Lookback: it is gone after Prometheus'' lookback.
-                            Error: gone after freshFor. Keep: it stays, as what was pushed to a Pushgateway does. Default:
-                            Lookback.'
+                          description: 'How stale values are handled. Lookback: dropped after Prometheus'' lookback period.
+                            Error: dropped after freshFor. Keep: kept indefinitely, as in a Pushgateway. Default: Lookback.'
                           type: string
                           enum:
                           - Lookback
                           - Error
                           - Keep
                         freshFor:
-                          description: 'For whenStale Error: the greatest age of a sample. Default: 5m.'
+                          description: 'Maximum sample age for whenStale: Error. Default: 5m.'
                           type: string
                           maxLength: 64
                           pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     maxItems: 1000
                     x-kubernetes-list-type: atomic
                   outages:
-                    description: Times in which an API fails.
+                    description: Outages of the metrics APIs.
                     type: array
                     items:
                       description: A time in which a metrics API fails.
@@ -2977,13 +2968,15 @@ spec:
                           maxLength: 64
                           pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                         api:
-                          description: 'Resource: that of metrics-server. Custom: custom and external metrics of the adapter.'
+                          description: 'Resource: the metrics-server API. Custom: the adapter''s custom and external metrics
+                            APIs.'
                           type: string
                           enum:
                           - Resource
                           - Custom
                         effect:
-                          description: 'Error: it answers with an error. Empty: with nothing. Pods: without the pods below.'
+                          description: 'Error: the API returns an error. Empty: it returns no metrics. Pods: it omits the
+                            listed pods.'
                           type: string
                           enum:
                           - Error
@@ -2999,7 +2992,7 @@ spec:
                     maxItems: 256
                     x-kubernetes-list-type: atomic
               kubelet:
-                description: How pods start.
+                description: Image pulls and pod startup.
                 type: object
                 properties:
                   images:
@@ -3018,7 +3011,7 @@ spec:
                           maxLength: 512
                           minLength: 1
                         size:
-                          description: Bytes that are pulled.
+                          description: Size to pull, in bytes.
                           anyOf:
                           - type: integer
                           - type: string
@@ -3026,12 +3019,12 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         missing:
-                          description: 'It cannot be pulled: it does not exist, or nobody may read it. Default: false.'
+                          description: 'Pulls fail, as if the image did not exist or access were denied. Default: false.'
                           type: boolean
                     maxItems: 10000
                     x-kubernetes-list-type: atomic
                   defaultImageSize:
-                    description: 'Size of images that are not listed; 0: they are on every node already. Default: 0.'
+                    description: 'Size of unlisted images; 0: they are already on every node. Default: 0.'
                     anyOf:
                     - type: integer
                     - type: string
@@ -3060,14 +3053,13 @@ spec:
                     description: A node pulls one image at a time (serializeImagePulls). Default from kubelet v1.37.2.
                     type: boolean
                   maxParallelImagePulls:
-                    description: 'Images that a node pulls at once where they are not serialized (maxParallelImagePulls);
-                      0: any number. Default from kubelet v1.37.2.'
+                    description: 'Maximum parallel pulls per node if pulls are not serialized (maxParallelImagePulls); 0:
+                      no limit. Default from kubelet v1.37.2.'
                     type: integer
                     minimum: 0
                     format: int64
                   registryPullQPS:
-                    description: 'Pulls per second that a node begins (registryPullQPS); 0: any number. Default from kubelet
-                      v1.37.2.'
+                    description: 'Maximum pulls per second per node (registryPullQPS); 0: no limit. Default from kubelet v1.37.2.'
                     anyOf:
                     - type: integer
                     - type: string
@@ -3075,33 +3067,33 @@ spec:
                     x-kubernetes-int-or-string: true
                     maxLength: 64
                   registryBurst:
-                    description: Pulls that it may begin at once (registryBurst). Default from kubelet v1.37.2.
+                    description: Maximum burst of pulls (registryBurst). Default from kubelet v1.37.2.
                     type: integer
                     minimum: 1
                     format: int64
                   sandboxMin:
-                    description: 'Shortest time for a pod''s sandbox and network. Default from reported start-ups: 0.5 to
-                      2 s.'
+                    description: 'Minimum time to set up a pod''s sandbox and network. Default from reported start-ups: 0.5
+                      to 2 s.'
                     type: string
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   sandboxMax:
-                    description: Longest time; in between all are equally likely. Default from the same.
+                    description: Maximum time for that setup; times are uniformly distributed. Default from the same.
                     type: string
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   containerStart:
-                    description: 'From the image being there until the container runs. Default: 0s.'
+                    description: 'Time from the image being available until the container runs. Default: 0s.'
                     type: string
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   plegRelist:
-                    description: Time between two looks at the containers. Default from kubelet v1.37.2.
+                    description: Interval at which kubelet polls container states. Default from kubelet v1.37.2.
                     type: string
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   startups:
-                    description: Applications that take time to start. All others answer at once.
+                    description: Applications that take time to start. All others respond immediately.
                     type: array
                     items:
                       description: How long the application in a workload's pods takes to start and to stop.
@@ -3141,7 +3133,7 @@ spec:
                               maxLength: 253
                               minLength: 1
                         median:
-                          description: From the start of the container until it answers; half of the pods take longer.
+                          description: Median time from container start until the application responds.
                           type: string
                           maxLength: 64
                           pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -3154,7 +3146,7 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         stop:
-                          description: 'From SIGTERM until it has ended; cut off by the grace period. Default: 0s.'
+                          description: 'Time from SIGTERM to exit, capped by the grace period. Default: 0s.'
                           type: string
                           maxLength: 64
                           pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -3212,12 +3204,13 @@ spec:
                     x-kubernetes-int-or-string: true
                     maxLength: 64
                   clientBurst:
-                    description: Requests at once (--kube-api-burst). Default from kube-controller-manager v1.37.2.
+                    description: Request burst of each controller's client (--kube-api-burst). Default from kube-controller-manager
+                      v1.37.2.
                     type: integer
                     minimum: 1
                     format: int64
                   watchLatency:
-                    description: 'Time from a write until those who watch see it. Default: 0s.'
+                    description: 'Delay from a write until watchers see it. Default: 0s.'
                     type: string
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -3226,13 +3219,13 @@ spec:
                     type: object
                     properties:
                       syncPeriod:
-                        description: Time between two looks at an HPA (--horizontal-pod-autoscaler-sync-period). Default from
+                        description: Time between syncs of an HPA (--horizontal-pod-autoscaler-sync-period). Default from
                           kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       tolerance:
-                        description: Share of the target within which nothing is done (--horizontal-pod-autoscaler-tolerance).
+                        description: Relative deviation from the target within which the HPA does not scale (--horizontal-pod-autoscaler-tolerance).
                           Default from kube-controller-manager v1.37.2.
                         anyOf:
                         - type: integer
@@ -3241,19 +3234,19 @@ spec:
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       initialReadinessDelay:
-                        description: Time in which a change of readiness is the first (--horizontal-pod-autoscaler-initial-readiness-delay).
+                        description: Period after pod start in which readiness changes count as initial readiness (--horizontal-pod-autoscaler-initial-readiness-delay).
                           Default from kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       cpuInitializationPeriod:
-                        description: Time after its start in which a pod's cpu may be left out (--horizontal-pod-autoscaler-cpu-initialization-period).
+                        description: Period after pod start in which CPU samples may be ignored (--horizontal-pod-autoscaler-cpu-initialization-period).
                           Default from kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       downscaleStabilization:
-                        description: How far back a higher recommendation prevents scaling down (--horizontal-pod-autoscaler-downscale-stabilization).
+                        description: Stabilization window for scaling down (--horizontal-pod-autoscaler-downscale-stabilization).
                           Default from kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
@@ -3269,20 +3262,20 @@ spec:
                     type: object
                     properties:
                       monitorPeriod:
-                        description: Time between two looks at the nodes (--node-monitor-period). Default from kube-controller-manager
+                        description: Time between node health checks (--node-monitor-period). Default from kube-controller-manager
                           v1.37.2.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       monitorGracePeriod:
-                        description: Silence after which a node is unreachable (--node-monitor-grace-period). Default from
-                          kube-controller-manager v1.37.2.
+                        description: How long a node may be unresponsive before it is marked unreachable (--node-monitor-grace-period).
+                          Default from kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       startupGracePeriod:
-                        description: The same for a node that has never reported (--node-startup-grace-period). Default from
-                          kube-controller-manager v1.37.2.
+                        description: The same grace period for a node that has never reported (--node-startup-grace-period).
+                          Default from kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -3296,8 +3289,8 @@ spec:
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       secondaryEvictionRate:
-                        description: The same in an unhealthy zone (--secondary-node-eviction-rate). Default from kube-controller-manager
-                          v1.37.2.
+                        description: The eviction rate in an unhealthy zone (--secondary-node-eviction-rate). Default from
+                          kube-controller-manager v1.37.2.
                         anyOf:
                         - type: integer
                         - type: string
@@ -3305,8 +3298,8 @@ spec:
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       unhealthyZoneThreshold:
-                        description: Share of nodes that are not ready which makes a zone unhealthy (--unhealthy-zone-threshold).
-                          Default from kube-controller-manager v1.37.2.
+                        description: Share of NotReady nodes at which a zone is unhealthy (--unhealthy-zone-threshold). Default
+                          from kube-controller-manager v1.37.2.
                         anyOf:
                         - type: integer
                         - type: string
@@ -3314,13 +3307,13 @@ spec:
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       largeClusterThreshold:
-                        description: Nodes up to which an unhealthy zone evicts nothing (--large-cluster-size-threshold).
+                        description: Evictions stop in an unhealthy zone with at most this many nodes (--large-cluster-size-threshold).
                           Default from kube-controller-manager v1.37.2.
                         type: integer
                         minimum: 0
                         format: int64
                   podGarbage:
-                    description: Pods of nodes that are gone, and finished pods.
+                    description: Garbage collection of orphaned and finished pods.
                     type: object
                     properties:
                       quarantine:
@@ -3336,23 +3329,23 @@ spec:
                         minimum: 0
                         format: int64
                   scheduler:
-                    description: The scheduler's pace.
+                    description: Scheduler timing.
                     type: object
                     properties:
                       attempt:
-                        description: Virtual time of one attempt. Default from kube-scheduler v1.37.2, which places about
-                          900 pods a second of one core.
+                        description: Simulated time per scheduling attempt. Default from kube-scheduler v1.37.2, which places
+                          about 900 pods a second of one core.
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                       extenderCall:
-                        description: 'Virtual time of one call to an extender. A call that is longer than its httpTimeout
-                          fails. Default: 5ms.'
+                        description: 'Simulated time per extender call. A call that exceeds its httpTimeout fails. Default:
+                          5ms.'
                         type: string
                         maxLength: 64
                         pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
               faults:
-                description: What goes wrong.
+                description: Faults to inject.
                 type: array
                 items:
                   description: Something that happens to nodes. With `duration` it is undone at the end.
@@ -3378,7 +3371,7 @@ spec:
                       maxLength: 64
                       pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     nodeLost:
-                      description: 'Nodes fall silent: their kubelets report no more, their pods answer no more.'
+                      description: 'Nodes become NotReady: their kubelets stop reporting and their pods stop responding.'
                       type: object
                       properties:
                         names:
@@ -3393,16 +3386,17 @@ spec:
                           type: string
                           maxLength: 50
                         nodePool:
-                          description: 'A node pool: those of its nodes that are alive at that moment.'
+                          description: A node pool; selects the nodes that it has at that time.
                           type: string
                           maxLength: 50
                         count:
-                          description: 'How many of the group or pool, the first by number. Default: 1.'
+                          description: 'Number of nodes to select from the group or pool, lowest-numbered first. Default:
+                            1.'
                           type: integer
                           minimum: 1
                           format: int64
                     zoneLost:
-                      description: All nodes of a zone fall silent, and no machine of a pool comes up there.
+                      description: All nodes of a zone become NotReady, and no instance can be launched there.
                       type: object
                       required:
                       - zone
@@ -3428,18 +3422,19 @@ spec:
                           type: string
                           maxLength: 50
                         nodePool:
-                          description: 'A node pool: those of its nodes that are alive at that moment.'
+                          description: A node pool; selects the nodes that it has at that time.
                           type: string
                           maxLength: 50
                         count:
-                          description: 'How many of the group or pool, the first by number. Default: 1.'
+                          description: 'Number of nodes to select from the group or pool, lowest-numbered first. Default:
+                            1.'
                           type: integer
                           minimum: 1
                           format: int64
                 maxItems: 1000
                 x-kubernetes-list-type: atomic
               slo:
-                description: What must hold.
+                description: Service level objectives.
                 type: array
                 items:
                   description: A service level objective. The result says how often, and for how long, it was missed.
@@ -3453,11 +3448,11 @@ spec:
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     demand:
-                      description: Entry of spec.demand that latency and queueAge are about.
+                      description: The entry of spec.demand that latency and queueAge apply to.
                       type: string
                       maxLength: 63
                     target:
-                      description: 'Workload that pending is about. Absent: all pods.'
+                      description: 'The workload that pending applies to. Absent: all pods.'
                       type: object
                       required:
                       - name
@@ -3487,22 +3482,22 @@ spec:
                           maxLength: 253
                           minLength: 1
                     latency:
-                      description: Requests must be answered within this.
+                      description: Maximum request latency.
                       type: string
                       maxLength: 64
                       pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     queueAge:
-                      description: No item may wait longer.
+                      description: Maximum time that an item waits in the queue.
                       type: string
                       maxLength: 64
                       pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     pending:
-                      description: Pods must be ready within this from their creation.
+                      description: Maximum time from pod creation to ready.
                       type: string
                       maxLength: 64
                       pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                     share:
-                      description: 'Share of requests, of time or of pods for which it must hold. Default: 0.99.'
+                      description: 'Fraction of requests, time or pods that must meet the SLO. Default: 0.99.'
                       anyOf:
                       - type: integer
                       - type: string
@@ -3537,7 +3532,7 @@ spec:
                     - Point
                     - Comma
               candidates:
-                description: What `stowplan compare` compares; nothing else looks at them.
+                description: Variants that `stowplan compare` runs and compares.
                 type: array
                 items:
                   description: One of the things that are compared; without any change it is the simulation as it stands.
@@ -3546,21 +3541,21 @@ spec:
                   - name
                   properties:
                     description:
-                      description: One line for readers.
+                      description: One-line description.
                       type: string
                       maxLength: 1024
                     name:
-                      description: Name for results and folders.
+                      description: Name used in results and directory names.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     spec:
-                      description: 'What is different in spec: a JSON merge patch, in which null removes. Lists of things
-                        with names (nodePools, demand, slo, ...) merge by name, also written as a mapping from names.'
+                      description: Changes to spec, as a JSON merge patch; null removes a field. Lists of named items (nodePools,
+                        demand, slo, ...) merge by name, and may also be written as a mapping keyed by name.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     patches:
-                      description: Changes of Kubernetes objects, such as HorizontalPodAutoscalers.
+                      description: Patches for Kubernetes objects, such as HorizontalPodAutoscalers.
                       type: array
                       items:
                         description: A change of one Kubernetes object.
@@ -3597,7 +3592,7 @@ spec:
                       maxItems: 1000
                       x-kubernetes-list-type: atomic
                     requests:
-                      description: Other requests of workloads.
+                      description: Overrides for the resource requests of workloads.
                       type: array
                       items:
                         description: Other requests of a workload's containers.
@@ -3636,11 +3631,11 @@ spec:
                                 maxLength: 253
                                 minLength: 1
                           container:
-                            description: 'Name of the container. Empty: all of them, init containers left out.'
+                            description: 'Name of the container. Empty: all containers except init containers.'
                             type: string
                             maxLength: 63
                           cpu:
-                            description: 'Request of cpu. Absent: as it is.'
+                            description: 'CPU request. Absent: unchanged.'
                             anyOf:
                             - type: integer
                             - type: string
@@ -3648,7 +3643,7 @@ spec:
                             x-kubernetes-int-or-string: true
                             maxLength: 64
                           memory:
-                            description: 'Request of memory. Absent: as it is.'
+                            description: 'Memory request. Absent: unchanged.'
                             anyOf:
                             - type: integer
                             - type: string
@@ -3710,8 +3705,8 @@ spec:
                 minimum: 1
                 format: int32
               goals:
-                description: 'What candidates are judged by, the most important first. None: cost, waiting, and what guards
-                  against harm (docs/compare.md).'
+                description: 'Metrics that candidates are judged by, most important first. Empty: cost, waiting and the default
+                  guardrails (docs/compare.md).'
                 type: array
                 items:
                   description: What counts. The first goal is the most important one.
@@ -3725,15 +3720,16 @@ spec:
                       type: string
                       maxLength: 400
                     limit:
-                      description: 'The budget: a duration (60s) for times, a share (0.99 or 99%) for shares, else a number.'
+                      description: 'The limit to meet: a duration (60s) for times, a fraction (0.99 or 99%) for shares, otherwise
+                        a number.'
                       anyOf:
                       - type: integer
                       - type: string
                       x-kubernetes-int-or-string: true
                       maxLength: 64
                     tolerance:
-                      description: 'Up to this, a difference is none: a share of the baseline (1%; for slo.NAME, of what it
-                        missed), or an amount as for limit. Default: 1%.'
+                      description: 'Differences up to this size are ignored: a percentage of the baseline (1%; for slo.NAME,
+                        of its misses), or an amount as for limit. Default: 1%.'
                       anyOf:
                       - type: integer
                       - type: string
@@ -3752,33 +3748,33 @@ spec:
                     type: string
                     maxLength: 4096
                   warnings:
-                    description: Where the history cannot be trusted. Every result repeats them.
+                    description: Warnings about the quality of the history, repeated in every result.
                     type: array
                     items:
                       type: string
                     maxItems: 256
                     x-kubernetes-list-type: atomic
               sampling:
-                description: Rows of the results.
+                description: Sampling of the result time series.
                 type: object
                 properties:
                   period:
-                    description: 'Time between two rows. Default: 15s.'
+                    description: 'Time between samples. Default: 15s.'
                     type: string
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
               bounds:
-                description: Where a run that never settles is stopped.
+                description: Limits that stop a runaway simulation.
                 type: object
                 properties:
                   eventsPerInstant:
-                    description: 'Things that may happen within one millisecond of virtual time. Default: 20000000.'
+                    description: 'Maximum number of events within one millisecond of simulated time. Default: 20000000.'
                     type: integer
                     maximum: 1000000000000
                     minimum: 1
                     format: int64
                   pods:
-                    description: 'Pods that may exist at once. Default: 1000000.'
+                    description: 'Maximum number of pods at any time. Default: 1000000.'
                     type: integer
                     maximum: 10000000
                     minimum: 1
@@ -3848,7 +3844,7 @@ spec:
             type: object
             properties:
               observedGeneration:
-                description: The metadata.generation that this status is about.
+                description: The metadata.generation that this status is based on.
                 type: integer
                 minimum: 0
                 format: int64
@@ -3865,19 +3861,19 @@ spec:
                   - lastTransitionTime
                   properties:
                     type:
-                      description: What it is about.
+                      description: Type of the condition.
                       type: string
                       maxLength: 316
                       minLength: 1
                     status:
-                      description: Whether it is so.
+                      description: Status of the condition.
                       type: string
                       enum:
                       - 'True'
                       - 'False'
                       - Unknown
                     reason:
-                      description: Why, as a word for programs.
+                      description: Machine-readable reason for the status.
                       type: string
                       maxLength: 1024
                       minLength: 1
@@ -3886,12 +3882,12 @@ spec:
                       type: string
                       maxLength: 32768
                     observedGeneration:
-                      description: The metadata.generation that it is about.
+                      description: The metadata.generation that the condition is based on.
                       type: integer
                       minimum: 0
                       format: int64
                     lastTransitionTime:
-                      description: When `status` changed last.
+                      description: When `status` last changed.
                       type: string
                       format: date-time
                 maxItems: 16

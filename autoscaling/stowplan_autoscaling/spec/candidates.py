@@ -61,9 +61,9 @@ class Requests(Part):
     """Other requests of a workload's containers."""
 
     target: ObjectRef = needed("The workload.")
-    container: str = option("", "Name of the container. Empty: all of them, init containers left out.", max_length=63)
-    cpu: Amount | None = option(None, "Request of cpu. Absent: as it is.")
-    memory: Amount | None = option(None, "Request of memory. Absent: as it is.")
+    container: str = option("", "Name of the container. Empty: all containers except init containers.", max_length=63)
+    cpu: Amount | None = option(None, "CPU request. Absent: unchanged.")
+    memory: Amount | None = option(None, "Memory request. Absent: unchanged.")
 
     @model_validator(mode="after")
     def _check(self) -> Requests:
@@ -77,17 +77,19 @@ class Candidate(GrownPart):
 
     LATER = ("objects", "files", "scheduler_name", "scheduler_for")
 
-    name: str = needed("Name for results and folders.", pattern=NAME_PATTERN, max_length=63)
-    description: str = option("", "One line for readers.", max_length=1024)
+    name: str = needed("Name used in results and directory names.", pattern=NAME_PATTERN, max_length=63)
+    description: str = option("", "One-line description.", max_length=1024)
     spec: FreeForm = option(
         {},
-        "What is different in spec: a JSON merge patch, in which null removes. Lists of things with names (nodePools, "
-        "demand, slo, ...) merge by name, also written as a mapping from names.",
+        "Changes to spec, as a JSON merge patch; null removes a field. Lists of named items (nodePools, demand, slo, "
+        "...) merge by name, and may also be written as a mapping keyed by name.",
     )
     patches: Annotated[tuple[Patch, ...], FromList] = parts(
-        "Changes of Kubernetes objects, such as HorizontalPodAutoscalers.", max_length=1000
+        "Patches for Kubernetes objects, such as HorizontalPodAutoscalers.", max_length=1000
     )
-    requests: Annotated[tuple[Requests, ...], FromList] = parts("Other requests of workloads.", max_length=1000)
+    requests: Annotated[tuple[Requests, ...], FromList] = parts(
+        "Overrides for the resource requests of workloads.", max_length=1000
+    )
     objects: Annotated[tuple[KubernetesObject, ...], FromList] = parts(
         "Objects as for kubectl apply: each replaces the one of its kind and name, or is added.", max_length=10_000
     )
@@ -135,12 +137,12 @@ class Goal(Part):
         max_length=400,
     )
     limit: AmountText | None = option(
-        None, "The budget: a duration (60s) for times, a share (0.99 or 99%) for shares, else a number."
+        None, "The limit to meet: a duration (60s) for times, a fraction (0.99 or 99%) for shares, otherwise a number."
     )
     tolerance: AmountText = option(
         "1%",
-        "Up to this, a difference is none: a share of the baseline (1%; for slo.NAME, of what it missed), or an "
-        "amount as for limit.",
+        "Differences up to this size are ignored: a percentage of the baseline (1%; for slo.NAME, of its misses), or "
+        "an amount as for limit.",
     )
 
     @model_validator(mode="after")

@@ -28,7 +28,9 @@ class Taint(Part):
 
     key: str = needed("Key of the taint.", min_length=1, max_length=316)
     value: str = option("", "Value of the taint.", max_length=63)
-    effect: Literal["NoSchedule", "PreferNoSchedule", "NoExecute"] = needed("What happens to pods without toleration.")
+    effect: Literal["NoSchedule", "PreferNoSchedule", "NoExecute"] = needed(
+        "Effect on pods that do not tolerate the taint."
+    )
 
 
 class Reservations(Part):
@@ -56,23 +58,23 @@ class NodeGroup(Part):
     )
     count: int = needed("Number of nodes.", ge=0, le=100_000)
     name_prefix: str = option(
-        "", "Nodes are called PREFIX1, PREFIX2, ... Empty: the group's name and a dash.", max_length=200
+        "", "Nodes are named PREFIX1, PREFIX2, ... Empty: the group's name and a dash.", max_length=200
     )
     capacity: Amounts = needed(
-        "Capacity by resource (status.capacity of each node). Without pods it is 110, kubelet's --max-pods.",
+        "Capacity by resource (status.capacity of each node). pods defaults to 110, kubelet's --max-pods.",
         min_length=1,
         max_length=32,
     )
-    reserved: Reservations = option({}, "What pods cannot have of the capacity.")
-    labels: Labels = option({}, "Labels of every node, beside those that kubelet sets.", max_length=64)
+    reserved: Reservations = option({}, "Capacity that is not allocatable to pods.")
+    labels: Labels = option({}, "Labels of every node, in addition to those that kubelet sets.", max_length=64)
     taints: Annotated[tuple[Taint, ...], FromList] = parts("Taints of every node.", max_length=32)
     zones: Names = parts(
-        "Zones (label topology.kubernetes.io/zone) that the nodes are dealt to in turn; none: no such label.",
+        "Zones (label topology.kubernetes.io/zone), assigned to the nodes round-robin. Empty: no zone label.",
         max_length=16,
     )
     instance_type: str = option("", "Label node.kubernetes.io/instance-type; empty: no such label.", max_length=63)
     price: Number | None = option(
-        None, "Price of each node per hour. Absent: that of its instance type, if there is one; else it costs nothing."
+        None, "Hourly price of each node. Absent: the price of its instance type, or 0 if it has none."
     )
 
 
@@ -80,22 +82,25 @@ class ClusterSpec(Part):
     """The nodes, and objects that are there from the start. Sources add up; names must be unique over all."""
 
     objects: Annotated[tuple[KubernetesObject, ...], FromList] = parts(
-        "Kubernetes objects: nodes, namespaces, priority classes and whatever else is there.", max_length=10_000
+        "Kubernetes objects that exist at the start, such as Nodes, Namespaces and PriorityClasses.", max_length=10_000
     )
     files: Names = parts(
-        "Files, folders and patterns (nodes/*.yaml), relative to this file. Only `stowplan simulate` can read files.",
+        "Files, directories and glob patterns (nodes/*.yaml), relative to this file. Only the command line can read "
+        "files.",
         max_length=256,
     )
     snapshot: str = option(
         "",
-        "A dump of a cluster, of `kubectl get nodes,pods,... -A -o json`, relative to this file. Its objects are taken "
-        "as they are; pods stay on their nodes.",
+        "A cluster dump (`kubectl get nodes,pods,... -A -o json`), relative to this file. Its objects are used "
+        "unchanged; pods stay on their nodes.",
         max_length=4096,
     )
-    node_groups: Annotated[tuple[NodeGroup, ...], FromList] = parts("Nodes, by the number.", max_length=256)
+    node_groups: Annotated[tuple[NodeGroup, ...], FromList] = parts(
+        "Fixed-size groups of identical nodes.", max_length=256
+    )
     pod_ips: int | None = option(
         None,
-        "IP addresses there are for pods in all; a pod beyond that waits on its node for one. Absent: no limit.",
+        "Total number of pod IP addresses. When they run out, a new pod waits on its node for one. Absent: no limit.",
         ge=0,
         alias="podIPs",
     )
@@ -105,19 +110,20 @@ class Task(Part):
     """What the pods of a Job or CronJob do that no entry of spec.demand makes."""
 
     target: ObjectRef = needed("The Job or CronJob.")
-    run_time: RunTime = needed("How long each pod runs with the cpu it wants, once its containers have started.")
-    cpu: Number | None = option(None, "Cores that a running pod wants. Absent: what it requests.")
-    wait: Share = option(0, "Share of the run time that uses no cpu; it comes first.")
-    memory: Bytes | None = option(None, "Working set of a running pod. Absent: what it requests.")
+    run_time: RunTime = needed("Run time of each pod after its containers start, if it gets all the CPU that it needs.")
+    cpu: Number | None = option(None, "CPU demand of a running pod, in cores. Absent: its request.")
+    wait: Share = option(0, "Fraction of the run time that uses no CPU; it comes first.")
+    memory: Bytes | None = option(None, "Working set of a running pod. Absent: its request.")
 
 
 class WorkloadsSpec(Part):
     """What runs: Deployments, StatefulSets, Jobs, HPAs, ScaledObjects of KEDA, as ordinary Kubernetes objects."""
 
     objects: Annotated[tuple[KubernetesObject, ...], FromList] = parts("Kubernetes objects.", max_length=10_000)
-    files: Names = parts("Files, folders and patterns, relative to this file.", max_length=256)
+    files: Names = parts("Files, directories and glob patterns, relative to this file.", max_length=256)
     tasks: Annotated[tuple[Task, ...], FromList] = parts(
-        "What pods of Jobs and CronJobs among them do. Of others they run for a minute.", max_length=1000
+        "Run time and resource usage of the pods of Jobs and CronJobs. Pods of unlisted Jobs run for one minute.",
+        max_length=1000,
     )
 
 
@@ -125,4 +131,4 @@ class SchedulerSpec(Part):
     """The scheduler's profiles, in kube-scheduler's own words. All of them belong to one scheduler."""
 
     configuration: FreeForm | None = option(None, "A KubeSchedulerConfiguration (kubescheduler.config.k8s.io/v1).")
-    file: str = option("", "A file that holds one, relative to this file.", max_length=4096)
+    file: str = option("", "Path of a KubeSchedulerConfiguration, relative to this file.", max_length=4096)

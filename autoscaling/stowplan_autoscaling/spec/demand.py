@@ -29,16 +29,16 @@ class Steps(Part):
     """A value until the next one. The first value also holds before its time."""
 
     points: Annotated[tuple[Point, ...], FromList] = needed("Ascending in time.", min_length=1, max_length=100_000)
-    interpolate: bool = option(False, "Go from one value to the next in a straight line instead of at once.")
+    interpolate: bool = option(False, "Interpolate linearly between values instead of stepping.")
 
 
 class Ramp(Part):
     """From one value to another in a straight line, constant before and after."""
 
-    start: Number = needed("The rate before.")
-    end: Number = needed("The rate after.")
+    start: Number = needed("The rate before the ramp.")
+    end: Number = needed("The rate after the ramp.")
     at: Duration = option("0s", f"When it begins to change. {_LOCAL}")
-    over: PositiveDuration = needed("How long it takes.")
+    over: PositiveDuration = needed("Duration of the ramp.")
 
 
 class Diurnal(Part):
@@ -46,12 +46,12 @@ class Diurnal(Part):
 
     low: Number = needed("The lowest rate of the day, without noise.")
     high: Number = needed("The highest rate of the day, without noise.")
-    peak: Duration = option("14h", "Time of day of the highest rate, by the virtual clock in UTC.")
-    period: PositiveDuration = option("24h", "How long a day is.")
+    peak: Duration = option("14h", "Time of day of the peak, in simulated UTC time.")
+    period: PositiveDuration = option("24h", "Length of one cycle.")
     noise: Share = option(
         0, "Standard deviation of the noise as a share of the value: each noiseStep has its own factor, never below 0."
     )
-    noise_step: PositiveDuration = option("1m", "How long a factor of the noise holds.")
+    noise_step: PositiveDuration = option("1m", "How long each noise factor lasts.")
 
 
 class CsvSeries(GrownPart):
@@ -71,22 +71,25 @@ class CsvSeries(GrownPart):
     decimal_mark: Literal["Auto", "Point", "Comma"] = option(
         "Auto", "The decimal mark in the file. Needed only if no number shows it, as with 1,234."
     )
-    percent_of: PositiveNumber | None = option(None, "Values are percent of this. Absent: they are the rate.")
-    interpolate: bool = option(False, "Go from one value to the next in a straight line instead of holding it.")
-    begin: Duration = option("0s", "Leave out so much of the beginning.")
-    length: PositiveDuration | None = option(None, "Use so much of it. Absent: all.")
-    stretch: PositiveNumber = option(1, "Play it so many times as slowly.")
+    percent_of: PositiveNumber | None = option(
+        None, "Treat values as percentages of this rate. Absent: the values are the rate."
+    )
+    interpolate: bool = option(False, "Interpolate linearly between values instead of holding each one.")
+    begin: Duration = option("0s", "Time to skip at the beginning of the series.")
+    length: PositiveDuration | None = option(None, "Length of the series to use. Absent: all of it.")
+    stretch: PositiveNumber = option(1, "Time stretch factor: 2 replays the series at half speed.")
     repeat: bool = option(False, "Start over at the end. Otherwise the last value holds.")
     equal: Literal["Last", "Add"] = option(
         "Last",
-        "Of values with the same time the last counts, or their sum. Add also sums series, such as one per pod.",
+        "For values with the same timestamp: keep the last, or add them up. Add also sums multiple series, such as "
+        "one per pod.",
     )
     gaps: Literal["Refuse", "Hold"] = option(
-        "Refuse", "What becomes of a hole of more than three usual steps: an error, or the value before it."
+        "Refuse", "How to handle a gap longer than three typical steps: fail, or hold the previous value."
     )
-    bin: PositiveDuration = option("1s", "Rows that are requests are counted in bins of this length.")
-    context_cost: Number = option(0, "What a context token counts for; with both costs 0, requests are counted.")
-    generated_cost: Number = option(0, "What a generated token counts for.")
+    bin: PositiveDuration = option("1s", "Bin width for files with one row per request.")
+    context_cost: Number = option(0, "Cost of one context token. If both token costs are 0, requests are counted.")
+    generated_cost: Number = option(0, "Cost of one generated token.")
 
 
 class Spike(Part):
@@ -103,14 +106,14 @@ class Series(Choice):
 
     CHOICES = ("constant", "steps", "ramp", "diurnal", "csv")
 
-    constant: Constant | None = option(None, "The same all the time.")
-    steps: Steps | None = option(None, "A value from each moment on.")
-    ramp: Ramp | None = option(None, "From one value to another.")
-    diurnal: Diurnal | None = option(None, "A day that repeats.")
+    constant: Constant | None = option(None, "A constant rate.")
+    steps: Steps | None = option(None, "A rate that changes at given times.")
+    ramp: Ramp | None = option(None, "A ramp from one rate to another.")
+    diurnal: Diurnal | None = option(None, "A repeating daily cycle.")
     csv: CsvSeries | None = option(None, "A recorded series from a file.")
-    per: PositiveDuration = option("1s", "Time that the values are counts of: 1s for requests per second.")
+    per: PositiveDuration = option("1s", "The time unit of the rate: 1s for requests per second.")
     scale: Number = option(1, "Multiplies all values.")
-    spikes: Annotated[tuple[Spike, ...], FromList] = parts("Times with more than that.", max_length=256)
+    spikes: Annotated[tuple[Spike, ...], FromList] = parts("Temporary bursts on top of the series.", max_length=256)
 
 
 # ---- services ------------------------------------------------------------------------------------------------------
@@ -120,14 +123,14 @@ class StartUpUse(Part):
     """What a container uses until its application answers; spec.kubelet.startups says how long that takes."""
 
     cpu: Number = option(0, "Cores.")
-    memory: Bytes = option(0, "Bytes beyond `memory`.")
+    memory: Bytes = option(0, "Bytes in addition to `memory`.")
 
 
 class Warmup(Part):
     """What a new pod's work costs more."""
 
-    duration: Duration = option("0s", "For how long after readiness; the factor falls to 1 in a straight line.")
-    factor: PositiveNumber = option(1, "So many times as much at first, at least 1.")
+    duration: Duration = option("0s", "Duration after the pod becomes ready; the factor falls linearly to 1.")
+    factor: PositiveNumber = option(1, "Initial cost multiplier, at least 1.")
 
 
 class Sidecar(Part):
@@ -144,16 +147,16 @@ class PodCosts(GrownPart):
 
     LATER = ("container", "sidecars")
 
-    idle_cpu: Number = option(0, "Cores that a pod uses without work.", alias="idleCPU")
-    memory: Bytes = option(0, "Working set of a pod without work.")
-    memory_growth_per_hour: Bytes = option(0, "By how much it grows: a leak, a cache.")
-    startup: StartUpUse = option({}, "What it uses while it starts.")
-    warmup: Warmup = option({}, "What its work costs more at first.")
+    idle_cpu: Number = option(0, "CPU usage of an idle pod, in cores.", alias="idleCPU")
+    memory: Bytes = option(0, "Working set of an idle pod.")
+    memory_growth_per_hour: Bytes = option(0, "Memory growth, such as from a leak or a cache.")
+    startup: StartUpUse = option({}, "Resource usage during startup.")
+    warmup: Warmup = option({}, "Extra cost of work while a new pod warms up.")
     downstreams: Names = parts("Names of spec.downstreams that the work needs.", max_length=16)
     container: str = option(
         "",
-        "The main container: it uses all that `sidecars` do not, within its own limits. Empty: the one in the "
-        "annotation kubectl.kubernetes.io/default-container, or the first that is not a service mesh proxy.",
+        "The main container, which gets all usage not assigned to `sidecars`, within its own limits. Empty: the one "
+        "in the annotation kubectl.kubernetes.io/default-container, or the first that is not a service mesh proxy.",
         max_length=63,
     )
     sidecars: Annotated[tuple[Sidecar, ...], FromList] = parts("What other containers use.", max_length=32)
@@ -162,12 +165,12 @@ class PodCosts(GrownPart):
 class WebService(PodCosts):
     """Requests that somebody waits for. They are spread evenly over the ready pods, whatever each can do."""
 
-    cpu_per_request: PositiveNumber = needed('Core seconds of a request: "12m" is 12 ms of one core.')
-    wait_per_request: Duration = option("0s", "Time of a request that is no cpu: it waits for others.")
-    memory_per_request: Bytes = option(0, "Bytes of each request under way.")
-    threads: int | None = option(None, "Requests that a pod has in hand at once. Absent: any number.", ge=1)
+    cpu_per_request: PositiveNumber = needed('CPU time per request, in core-seconds: "12m" is 12 ms of one core.')
+    wait_per_request: Duration = option("0s", "Time per request spent waiting, such as for I/O, without using CPU.")
+    memory_per_request: Bytes = option(0, "Memory per request in flight, in bytes.")
+    threads: int | None = option(None, "Maximum concurrent requests per pod. Absent: no limit.", ge=1)
     waiting: int | None = option(
-        None, "Requests that may wait for a pod; more are dropped. Absent: as many as the timeout lets.", ge=0
+        None, "Maximum queued requests per pod; more are dropped. Absent: limited only by the timeout.", ge=0
     )
     timeout: PositiveDuration = option(
         "60s", "A request that would wait longer is dropped.", source="proxy_read_timeout of nginx and ingress-nginx"
@@ -177,18 +180,20 @@ class WebService(PodCosts):
 class WorkerService(PodCosts):
     """Messages that wait in one queue until a pod fetches them."""
 
-    cpu_per_message: Number = option(0, 'Core seconds of a message: "1500m" is one and a half seconds of one core.')
-    wait_per_message: Duration = option("0s", "Time of a message that is no cpu. It must take some time in all.")
-    memory_per_message: Bytes = option(0, "Bytes of each message in hand.")
+    cpu_per_message: Number = option(0, 'CPU time per message, in core-seconds: "1500m" is 1.5 s of one core.')
+    wait_per_message: Duration = option(
+        "0s", "Time per message spent waiting, without using CPU. The total time per message must be above zero."
+    )
+    memory_per_message: Bytes = option(0, "Memory per message in flight, in bytes.")
     concurrency: int = option(1, "Messages that a pod works on at once.", ge=1)
-    initial_backlog: int = option(0, "Messages that wait at the start.", ge=0)
+    initial_backlog: int = option(0, "Backlog at the start, in messages.", ge=0)
 
 
 class RecordedMetric(Part):
     """A custom or external metric as it was recorded. It does not react to the replicas."""
 
     name: str = needed(
-        "Name of the metric as the target's HPA gives it; for a trigger of KEDA, as in s0-kafka-orders.",
+        "Metric name as used in the target's HPA; for a KEDA trigger, a name such as s0-kafka-orders.",
         min_length=1,
         max_length=253,
     )
@@ -199,7 +204,7 @@ class Usage(PodCosts):
     """Recorded usage, without per-request figures. The series is the CPU load in cores, spread over the ready pods."""
 
     memory_series: Series | None = option(
-        None, "Working set of one pod over time, in bytes, in the place of `memory`. Sidecars keep theirs."
+        None, "Working set of one pod over time, in bytes; overrides `memory`. Sidecars keep their own."
     )
     peak_memory: Bytes = option(
         0, "Largest working set of the main container in any one pod. Only `stowplan tune` reads it, as a floor."
@@ -208,7 +213,7 @@ class Usage(PodCosts):
         False, "Its pods were throttled, so true demand was higher. `stowplan tune` leaves such a workload alone."
     )
     metrics: Annotated[tuple[RecordedMetric, ...], FromList] = parts(
-        "What the target's autoscaler reads, in the place of spec.metrics.sources.", max_length=32
+        "Recorded metrics for the target's autoscaler; they override spec.metrics.sources.", max_length=32
     )
 
     def as_service(self) -> WebService:
@@ -220,10 +225,10 @@ class Usage(PodCosts):
 class RunTime(Part):
     """How long the pods of a Job run: log-normal around a median."""
 
-    median: PositiveDuration = needed("Half of the pods take longer.")
-    sigma: Spread = option(0, "Standard deviation of the logarithm; 0: all take the same time.")
-    minimum: Duration = option("0s", "None is shorter.")
-    maximum: Duration | None = option(None, "None is longer. Absent: no limit.")
+    median: PositiveDuration = needed("Median run time.")
+    sigma: Spread = option(0, "Standard deviation of the logarithm of the run time; 0: constant.")
+    minimum: Duration = option("0s", "Minimum run time.")
+    maximum: Duration | None = option(None, "Maximum run time. Absent: no limit.")
 
 
 class JobArrivals(Part):
@@ -232,12 +237,12 @@ class JobArrivals(Part):
     template: FreeForm = needed("The Job: metadata and spec as in jobTemplate of a CronJob (batch/v1).")
     namespace: str = option("default", "Namespace of the Jobs.", min_length=1, max_length=63)
     arrivals: Literal["Poisson", "Even"] = option(
-        "Poisson", "Poisson: independent of each other. Even: at equal distances where the rate is constant."
+        "Poisson", "Poisson: independent random arrivals. Even: evenly spaced while the rate is constant."
     )
-    run_time: RunTime = needed("How long each pod runs with the cpu it wants, once its containers have started.")
-    cpu: Number | None = option(None, "Cores that a running pod wants. Absent: what it requests.")
-    wait: Share = option(0, "Share of the run time that uses no cpu; it comes first.")
-    memory: Bytes | None = option(None, "Working set of a running pod. Absent: what it requests.")
+    run_time: RunTime = needed("Run time of each pod after its containers start, if it gets all the CPU that it needs.")
+    cpu: Number | None = option(None, "CPU demand of a running pod, in cores. Absent: its request.")
+    wait: Share = option(0, "Fraction of the run time that uses no CPU; it comes first.")
+    memory: Bytes | None = option(None, "Working set of a running pod. Absent: its request.")
 
 
 class TraceReplay(Part):
@@ -245,7 +250,7 @@ class TraceReplay(Part):
 
     file: str = needed("The trace, relative to this file.", min_length=1, max_length=4096)
     begin: Duration = option("0s", f"When the first event happens. {_LOCAL}")
-    stretch: PositiveNumber = option(1, "Make the distances of the events so many times as long.")
+    stretch: PositiveNumber = option(1, "Time stretch factor: 2 doubles the time between events.")
 
 
 class Demand(Choice, GrownPart):
@@ -256,12 +261,12 @@ class Demand(Choice, GrownPart):
 
     name: str = needed("Name for results and metrics.", pattern=NAME_PATTERN, max_length=63)
     target: ObjectRef | None = option(None, "The workload whose pods do the work; for web, worker and usage.")
-    series: Series | None = option(None, "How much comes: requests, items, Jobs or cores; for all but trace.")
-    web: WebService | None = option(None, "Requests that somebody waits for.")
+    series: Series | None = option(None, "The load over time: requests, items, Jobs or cores. Not used with trace.")
+    web: WebService | None = option(None, "Synchronous requests, such as HTTP traffic.")
     worker: WorkerService | None = option(None, "Items from a queue.")
-    jobs: JobArrivals | None = option(None, "Jobs that are made.")
-    trace: TraceReplay | None = option(None, "Objects of a recording.")
-    usage: Usage | None = option(None, "CPU and memory as they were recorded.")
+    jobs: JobArrivals | None = option(None, "Jobs created over time.")
+    trace: TraceReplay | None = option(None, "Objects replayed from a trace.")
+    usage: Usage | None = option(None, "Recorded CPU and memory usage.")
 
     @property
     def costs(self) -> PodCosts | None:
@@ -280,7 +285,7 @@ class Demand(Choice, GrownPart):
 class ConnectionPool(Part):
     """Connections of a database: every pod opens some, the server grants a number in all, those beyond get no work."""
 
-    pool: int = needed("Connections that are granted.", ge=1)
+    pool: int = needed("Maximum number of connections.", ge=1)
     per_pod: int = needed("Connections that a pod opens and keeps.", ge=1)
     held: PositiveDuration = needed("Time for which a request holds a connection.")
 
@@ -289,7 +294,7 @@ class CallQuota(Part):
     """Calls per time that somebody else's API allows."""
 
     limit: PositiveNumber = needed("Calls.")
-    per: PositiveDuration = option("1s", "In this time.")
+    per: PositiveDuration = option("1s", "The period of the rate limit.")
     calls: PositiveNumber = option(1, "Calls that one request needs.")
 
 
@@ -306,5 +311,5 @@ class Downstream(Choice):
 
     name: str = needed("Name that demand refers to.", pattern=NAME_PATTERN, max_length=63)
     connections: ConnectionPool | None = option(None, "Connections of a database.")
-    quota: CallQuota | None = option(None, "Calls per time.")
+    quota: CallQuota | None = option(None, "A rate limit on calls.")
     partitions: TopicPartitions | None = option(None, "Partitions of a topic.")

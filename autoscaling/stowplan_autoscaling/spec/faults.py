@@ -15,8 +15,8 @@ class Nodes(Part):
 
     names: Names = parts("Names of nodes.", max_length=1000)
     node_group: str = option("", "A node group.", max_length=50)
-    node_pool: str = option("", "A node pool: those of its nodes that are alive at that moment.", max_length=50)
-    count: int = option(1, "How many of the group or pool, the first by number.", ge=1)
+    node_pool: str = option("", "A node pool; selects the nodes that it has at that time.", max_length=50)
+    count: int = option(1, "Number of nodes to select from the group or pool, lowest-numbered first.", ge=1)
 
     @model_validator(mode="after")
     def _check(self) -> Nodes:
@@ -39,9 +39,9 @@ class Fault(Choice):
     at: Duration = needed("When, from the start of the run.")
     duration: PositiveDuration | None = option(None, "How long. Absent: to the end of the run.")
     node_lost: Nodes | None = option(
-        None, "Nodes fall silent: their kubelets report no more, their pods answer no more."
+        None, "Nodes become NotReady: their kubelets stop reporting and their pods stop responding."
     )
-    zone_lost: Zone | None = option(None, "All nodes of a zone fall silent, and no machine of a pool comes up there.")
+    zone_lost: Zone | None = option(None, "All nodes of a zone become NotReady, and no instance can be launched there.")
     cordon: Nodes | None = option(None, "Nodes become unschedulable; with `duration` they are uncordoned at the end.")
 
 
@@ -49,12 +49,12 @@ class Objective(Part):
     """A service level objective. The result says how often, and for how long, it was missed."""
 
     name: str = needed("Name for results.", pattern=NAME_PATTERN, max_length=63)
-    demand: str = option("", "Entry of spec.demand that latency and queueAge are about.", max_length=63)
-    target: ObjectRef | None = option(None, "Workload that pending is about. Absent: all pods.")
-    latency: PositiveDuration | None = option(None, "Requests must be answered within this.")
-    queue_age: PositiveDuration | None = option(None, "No item may wait longer.")
-    pending: PositiveDuration | None = option(None, "Pods must be ready within this from their creation.")
-    share: Share = option("0.99", "Share of requests, of time or of pods for which it must hold.")
+    demand: str = option("", "The entry of spec.demand that latency and queueAge apply to.", max_length=63)
+    target: ObjectRef | None = option(None, "The workload that pending applies to. Absent: all pods.")
+    latency: PositiveDuration | None = option(None, "Maximum request latency.")
+    queue_age: PositiveDuration | None = option(None, "Maximum time that an item waits in the queue.")
+    pending: PositiveDuration | None = option(None, "Maximum time from pod creation to ready.")
+    share: Share = option("0.99", "Fraction of requests, time or pods that must meet the SLO.")
 
     @model_validator(mode="after")
     def _check(self) -> Objective:

@@ -16,7 +16,7 @@ class ChanceFaults(Part):
     """What goes wrong with scrapes by chance; nothing unless it is set."""
 
     missing: Share = option(0, "Share of scrapes that fail.")
-    late: Share = option(0, "Share of the others whose samples arrive late.")
+    late: Share = option(0, "Share of the successful scrapes whose samples arrive late.")
     late_by: Duration = option("0s", "How late.")
 
 
@@ -27,7 +27,7 @@ class Housekeeping(Part):
         "10s", "Time between two measurements of a container.", source="kubelet v1.37.2, defaultHousekeepingInterval"
     )
     jitter: Number = option(
-        1, "A wait is between interval and (1 + jitter) times interval; 0: a fixed rhythm.", source="cAdvisor"
+        1, "Each wait is between interval and (1 + jitter) times interval; 0: a fixed interval.", source="cAdvisor"
     )
 
 
@@ -44,9 +44,9 @@ class MetricsServer(Part):
     )
     phase: Duration | None = option(
         None,
-        "When the first scrape begins. Absent: drawn from the seed, since it hangs on when metrics-server started.",
+        "Time of the first scrape. Absent: drawn from the seed, because it depends on when metrics-server started.",
     )
-    chance: ChanceFaults = option({}, "Scrapes of single nodes that fail, rounds that are published late.")
+    chance: ChanceFaults = option({}, "Failed node scrapes and delayed scrape rounds.")
 
 
 class Prometheus(Part):
@@ -56,7 +56,7 @@ class Prometheus(Part):
         "1m", "Time between two scrapes of a target.", source="Prometheus' global.scrape_interval"
     )
     lookback: PositiveDuration = option(
-        "5m", "A sample that is older counts as missing.", source="Prometheus' --query.lookback-delta"
+        "5m", "Samples older than this count as missing.", source="Prometheus' --query.lookback-delta"
     )
     chance: ChanceFaults = option({}, "Scrapes of single targets that fail or are late.")
 
@@ -66,7 +66,7 @@ class Adapter(Part):
 
     relist_interval: PositiveDuration = option(
         "10m",
-        "Time between two looks for new series: a new one stays unseen until then.",
+        "Time between relists. A new series is not visible until the next one.",
         source=f"{_ADAPTER}'s --metrics-relist-interval",
     )
     max_age: PositiveDuration | None = option(
@@ -80,16 +80,16 @@ class MetricSource(Part):
     """A metric that HPAs and KEDA can ask for, and what it measures."""
 
     name: str = needed(
-        "Name of the metric, as HPAs give it. For a trigger of KEDA: its name, or that of its external metric "
-        "(s0-kafka-orders; s0-TYPE for scalers that are not modelled one by one).",
+        "Metric name as used in HPAs. For a KEDA trigger: its name, or that of its external metric (s0-kafka-orders; "
+        "s0-TYPE for scalers without a dedicated model).",
         min_length=1,
         max_length=253,
     )
-    type: Literal["Pods", "Object", "External"] = needed("Which kind of metric it is offered as.")
+    type: Literal["Pods", "Object", "External"] = needed("The HPA metric type that it is served as.")
     demand: str = needed("Name of the entry in spec.demand that is measured.", min_length=1, max_length=63)
     value: Literal["Rate", "Latency", "InFlight", "QueueLength", "QueueAge"] = needed(
-        "What is measured: requests or messages per second, mean latency in seconds, requests under way, messages "
-        "waiting, age of the oldest message in seconds. Pods metrics are per pod."
+        "What is measured: requests or messages per second, mean latency in seconds, requests in flight, queue "
+        "length, or age of the oldest message in seconds. Pods metrics are per pod."
     )
     window: PositiveDuration | None = option(
         None, "Window of rates. Absent: a minute, or two scrape intervals if that is longer: a rate needs two samples."
@@ -98,10 +98,10 @@ class MetricSource(Part):
     object: str = option("", "Object metrics: Kind/name that the metric describes, as in Ingress/shop.", max_length=317)
     when_stale: Literal["Lookback", "Error", "Keep"] = option(
         "Lookback",
-        "What becomes of a value that gets old. Lookback: it is gone after Prometheus' lookback. Error: gone after "
-        "freshFor. Keep: it stays, as what was pushed to a Pushgateway does.",
+        "How stale values are handled. Lookback: dropped after Prometheus' lookback period. Error: dropped after "
+        "freshFor. Keep: kept indefinitely, as in a Pushgateway.",
     )
-    fresh_for: PositiveDuration = option("5m", "For whenStale Error: the greatest age of a sample.")
+    fresh_for: PositiveDuration = option("5m", "Maximum sample age for whenStale: Error.")
 
 
 class Outage(Part):
@@ -110,10 +110,10 @@ class Outage(Part):
     at: Duration = needed("When it begins, from the start of the run.")
     duration: PositiveDuration = needed("How long it lasts.")
     api: Literal["Resource", "Custom"] = needed(
-        "Resource: that of metrics-server. Custom: custom and external metrics of the adapter."
+        "Resource: the metrics-server API. Custom: the adapter's custom and external metrics APIs."
     )
     effect: Literal["Error", "Empty", "Pods"] = needed(
-        "Error: it answers with an error. Empty: with nothing. Pods: without the pods below."
+        "Error: the API returns an error. Empty: it returns no metrics. Pods: it omits the listed pods."
     )
     pods: Names = parts("namespace/name of pods, for effect Pods.", max_length=1000)
 
@@ -121,12 +121,12 @@ class Outage(Part):
 class MetricsSpec(Part):
     """All of it."""
 
-    housekeeping: Housekeeping = option({}, "Measuring on the node.")
+    housekeeping: Housekeeping = option({}, "Metrics collection on the node.")
     server: MetricsServer = option({}, "metrics-server.")
     prometheus: Prometheus = option({}, "Prometheus.")
     adapter: Adapter = option({}, "prometheus-adapter.")
     sources: Annotated[tuple[MetricSource, ...], FromList] = parts("Custom and external metrics.", max_length=1000)
-    outages: Annotated[tuple[Outage, ...], FromList] = parts("Times in which an API fails.", max_length=256)
+    outages: Annotated[tuple[Outage, ...], FromList] = parts("Outages of the metrics APIs.", max_length=256)
 
     @property
     def shortest_window(self) -> int:

@@ -35,13 +35,13 @@ class InstanceType(Part):
     )
     capacity: Amounts = option(
         {},
-        "Capacity by resource. What is left out comes from dumped nodes of the type, or else from the catalog. Without "
-        "either, cpu and memory are required and pods is 110, kubelet's --max-pods.",
+        "Capacity by resource. Omitted resources come from dumped nodes of the type, or else from the catalog. "
+        "Without either, cpu and memory are required and pods is 110, kubelet's --max-pods.",
         max_length=32,
     )
     reserved: Reservations = option(
         {},
-        "What pods cannot have of the capacity. For resources that it omits: as on dumped nodes or by the catalog.",
+        "Capacity that is not allocatable to pods. Omitted resources come from dumped nodes or the catalog.",
     )
     price: Number | None = option(
         None, "Price per hour on demand, in the currency of spec.prices. Absent: from the catalog, or else an estimate."
@@ -60,10 +60,12 @@ class Budget(Part):
 
     nodes: str = option("10%", "A number or a share of the pool's nodes.", pattern=_BUDGET_NODES, max_length=10)
     reasons: Annotated[tuple[Literal["Underutilized", "Empty", "Drifted", "Unhealthy"], ...], FromList] = parts(
-        "Reasons that it is about; none: all.", max_length=4
+        "Disruption reasons that the budget applies to. Empty: all.", max_length=4
     )
-    schedule: str = option("", "Cron schedule (UTC) of its beginnings; empty: always.", max_length=128)
-    duration: PositiveDuration | None = option(None, "How long after each beginning it holds.")
+    schedule: str = option(
+        "", "Cron schedule (UTC) on which the budget becomes active. Empty: always active.", max_length=128
+    )
+    duration: PositiveDuration | None = option(None, "How long the budget stays active each time.")
 
     @field_validator("nodes", mode="before")
     @classmethod
@@ -110,14 +112,17 @@ class Disruption(Part):
         "WhenEmptyOrUnderutilized", "Which nodes are consolidated.", source=_KARPENTER
     )
     consolidate_after: str = option(
-        "0s", "Time without change of a node's pods before it is looked at, or Never.", source=_KARPENTER, max_length=64
+        "0s",
+        "How long a node's pods must be unchanged before it can be consolidated, or Never.",
+        source=_KARPENTER,
+        max_length=64,
     )
     budgets: Annotated[tuple[Budget, ...], FromList] = option(
-        ({"nodes": "10%"},), "How many nodes at once.", source=_KARPENTER, max_length=50
+        ({"nodes": "10%"},), "Limits on how many nodes are disrupted at once.", source=_KARPENTER, max_length=50
     )
     expire_after: str = option("720h", "Age at which a node is replaced, or Never.", source=_KARPENTER, max_length=64)
     termination_grace_period: PositiveDuration | None = option(
-        None, "How long a node may take to be emptied before its pods are deleted. Absent: for ever."
+        None, "How long a node may drain before its pods are deleted. Absent: no limit."
     )
 
 
@@ -126,7 +131,7 @@ class PoolChange(Part):
 
     at: Duration = needed("When, from the start of the run.")
     instance_types: Annotated[tuple[str, ...], Field(min_length=1, max_length=1000), FromList] | None = option(
-        None, "Other types of machines."
+        None, "Replaces the pool's instance types."
     )
     capacity_types: Annotated[tuple[CapacityType, ...], Field(min_length=1, max_length=2), FromList] | None = option(
         None, "Other terms."
@@ -134,12 +139,12 @@ class PoolChange(Part):
     zones: Annotated[tuple[str, ...], Field(min_length=1, max_length=16), FromList] | None = option(
         None, "Other zones."
     )
-    labels: Labels | None = option(None, "Labels of every new node, in the place of those before.", max_length=64)
+    labels: Labels | None = option(None, "Replaces the labels of new nodes.", max_length=64)
     taints: Annotated[tuple[Taint, ...], Field(max_length=32), FromList] | None = option(
-        None, "Taints of every new node, in the place of those before."
+        None, "Replaces the taints of new nodes."
     )
     startup_taints: Annotated[tuple[Taint, ...], Field(max_length=32), FromList] | None = option(
-        None, "Startup taints of every new node, in the place of those before."
+        None, "Replaces the startup taints of new nodes."
     )
 
     @property
@@ -170,16 +175,14 @@ class NodePool(GrownPart):
         max_length=1000,
     )
     capacity_types: Annotated[tuple[CapacityType, ...], FromList] = option(
-        ("on-demand",), "How machines may be bought.", min_length=1, max_length=2
+        ("on-demand",), "Allowed capacity types.", min_length=1, max_length=2
     )
-    zones: Names = parts(
-        "Zones that machines are taken from; none: no label of a zone, with Karpenter zone-a.", max_length=16
-    )
-    min: int = option(0, "Fewest nodes. Karpenter knows no minimum: it must be 0 there.", ge=0, le=100_000)
+    zones: Names = parts("Zones to launch instances in. Empty: no zone label, or zone-a with Karpenter.", max_length=16)
+    min: int = option(0, "Minimum number of nodes. Must be 0 with Karpenter, which has no minimum.", ge=0, le=100_000)
     max: int | None = option(
         None,
-        "Most nodes. Absent: as many as the limits allow (Cluster Autoscaler: 1000). Karpenter, as upstream, counts "
-        "nodes between its rounds only, so that one round can go beyond.",
+        "Maximum number of nodes. Absent: as many as the limits allow (Cluster Autoscaler: 1000). As upstream, "
+        "Karpenter checks it only between provisioning rounds, so one round can exceed it.",
         ge=0,
         le=100_000,
     )
@@ -190,10 +193,8 @@ class NodePool(GrownPart):
         "Taints that a new node has until it is initialised.", max_length=32
     )
     weight: int = option(0, "Karpenter tries pools of higher weight first.", ge=0, le=100)
-    limits: Amounts = option(
-        {}, "Most that the nodes of the pool may have together (Karpenter's limits).", max_length=8
-    )
-    disruption: Disruption = option({}, "When nodes may go.")
+    limits: Amounts = option({}, "Maximum total resources of the pool's nodes (Karpenter's limits).", max_length=8)
+    disruption: Disruption = option({}, "When nodes may be consolidated or replaced.")
     priority: int = option(
         0,
         "For the priority expander of the Cluster Autoscaler: pools of the highest value first.",
@@ -201,8 +202,8 @@ class NodePool(GrownPart):
         le=10**6,
     )
     changes: Annotated[tuple[PoolChange, ...], FromList] = parts(
-        "Changes of the pool during the run, in the order of their times. Nodes that are no longer what the pool asks "
-        "for have drifted, and Karpenter replaces them; it must be the one who decides.",
+        "Changes to the pool during the run, in time order. Nodes that no longer match the pool have drifted and are "
+        "replaced. Requires Karpenter.",
         max_length=64,
     )
 
@@ -228,9 +229,9 @@ class SpotSettings(GrownPart):
     LATER: ClassVar[tuple[str, ...]] = ("discount",)
 
     interruptions_per_hour: Number = option(
-        0, "Mean number of times per hour that a spot machine is taken back; each has its own draw."
+        0, "Mean interruptions per hour of a spot instance, drawn independently for each instance."
     )
-    notice: Duration = option("2m", "Time between the notice and the end.", source="Amazon EC2")
+    notice: Duration = option("2m", "Time from the interruption notice to termination.", source="Amazon EC2")
     discount: Share | None = option(
         None,
         "Share taken off the on-demand price where no spot price is known. Absent: 0.6, but a pool of spec.nodePools "
@@ -253,9 +254,11 @@ class BootTime(Part):
     """How long a machine takes from its launch until its Node object exists."""
 
     median: PositiveDuration = option(
-        "22s", "Half of the machines take longer.", source="a Karpenter node on EC2, 2022: registered after 22 s"
+        "22s", "Median time.", source="a Karpenter node on EC2, 2022: registered after 22 s"
     )
-    sigma: Number = option("0.35", "Standard deviation of its logarithm: nine of ten below 1.57 times the median.")
+    sigma: Number = option(
+        "0.35", "Standard deviation of its logarithm. With the default, 90% are below 1.57 times the median."
+    )
     minimum: Duration = option("0s", "Shortest time.")
     maximum: PositiveDuration | None = option(None, "Longest time.")
 
@@ -266,7 +269,9 @@ class ProviderSpec(GrownPart):
     LATER: ClassVar[tuple[str, ...]] = ("region",)
 
     request: Duration = option(
-        "2s", "From a request for a machine until it is launched and paid for.", source="EC2 CreateFleet, 2022: 2 s"
+        "2s",
+        "Time from requesting an instance until it is launched and billing starts.",
+        source="EC2 CreateFleet, 2022: 2 s",
     )
     boot: BootTime = option({}, "From the launch to the Node object.")
     initialization: Duration = option(
@@ -274,11 +279,15 @@ class ProviderSpec(GrownPart):
         "From the Node object until the node is Ready and its not-ready taint is gone.",
         source="the same node: 4 s from registration to Ready",
     )
-    shutdown: Duration = option("30s", "From the request to delete a machine until it is gone and no longer paid for.")
-    failures: Number = option(0, "Share of machines that never register.", le=1)
-    minimum_bill: Duration = option("60s", "Shortest time that is paid for.", source="Amazon EC2: a minute")
-    stock_outs: Annotated[tuple[StockOut, ...], FromList] = parts("Machines that cannot be had.", max_length=256)
+    shutdown: Duration = option(
+        "30s", "Time from the request to terminate an instance until it is gone and billing stops."
+    )
+    failures: Number = option(0, "Share of instances that never register as nodes.", le=1)
+    minimum_bill: Duration = option("60s", "Minimum billed time per instance.", source="Amazon EC2: a minute")
+    stock_outs: Annotated[tuple[StockOut, ...], FromList] = parts(
+        "Periods in which the provider has insufficient capacity.", max_length=256
+    )
     spot: SpotSettings = option({}, "Spot machines.")
     region: str = option(
-        "", "Whose prices to take from a catalog with several regions. Empty: the region of the nodes.", max_length=63
+        "", "Region whose prices are used if the catalog has several. Empty: the region of the nodes.", max_length=63
     )

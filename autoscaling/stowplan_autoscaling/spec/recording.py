@@ -15,4 +15,4 @@ class RecordingSpec(Part):
         "Empty: there is no backtest.",
         max_length=4096,
     )
-    warnings: Names = parts("Where the history cannot be trusted. Every result repeats them.", max_length=256)
+    warnings: Names = parts("Warnings about the quality of the history, repeated in every result.", max_length=256)

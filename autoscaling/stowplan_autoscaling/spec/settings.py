@@ -22,17 +22,17 @@ class Image(Part):
     """The size of an image."""
 
     name: str = needed("Name as in containers[].image.", min_length=1, max_length=512)
-    size: Bytes = needed("Bytes that are pulled.")
-    missing: bool = option(False, "It cannot be pulled: it does not exist, or nobody may read it.")
+    size: Bytes = needed("Size to pull, in bytes.")
+    missing: bool = option(False, "Pulls fail, as if the image did not exist or access were denied.")
 
 
 class StartUp(Part):
     """How long the application in a workload's pods takes to start and to stop."""
 
     target: ObjectRef = needed("The workload.")
-    median: Duration = needed("From the start of the container until it answers; half of the pods take longer.")
+    median: Duration = needed("Median time from container start until the application responds.")
     sigma: Spread = option(0, "Standard deviation of its logarithm; 0: always the same.")
-    stop: Duration = option("0s", "From SIGTERM until it has ended; cut off by the grace period.")
+    stop: Duration = option("0s", "Time from SIGTERM to exit, capped by the grace period.")
 
 
 class KubeletSpec(Part):
@@ -41,7 +41,7 @@ class KubeletSpec(Part):
     images: Annotated[tuple[Image, ...], FromList] = parts(
         "Sizes of images. A node keeps what it has pulled.", max_length=10_000
     )
-    default_image_size: Bytes = option("0", "Size of images that are not listed; 0: they are on every node already.")
+    default_image_size: Bytes = option("0", "Size of unlisted images; 0: they are already on every node.")
     pull_rate: PositiveNumber = option(
         "30M",
         "Bytes per second of one pull, unpacking included.",
@@ -55,25 +55,27 @@ class KubeletSpec(Part):
     )
     max_parallel_image_pulls: int = option(
         0,
-        "Images that a node pulls at once where they are not serialized (maxParallelImagePulls); 0: any number.",
+        "Maximum parallel pulls per node if pulls are not serialized (maxParallelImagePulls); 0: no limit.",
         source=_KUBELET,
         ge=0,
     )
     registry_pull_qps: Number = option(
         5,
-        "Pulls per second that a node begins (registryPullQPS); 0: any number.",
+        "Maximum pulls per second per node (registryPullQPS); 0: no limit.",
         source=_KUBELET,
         alias="registryPullQPS",
     )
-    registry_burst: int = option(10, "Pulls that it may begin at once (registryBurst).", source=_KUBELET, ge=1)
+    registry_burst: int = option(10, "Maximum burst of pulls (registryBurst).", source=_KUBELET, ge=1)
     sandbox_min: Duration = option(
-        "500ms", "Shortest time for a pod's sandbox and network.", source="reported start-ups: 0.5 to 2 s"
+        "500ms", "Minimum time to set up a pod's sandbox and network.", source="reported start-ups: 0.5 to 2 s"
     )
-    sandbox_max: Duration = option("2s", "Longest time; in between all are equally likely.", source="the same")
-    container_start: Duration = option("0s", "From the image being there until the container runs.")
-    pleg_relist: PositiveDuration = option("1s", "Time between two looks at the containers.", source=_KUBELET)
+    sandbox_max: Duration = option(
+        "2s", "Maximum time for that setup; times are uniformly distributed.", source="the same"
+    )
+    container_start: Duration = option("0s", "Time from the image being available until the container runs.")
+    pleg_relist: PositiveDuration = option("1s", "Interval at which kubelet polls container states.", source=_KUBELET)
     startups: Annotated[tuple[StartUp, ...], FromList] = parts(
-        "Applications that take time to start. All others answer at once.", max_length=1000
+        "Applications that take time to start. All others respond immediately.", max_length=1000
     )
 
 
@@ -84,23 +86,27 @@ class HpaSettings(Part):
     """The HorizontalPodAutoscaler controller."""
 
     sync_period: PositiveDuration = _flag(
-        "15s", "horizontal-pod-autoscaler-sync-period", "Time between two looks at an HPA"
+        "15s", "horizontal-pod-autoscaler-sync-period", "Time between syncs of an HPA"
     )
     tolerance: Number = _flag(
-        "0.1", "horizontal-pod-autoscaler-tolerance", "Share of the target within which nothing is done"
+        "0.1",
+        "horizontal-pod-autoscaler-tolerance",
+        "Relative deviation from the target within which the HPA does not scale",
     )
     initial_readiness_delay: Duration = _flag(
-        "30s", "horizontal-pod-autoscaler-initial-readiness-delay", "Time in which a change of readiness is the first"
+        "30s",
+        "horizontal-pod-autoscaler-initial-readiness-delay",
+        "Period after pod start in which readiness changes count as initial readiness",
     )
     cpu_initialization_period: Duration = _flag(
         "5m",
         "horizontal-pod-autoscaler-cpu-initialization-period",
-        "Time after its start in which a pod's cpu may be left out",
+        "Period after pod start in which CPU samples may be ignored",
     )
     downscale_stabilization: Duration = _flag(
         "5m",
         "horizontal-pod-autoscaler-downscale-stabilization",
-        "How far back a higher recommendation prevents scaling down",
+        "Stabilization window for scaling down",
     )
     concurrent_syncs: int = option(5, "Workers (--concurrent-horizontal-pod-autoscaler-syncs).", source=_MANAGER, ge=1)
 
@@ -108,21 +114,23 @@ class HpaSettings(Part):
 class NodeLifecycle(Part):
     """The node lifecycle controller and taint eviction."""
 
-    monitor_period: PositiveDuration = _flag("5s", "node-monitor-period", "Time between two looks at the nodes")
+    monitor_period: PositiveDuration = _flag("5s", "node-monitor-period", "Time between node health checks")
     monitor_grace_period: PositiveDuration = _flag(
-        "50s", "node-monitor-grace-period", "Silence after which a node is unreachable"
+        "50s", "node-monitor-grace-period", "How long a node may be unresponsive before it is marked unreachable"
     )
     startup_grace_period: PositiveDuration = _flag(
-        "1m", "node-startup-grace-period", "The same for a node that has never reported"
+        "1m", "node-startup-grace-period", "The same grace period for a node that has never reported"
     )
     eviction_rate: Number = _flag("0.1", "node-eviction-rate", "Nodes per second whose pods are evicted")
-    secondary_eviction_rate: Number = _flag("0.01", "secondary-node-eviction-rate", "The same in an unhealthy zone")
+    secondary_eviction_rate: Number = _flag(
+        "0.01", "secondary-node-eviction-rate", "The eviction rate in an unhealthy zone"
+    )
     unhealthy_zone_threshold: Share = _flag(
-        "0.55", "unhealthy-zone-threshold", "Share of nodes that are not ready which makes a zone unhealthy"
+        "0.55", "unhealthy-zone-threshold", "Share of NotReady nodes at which a zone is unhealthy"
     )
     large_cluster_threshold: int = option(
         50,
-        "Nodes up to which an unhealthy zone evicts nothing (--large-cluster-size-threshold).",
+        "Evictions stop in an unhealthy zone with at most this many nodes (--large-cluster-size-threshold).",
         source=_MANAGER,
         ge=0,
     )
@@ -144,11 +152,11 @@ class SchedulerTiming(GrownPart):
 
     attempt: Duration = option(
         "1ms",
-        "Virtual time of one attempt.",
+        "Simulated time per scheduling attempt.",
         source="kube-scheduler v1.37.2, which places about 900 pods a second of one core",
     )
     extender_call: Duration = option(
-        "5ms", "Virtual time of one call to an extender. A call that is longer than its httpTimeout fails."
+        "5ms", "Simulated time per extender call. A call that exceeds its httpTimeout fails."
     )
 
 
@@ -158,9 +166,11 @@ class ControllersSpec(Part):
     client_qps: PositiveNumber = _flag(
         20, "kube-api-qps", "Requests per second of each controller's client", alias="clientQPS"
     )
-    client_burst: int = option(30, "Requests at once (--kube-api-burst).", source=_MANAGER, ge=1)
-    watch_latency: Duration = option("0s", "Time from a write until those who watch see it.")
+    client_burst: int = option(
+        30, "Request burst of each controller's client (--kube-api-burst).", source=_MANAGER, ge=1
+    )
+    watch_latency: Duration = option("0s", "Delay from a write until watchers see it.")
     hpa: HpaSettings = option({}, "The HPA controller.")
     node_lifecycle: NodeLifecycle = option({}, "Lost nodes.")
-    pod_garbage: PodGarbage = option({}, "Pods of nodes that are gone, and finished pods.")
-    scheduler: SchedulerTiming = option({}, "The scheduler's pace.")
+    pod_garbage: PodGarbage = option({}, "Garbage collection of orphaned and finished pods.")
+    scheduler: SchedulerTiming = option({}, "Scheduler timing.")

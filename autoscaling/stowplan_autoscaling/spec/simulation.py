@@ -27,23 +27,23 @@ class Metadata(Part):
     """Name and labels."""
 
     name: str = needed("Name of the simulation.", pattern=NAME_PATTERN, max_length=253)
-    labels: Labels = option({}, "Labels; they mean nothing here.", max_length=64)
-    annotations: dict[str, str] = option({}, "Annotations; they mean nothing here.", max_length=256)
+    labels: Labels = option({}, "Labels; ignored by the simulation.", max_length=64)
+    annotations: dict[str, str] = option({}, "Annotations; ignored by the simulation.", max_length=256)
 
 
 class Sampling(Part):
     """How often the series of the results have a row."""
 
-    period: PositiveDuration = option("15s", "Time between two rows.")
+    period: PositiveDuration = option("15s", "Time between samples.")
 
 
 class Bounds(Part):
     """Where a run that does not end by itself is stopped."""
 
     events_per_instant: int = option(
-        20_000_000, "Things that may happen within one millisecond of virtual time.", ge=1, le=10**12
+        20_000_000, "Maximum number of events within one millisecond of simulated time.", ge=1, le=10**12
     )
-    pods: int = option(1_000_000, "Pods that may exist at once.", ge=1, le=10_000_000)
+    pods: int = option(1_000_000, "Maximum number of pods at any time.", ge=1, le=10_000_000)
 
 
 class SimulationSpec(GrownPart):
@@ -51,25 +51,27 @@ class SimulationSpec(GrownPart):
 
     LATER = ("recording", "volumes", "run", "ttl_seconds_after_finished")
 
-    duration: PositiveDuration = needed("How much virtual time passes.")
+    duration: PositiveDuration = needed("Length of the run in simulated time.")
     seed: int = option(
         0,
-        "For everything that is drawn by chance. The same seed gives the same results, byte by byte.",
+        "Random seed. The same seed gives byte-identical results.",
         ge=0,
         le=MAX_SEED,
     )
     start: Time = option(
         "2026-01-05T00:00:00Z",
-        "The virtual clock at the start, for CronJobs and times of day. The default is a Monday.",
+        "Simulated time at the start, for CronJobs and times of day. The default is a Monday.",
     )
     settle: Duration = option(
         "0s",
-        "Time before the start in which the workloads come up, without demand and without being recorded. Pods get "
-        "nodes, but no autoscaler rescales a workload or removes a node. 0s: the run begins with their creation.",
+        "Warm-up period before the start, in which workloads come up without demand and nothing is recorded. Pods "
+        "get nodes, but no autoscaler rescales a workload or removes a node. 0s: the run begins with their creation.",
     )
-    cluster: ClusterSpec = option({}, "Nodes, and objects that are there. Not needed where all nodes come from pools.")
+    cluster: ClusterSpec = option(
+        {}, "Nodes and other objects that exist at the start. Optional if all nodes come from pools."
+    )
     instance_types: Annotated[tuple[InstanceType, ...], FromList] = parts(
-        "Kinds of machines that node pools are made of.", max_length=2000
+        "Instance types that node pools can use.", max_length=2000
     )
     instance_types_file: str = option(
         "",
@@ -78,36 +80,38 @@ class SimulationSpec(GrownPart):
         max_length=4096,
     )
     node_pools: Annotated[tuple[NodePool, ...], FromList] = parts(
-        "Nodes that come and go, as spec.supply decides.", max_length=256
+        "Autoscaled node pools, managed by the node autoscaler in spec.supply.", max_length=256
     )
     supply: SupplySpec = option(
-        {"none": {}}, "The node autoscaler. Absent: Karpenter if there is a NodePool of it among the objects."
+        {"none": {}}, "The node autoscaler. Absent: Karpenter if the objects include a Karpenter NodePool."
     )
-    provider: ProviderSpec = option({}, "Whoever rents out the machines of the pools.")
+    provider: ProviderSpec = option(
+        {}, "The cloud provider: launch times, billing, spot interruptions and capacity shortages."
+    )
     scheduler_profiles: SchedulerSpec = option({}, "Scheduler profiles. Without any: kube-scheduler's default profile.")
-    workloads: WorkloadsSpec = option({}, "What runs, autoscalers included.")
-    demand: Annotated[tuple[Demand, ...], FromList] = parts("What is asked of the workloads.", max_length=10_000)
+    workloads: WorkloadsSpec = option({}, "Workloads and their autoscalers.")
+    demand: Annotated[tuple[Demand, ...], FromList] = parts("Load on the workloads.", max_length=10_000)
     downstreams: Annotated[tuple[Downstream, ...], FromList] = parts(
-        "What caps the workloads from behind.", max_length=256
+        "Dependencies that limit throughput: databases, rate-limited APIs and partitioned topics.", max_length=256
     )
-    metrics: MetricsSpec = option({}, "The way of the metrics.")
-    kubelet: KubeletSpec = option({}, "How pods start.")
+    metrics: MetricsSpec = option({}, "The metrics pipeline, from kubelet to the HPA.")
+    kubelet: KubeletSpec = option({}, "Image pulls and pod startup.")
     volumes: VolumesSpec = option({}, "Persistent volumes: how long they take, and how many a node can attach.")
     controllers: ControllersSpec = option({}, "Settings of the controllers.")
-    faults: Faults = parts("What goes wrong.", max_length=1000)
-    slo: Objectives = parts("What must hold.", max_length=1000)
+    faults: Faults = parts("Faults to inject.", max_length=1000)
+    slo: Objectives = parts("Service level objectives.", max_length=1000)
     prices: PricesSpec = option({}, "Prices of nodes.")
-    candidates: Candidates = parts("What `stowplan compare` compares; nothing else looks at them.", max_length=100)
+    candidates: Candidates = parts("Variants that `stowplan compare` runs and compares.", max_length=100)
     baseline: str = option("", "Candidate that the others are compared with. Empty: the first one.", max_length=63)
     seeds: int = option(5, "Runs of each candidate, with spec.seed, spec.seed + 1 and so on.", ge=1, le=1000)
     goals: Goals = parts(
-        "What candidates are judged by, the most important first. None: cost, waiting, and what guards against harm "
-        "(docs/compare.md).",
+        "Metrics that candidates are judged by, most important first. Empty: cost, waiting and the default "
+        "guardrails (docs/compare.md).",
         max_length=50,
     )
     recording: RecordingSpec | None = option(None, "What the real cluster did in this time, for the backtest.")
-    sampling: Sampling = option({}, "Rows of the results.")
-    bounds: Bounds = option({}, "Where a run that never settles is stopped.")
+    sampling: Sampling = option({}, "Sampling of the result time series.")
+    bounds: Bounds = option({}, "Limits that stop a runaway simulation.")
     run: RunSpec | None = option(
         None,
         "Has the operator run it, once for each generation; {} takes the defaults. Absent: the operator only checks "

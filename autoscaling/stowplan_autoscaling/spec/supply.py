@@ -25,7 +25,7 @@ class ClusterAutoscalerSpec(GrownPart):
 
     LATER: ClassVar[tuple[str, ...]] = ("termination_handler", "scale_down_delay_type_local", "flags")
 
-    scan_interval: PositiveDuration = option("10s", "Time between two loops (--scan-interval).", source=_AUTOSCALER)
+    scan_interval: PositiveDuration = option("10s", "Time between scans (--scan-interval).", source=_AUTOSCALER)
     expander: Annotated[tuple[Expander, ...], FromList] = option(
         ("least-waste",),
         "How one of several pools is chosen (--expander).",
@@ -34,27 +34,33 @@ class ClusterAutoscalerSpec(GrownPart):
         max_length=6,
     )
     balance_similar_node_groups: bool = option(
-        False, "Spread new nodes over pools that are alike (--balance-similar-node-groups).", source=_AUTOSCALER
+        False, "Balance new nodes across similar pools (--balance-similar-node-groups).", source=_AUTOSCALER
     )
-    max_nodes_total: int = option(0, "Most nodes in all; 0: any (--max-nodes-total).", source=_AUTOSCALER, ge=0)
+    max_nodes_total: int = option(
+        0, "Maximum total number of nodes; 0: no limit (--max-nodes-total).", source=_AUTOSCALER, ge=0
+    )
     new_pod_scale_up_delay: Duration = option(
-        "0s", "Pods younger than this are left alone (--new-pod-scale-up-delay).", source=_AUTOSCALER
+        "0s", "Pods younger than this do not trigger a scale-up (--new-pod-scale-up-delay).", source=_AUTOSCALER
     )
     max_node_provision_time: PositiveDuration = option(
-        "15m", "A node that has not come by then is given up (--max-node-provision-time).", source=_AUTOSCALER
+        "15m", "How long to wait for a node to be provisioned (--max-node-provision-time).", source=_AUTOSCALER
     )
     initial_node_group_backoff_duration: PositiveDuration = option(
-        "5m", "First pause of a pool that failed (--initial-node-group-backoff-duration).", source=_AUTOSCALER
+        "5m",
+        "Initial backoff of a pool after a failed scale-up (--initial-node-group-backoff-duration).",
+        source=_AUTOSCALER,
     )
     max_node_group_backoff_duration: PositiveDuration = option(
-        "30m", "Longest pause (--max-node-group-backoff-duration).", source=_AUTOSCALER
+        "30m", "Maximum backoff (--max-node-group-backoff-duration).", source=_AUTOSCALER
     )
     scale_down_enabled: bool = option(True, "Whether nodes are removed (--scale-down-enabled).", source=_AUTOSCALER)
     scale_down_delay_after_add: Duration = option(
-        "10m", "No node is removed for so long after one was added (--scale-down-delay-after-add).", source=_AUTOSCALER
+        "10m", "How long scale-down pauses after a scale-up (--scale-down-delay-after-add).", source=_AUTOSCALER
     )
     scale_down_delay_after_delete: Duration = option(
-        "0s", "The same after one was removed (--scale-down-delay-after-delete).", source=_AUTOSCALER
+        "0s",
+        "How long scale-down pauses after a node is deleted (--scale-down-delay-after-delete).",
+        source=_AUTOSCALER,
     )
     scale_down_delay_type_local: bool = option(
         False,
@@ -65,18 +71,19 @@ class ClusterAutoscalerSpec(GrownPart):
         "10m", "How long a node must be unneeded (--scale-down-unneeded-time).", source=_AUTOSCALER
     )
     scale_down_unready_time: Duration = option(
-        "20m", "The same for a node that is not ready (--scale-down-unready-time).", source=_AUTOSCALER
+        "20m", "How long a NotReady node must be unneeded (--scale-down-unready-time).", source=_AUTOSCALER
     )
     scale_down_utilization_threshold: Share = option(
         "0.5",
-        "Share of requests up to which a node can be unneeded (--scale-down-utilization-threshold).",
+        "Utilization (requests over allocatable) up to which a node can be scaled down "
+        "(--scale-down-utilization-threshold).",
         source=_AUTOSCALER,
     )
     max_scale_down_parallelism: int = option(
-        10, "Nodes that are removed at once (--max-scale-down-parallelism).", source=_AUTOSCALER, ge=1
+        10, "Maximum nodes removed in parallel (--max-scale-down-parallelism).", source=_AUTOSCALER, ge=1
     )
     max_drain_parallelism: int = option(
-        1, "Of those, nodes with pods (--max-drain-parallelism).", source=_AUTOSCALER, ge=1
+        1, "Maximum nodes drained in parallel (--max-drain-parallelism).", source=_AUTOSCALER, ge=1
     )
     max_graceful_termination: PositiveDuration = option(
         "10m", "Longest grace period of an evicted pod (--max-graceful-termination-sec).", source=_AUTOSCALER
@@ -98,8 +105,8 @@ class ClusterAutoscalerSpec(GrownPart):
 
     termination_handler: bool = option(
         True,
-        "Whether something beside it, such as AWS Node Termination Handler, cordons and drains spot machines at the "
-        "notice. The Cluster Autoscaler itself does not hear of notices.",
+        "Whether another component, such as AWS Node Termination Handler, cordons and drains spot instances on an "
+        "interruption notice. The Cluster Autoscaler itself does not handle notices.",
         source="EKS managed node groups, which do that",
     )
 
@@ -118,13 +125,13 @@ class KarpenterSpec(Part):
     """Karpenter: it packs pending pods onto machines it chooses, and consolidates."""
 
     batch_idle_duration: PositiveDuration = option(
-        "1s", "A batch closes after so long without a new pod (--batch-idle-duration).", source=_KARPENTER
+        "1s", "A batch closes after this long without a new pod (--batch-idle-duration).", source=_KARPENTER
     )
     batch_max_duration: PositiveDuration = option(
         "10s", "Longest time that a batch stays open (--batch-max-duration).", source=_KARPENTER
     )
     preference_policy: Literal["Respect", "Ignore"] = option(
-        "Respect", "Whether preferences of pods count (--preference-policy).", source=_KARPENTER
+        "Respect", "Whether pod scheduling preferences are respected (--preference-policy).", source=_KARPENTER
     )
     spot_to_spot_consolidation: bool = option(False, "Feature gate SpotToSpotConsolidation.", source=_KARPENTER)
 
@@ -140,7 +147,7 @@ class SupplySpec(Choice):
 
     cluster_autoscaler: ClusterAutoscalerSpec | None = option(None, "The Cluster Autoscaler.")
     karpenter: KarpenterSpec | None = option(None, "Karpenter.")
-    none: NoSupply | None = option(None, "Nobody: pools keep their initial nodes.")
+    none: NoSupply | None = option(None, "No node autoscaler: pools keep their initial nodes.")
 
     @property
     def registration_limit(self) -> int:

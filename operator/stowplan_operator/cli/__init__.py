@@ -41,7 +41,7 @@ COMMANDS = tuple(
     cls=Application,
     commands_from=COMMANDS,
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
-    epilog="Exit codes: 0 it ran; 1 it could not be finished; 2 the input or the arguments cannot be used.",
+    epilog="Exit codes: 0 success; 1 the command could not finish; 2 invalid input or arguments.",
 )
 @click.version_option(__version__, "--version", message="%(prog)s %(version)s", prog_name="stowplan")
 def cli() -> None:

@@ -18,33 +18,33 @@ def bench() -> None:
 @bench.command(short_help="pods per second of the scheduler core")
 @click.option(
     "-w", "--workload", type=click.Choice(list(WORKLOADS)), default="plain", show_default=True,
-    help="Which nodes there are and which pods come.",
+    help="The set of nodes and pods to benchmark.",
 )  # fmt: skip
 @click.option("--nodes", type=click.IntRange(1, MAX_NODES), default=5000, show_default=True, metavar="N")
 @click.option(
     "--pods", type=click.IntRange(1, MAX_PODS), default=2000, show_default=True, metavar="N",
-    help="Pods that are placed while the clock runs.",
+    help="Pods to schedule during the measurement.",
 )  # fmt: skip
 @click.option(
     "--initial", type=click.IntRange(0, MAX_PODS), default=1000, show_default=True, metavar="N",
-    help="Pods that are placed before the clock starts.",
+    help="Pods to schedule before the measurement starts.",
 )  # fmt: skip
 @click.option(
     "--percent", type=click.IntRange(0, 100), default=0, show_default=True, metavar="0..100",
-    help="percentageOfNodesToScore: 0 lets the number of nodes decide, 100 scores every node that fits.",
+    help="percentageOfNodesToScore: 0 adapts to the cluster size, 100 scores every feasible node.",
 )  # fmt: skip
-@click.option("--memo/--no-memo", default=True, help="Without the memo every cycle computes everything anew.")
+@click.option("--memo/--no-memo", default=True, help="With --no-memo, every scheduling cycle recomputes all results.")
 def scheduler(workload: str, nodes: int, pods: int, initial: int, percent: int, memo: bool) -> None:
     """Place pods with the default profile on one core and print the rate as one JSON line.
 
-    A pod's time goes from its arrival in the queue to the confirmation of its binding. What is printed has the keys of
-    tests/benchmarks/upstream, which measures kube-scheduler, and "placed", the number of pods that found a node.
-    "heap_mb" is the largest size of the process.
+    Each pod is timed from entering the queue until its binding is confirmed. The output has the same keys as
+    tests/benchmarks/upstream, which measures kube-scheduler, plus "placed", the number of pods that got a node.
+    "heap_mb" is the peak memory of the process.
 
     \b
     Workloads:
       plain      20 templates of cpu and memory
-      distinct   every pod asks for another amount
+      distinct   every pod has different requests
       anti       20 groups, anti-affinity on the host name within the group
       spread     20 groups, spread over three zones
       preferred  20 groups, preferred affinity over zones

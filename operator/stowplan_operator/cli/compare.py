@@ -26,34 +26,38 @@ if TYPE_CHECKING:
 )  # fmt: skip
 @click.option(
     "--results", callback=folder_option, metavar="DIR",
-    help="Directory for the results of all runs. Runs that are finished there are not run again. Default: "
-    "NAME-comparison, after the simulation.",
+    help="Directory for the results. Finished runs in it are reused. Default: NAME-comparison, where NAME is the "
+    "Simulation's name.",
 )  # fmt: skip
-@click.option("--seeds", type=click.IntRange(1, 1000), metavar="NUMBER", help="Runs per candidate, not spec.seeds.")
-@click.option("--seed", type=click.IntRange(0), metavar="NUMBER", help="The first seed, instead of spec.seed.")
+@click.option(
+    "--seeds", type=click.IntRange(1, 1000), metavar="NUMBER", help="Runs per candidate; overrides spec.seeds."
+)
+@click.option("--seed", type=click.IntRange(0), metavar="NUMBER", help="The first seed; overrides spec.seed.")
 @click.option(
     "--duration", callback=duration_option, metavar="TIME",
-    help="How much virtual time passes in each run, as in 90m or 24h, instead of spec.duration.",
+    help="Simulated time per run, such as 90m or 24h; overrides spec.duration.",
 )  # fmt: skip
 @click.option(
     "-j", "--jobs", type=click.IntRange(1, 1024), metavar="NUMBER",
-    help="Runs at the same time on this machine. Default: the number of cores.",
+    help="Number of parallel local runs. Default: the number of cores.",
 )  # fmt: skip
 @click.option(
     "--executor", metavar="ADDRESS",
-    help="Run on a Dask cluster, as in dask://host:8786; its workers need Stowplan, and no shared disk.",
+    help="Run on a Dask cluster, such as dask://host:8786. Its workers need Stowplan installed, but no shared disk.",
 )  # fmt: skip
 @click.option(
     "-o", "--output", type=click.Choice(OUTPUTS), default="table", show_default=True,
     help="table: the answer on one screen. markdown: a pull-request comment. json, yaml: the whole comparison.",
 )  # fmt: skip
 @click.option("--details", is_flag=True, help="Print all metrics, curves, settings and findings before the answer.")
-@click.option("--report", metavar="FILE", help="Where the HTML report goes. Default: report.html in the results.")
+@click.option(
+    "--report", metavar="FILE", help="Path of the HTML report. Default: report.html in the results directory."
+)
 @click.option("--no-report", is_flag=True, help="No HTML report.")
-@click.option("--parquet", is_flag=True, help="All tables as Parquet, too (needs pyarrow).")
+@click.option("--parquet", is_flag=True, help="Also write all tables as Parquet (needs pyarrow).")
 @click.option(
     "--require-limits", is_flag=True,
-    help="Exit with 3 if no candidate meets the limits of all goals: for pipelines.",
+    help="Exit with 3 if no candidate meets the limits of all goals. Useful in CI.",
 )  # fmt: skip
 @max_input_option
 @click.option("-q", "--quiet", is_flag=True, help="No progress and no warnings.")

@@ -21,12 +21,13 @@ def extender_options(command: Callable[..., Any]) -> Callable[..., Any]:
 
     @click.option(
         "--extender", multiple=True, metavar="[URL=]FILE:NAME",
-        help="The Python function NAME in FILE answers for the extender with this urlPrefix; without URL, for all.",
+        help="Simulate the extender that has this urlPrefix with the Python function NAME in FILE. Without URL, it "
+        "applies to all extenders.",
     )  # fmt: skip
     @click.option(
         "--call-extenders", is_flag=True,
-        help="Send simulated pods to the real extenders that have no --extender; bind is never sent. "
-        "The --allow-url options say which URLs they may have.",
+        help="Call the real extenders that have no --extender function, with simulated pods. The bind verb is never "
+        "called. Their URLs must pass the --allow-url rules.",
     )  # fmt: skip
     @url_options
     @wraps(command)

@@ -20,11 +20,11 @@ Command = TypeVar("Command", bound=Callable[..., Any])
 def cluster_options(command: Command) -> Command:
     """--kubeconfig and --context, as `kubeconfig` and `context`; see `connection_of`."""
     command = click.option(
-        "--context", metavar="NAME", help="Context of the kubeconfig. Default: the current one."
+        "--context", metavar="NAME", help="The kubeconfig context to use. Default: the current context."
     )(command)  # fmt: skip
     return click.option(
         "--kubeconfig", metavar="FILE",
-        help="The cluster. Default: KUBECONFIG, ~/.kube/config, or the service account of the pod.",
+        help="Path of the kubeconfig. Default: KUBECONFIG, ~/.kube/config, or the pod's service account.",
     )(command)  # fmt: skip
 
 
@@ -66,7 +66,7 @@ def bind_option(default: str) -> Callable[[Command], Command]:
     """--bind, as `address`; see `options.host_and_port`."""
     return click.option(
         "--bind", "address", default=default, show_default=True, metavar="HOST:PORT",
-        help="Where /healthz, /livez, /readyz, /metrics, /configz and /status are served; port 0 takes a free one.",
+        help="Address that serves /healthz, /livez, /readyz, /metrics, /configz and /status. Port 0 picks a free port.",
     )  # fmt: skip
 
 
@@ -76,7 +76,7 @@ def log_options(about: str) -> Callable[[Command], Command]:
     def add(command: Command) -> Command:
         command = click.option(
             "--log-level", type=click.Choice(["debug", "info", "warning", "error"]), default="info", show_default=True,
-            help="From warning on the moments of pods are not logged.",
+            help="Per-pod events are not logged at warning or error.",
         )(command)  # fmt: skip
         return click.option(
             "--log-format", type=click.Choice(["json", "text"]), default="json", show_default=True, help=about

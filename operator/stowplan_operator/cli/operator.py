@@ -36,25 +36,25 @@ class ClusterFailure(Failure):
 @cluster_options
 @click.option(
     "--namespace", default="stowplan-system", show_default=True, metavar="NS",
-    help="Where the operator keeps its Lease, the last good profiles, and the Deployments of workers.",
+    help="Namespace for the operator's Lease, the last-known-good profiles and the worker Deployments.",
 )  # fmt: skip
 @click.option(
     "--runtime", type=click.Choice(["child", "deployment"]), default="child", show_default=True,
-    help="Where workers run if their profiles do not say: as processes beside the operator, or as Deployments.",
+    help="Default runtime for workers: child processes of the operator, or Deployments. A profile can override it.",
 )  # fmt: skip
 @click.option(
     "--worker-image", metavar="IMAGE", default="", envvar="STOWPLAN_WORKER_IMAGE", show_envvar=True,
-    help="Image of workers that are Deployments, as in stowplan:0.1.0.",
+    help="Image for worker Deployments, such as stowplan:0.1.0.",
 )  # fmt: skip
 @click.option(
     "--worker-scheduler-name", metavar="NAME", default="default-scheduler", show_default=True,
     envvar="STOWPLAN_WORKER_SCHEDULER_NAME", show_envvar=True,
-    help="The scheduler that places the pods of workers that are Deployments; one that does not depend on them.",
+    help="Scheduler for the pods of worker Deployments. It must not depend on those workers.",
 )  # fmt: skip
 @click.option(
     "--worker-pod", metavar="YAML", default="", envvar="STOWPLAN_WORKER_POD", show_envvar=True,
-    help="Settings for the pods of workers that are Deployments: a mapping with nodeSelector, tolerations, affinity, "
-    "imagePullSecrets, priorityClassName, imagePullPolicy, env, envFrom, resources, labels or annotations.",
+    help="Pod settings for worker Deployments: a mapping with nodeSelector, tolerations, affinity, imagePullSecrets, "
+    "priorityClassName, imagePullPolicy, env, envFrom, resources, labels or annotations.",
 )  # fmt: skip
 @click.option(
     "--pod-name", metavar="NAME", default="", envvar="STOWPLAN_POD_NAME", show_envvar=True,
@@ -62,28 +62,31 @@ class ClusterFailure(Failure):
 )  # fmt: skip
 @click.option(
     "--work-dir", metavar="DIR",
-    help="Folder for the files of child workers, for this operator alone. Default: a new one, removed at the end.",
+    help="Directory for the files of child workers; operators must not share it. Default: a temporary directory, "
+    "removed on exit.",
 )  # fmt: skip
 @url_options
 @pool_options
 @simulation_options
 @bind_option("127.0.0.1:10271")
 @click.option(
-    "--no-leader-election", is_flag=True, help="Act without a Lease. No other operator may run in this cluster then."
+    "--no-leader-election",
+    is_flag=True,
+    help="Disable leader election. Only safe if no other operator runs in the cluster.",
 )
 @click.option(
     "--leader-elect-lease-duration", "lease", callback=duration, default="15s", show_default=True, metavar="TIME",
-    help="How long others wait after the last renewal before they take over; for the Leases of workers, too.",
+    help="How long standby replicas wait after the last Lease renewal before they take over. Also applies to workers.",
 )  # fmt: skip
 @click.option(
     "--leader-elect-renew-deadline", "deadline", callback=duration, default="10s", show_default=True, metavar="TIME",
-    help="How long a leader acts after its last renewal.",
+    help="How long the leader keeps leading without a successful Lease renewal.",
 )  # fmt: skip
 @click.option(
     "--leader-elect-retry-period", "period", callback=duration, default="2s", show_default=True, metavar="TIME",
-    help="Time between tries.",
+    help="Time between attempts to acquire or renew the Lease.",
 )  # fmt: skip
-@log_options("Of the operator and of its child workers.")
+@log_options("Log format of the operator and its child workers.")
 def operator(
     kubeconfig: str | None,
     context: str | None,
@@ -107,12 +110,13 @@ def operator(
 ) -> None:
     """Watch SchedulerProfiles, NodePools and Simulations, and keep a worker running for each group of profiles.
 
-    A profile that is good is handed to its workers, which take it up without being started anew. One that is not good
-    is refused in its status, and what ran before goes on. Of several operators one acts, by a Lease.
+    Workers reload a valid profile without restarting. An invalid profile gets Accepted=False, and the last valid
+    version keeps running. Operator replicas use Lease-based leader election.
 
-    The cluster must know the kinds (kubectl apply -k crds), and the namespace must be there.
+    The CRDs must be installed (kubectl apply -k crds, or see stowplan crds), and the namespace must exist.
 
-    SIGTERM and Ctrl-C end it: child workers answer what they have begun, and end with it. A second one ends it at once.
+    On SIGTERM or Ctrl-C, child workers finish their requests in flight and exit with the operator. A second signal
+    stops it immediately.
 
     \b
     Examples:
@@ -121,10 +125,10 @@ def operator(
 
     \b
     Exit codes:
-      0  it was asked to end, and did
-      1  something broke, or the address is taken
+      0  clean shutdown
+      1  internal error, or the address is in use
       2  the kubeconfig or the arguments cannot be used
-      3  the cluster is not ready: a kind, the namespace or a right is missing
+      3  the cluster is not ready: a CRD, the namespace or an RBAC permission is missing
     """  # noqa: D301 - click looks for the character \b
     import asyncio
     import re

@@ -31,7 +31,7 @@ def _max_input(ctx: click.Context, param: click.Parameter, value: str | None) ->
 
 max_input_option = click.option(
     "--max-input", callback=_max_input, expose_value=False, metavar="SIZE",
-    help="Largest file that is read, after decompression, as in 2Gi. Default: 50M to 1G, by kind of file.",
+    help="Maximum input file size after decompression, such as 2Gi. Default: 50M to 1G, depending on the file type.",
 )  # fmt: skip
 """For every command that reads users' files."""
 

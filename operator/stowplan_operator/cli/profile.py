@@ -24,10 +24,10 @@ CONFIGURATION = "kubeschedulerconfiguration"
 
 @click.group(short_help="convert, check and compare scheduler profiles", no_args_is_help=True)
 def profile() -> None:
-    """Scheduler profiles in files: SchedulerProfiles (stowplan.io/v1alpha1) and KubeSchedulerConfigurations (v1).
+    """Work with files of SchedulerProfiles (stowplan.io/v1alpha1) and KubeSchedulerConfigurations (v1).
 
-    A FILE is YAML or JSON with one or more of either kind, or a List of them as kubectl get -o yaml prints it; - stands
-    for standard input. A KubeSchedulerConfiguration may be inside a ConfigMap, and in v1beta2 or v1beta3.
+    FILE is YAML or JSON with one or more objects of either kind, or a List as printed by kubectl get -o yaml; - is
+    standard input. A KubeSchedulerConfiguration may be inside a ConfigMap, and may be v1beta2 or v1beta3.
 
     \b
     Examples:
@@ -40,26 +40,29 @@ def profile() -> None:
 # ---- convert ---------------------------------------------------------------------------------------------------------
 
 
-@profile.command(short_help="from kube-scheduler's configuration to SchedulerProfiles, or back")
+@profile.command(short_help="convert a KubeSchedulerConfiguration to SchedulerProfiles, or back")
 @click.argument("file")
 @click.option("-o", "--output", type=click.Choice(["yaml", "json"]), default="yaml", show_default=True)
 @click.option(
     "--to", type=click.Choice([PROFILE, CONFIGURATION], case_sensitive=False),
-    help="The kind to make. Default: the one that FILE is not.",
+    help="The kind to convert to. Default: the opposite of FILE's kind.",
 )  # fmt: skip
 @click.option(
-    "--name", metavar="NAME", help="To SchedulerProfiles: schedulerName, and name, of the only profile of FILE."
+    "--name",
+    metavar="NAME",
+    help="When converting to a SchedulerProfile: its name and schedulerName. FILE must have exactly one profile.",
 )
 @click.option(
     "--take-over", is_flag=True,
-    help="To SchedulerProfiles: keep the name default-scheduler and set takeOver, for when kube-scheduler is gone.",
+    help="When converting to SchedulerProfiles: keep the name default-scheduler and set takeOver. Use it only if "
+    "kube-scheduler no longer runs.",
 )  # fmt: skip
-@click.option("-q", "--quiet", is_flag=True, help="Do not say what is left out.")
+@click.option("-q", "--quiet", is_flag=True, help="Do not list the fields that are dropped.")
 def convert(file: str, output: str, to: str | None, name: str | None, take_over: bool, quiet: bool) -> None:
-    """Turn a KubeSchedulerConfiguration into SchedulerProfiles, or the other way round.
+    """Convert a KubeSchedulerConfiguration to SchedulerProfiles, or the reverse.
 
-    The profiles keep their words: what is written out stays written out, and defaults stay defaults. What the other
-    kind has no place for, such as leader election or rollout, is left out and named on standard error.
+    Explicit values stay explicit, and defaults are not filled in. Fields that the target kind does not have, such as
+    leader election or rollout, are dropped and listed on standard error.
 
     \b
     Examples:
@@ -69,7 +72,7 @@ def convert(file: str, output: str, to: str | None, name: str | None, take_over:
 
     \b
     Exit codes:
-      0  it is converted
+      0  converted
       2  FILE cannot be read or converted, or the arguments cannot be used
     """  # noqa: D301 - click looks for the character \b
     from stowplan_operator.resources.convert import Naming
@@ -147,22 +150,22 @@ def _refuse_findings(documents: Sequence[ProfileDocument], third_party: Mapping[
 # ---- lint ------------------------------------------------------------------------------------------------------------
 
 
-@profile.command(short_help="everything that is wrong, with its field")
+@profile.command(short_help="validate profiles and list every error with its field")
 @click.argument("files", nargs=-1, required=True, metavar="FILE...")
 @click.option("-o", "--output", type=click.Choice(["table", "json", "yaml"]), default="table", show_default=True)
 @url_options
 @click.option(
     "--resolve-urls", is_flag=True,
-    help="Also look up where URLs lead, as seen from here. Without it only their texts are checked.",
+    help="Also resolve URL hosts from here and check their addresses. By default only the URL text is checked.",
 )  # fmt: skip
 @click.pass_context
 def lint(ctx: click.Context, files: tuple[str, ...], output: str, resolve_urls: bool, urls: UrlRules) -> None:
-    """Say everything that is wrong with profiles, with the field of each finding.
+    """Validate profiles, and list every error with its field path.
 
-    A SchedulerProfile is checked as the API server and the operator check it: types and ranges, the rules of its
-    definition, every plugin, and the args of every plugin. Profiles of all files are also checked against each other:
-    two with one schedulerName, or two that want different workers for one group. URLs are checked as an operator with
-    the same --allow-url options checks them.
+    A SchedulerProfile gets the same checks as in the API server and the operator: types and ranges, the CRD's
+    validation rules, plugins and their args. Profiles are also checked against each other, across files, for a
+    duplicate schedulerName or conflicting worker settings in one group. URLs are checked against the --allow-url
+    options, as in the operator.
 
     \b
     Examples:
@@ -172,8 +175,8 @@ def lint(ctx: click.Context, files: tuple[str, ...], output: str, resolve_urls: 
 
     \b
     Exit codes:
-      0  nothing is wrong
-      1  something is wrong
+      0  all profiles are valid
+      1  validation failed
       2  a file cannot be read, or is of another kind
     """  # noqa: D301 - click looks for the character \b
     from stowplan_operator.resources.lint import lint as all_findings
@@ -204,16 +207,16 @@ def lint(ctx: click.Context, files: tuple[str, ...], output: str, resolve_urls: 
 # ---- diff ------------------------------------------------------------------------------------------------------------
 
 
-@profile.command(short_help="what two profiles do differently")
+@profile.command(short_help="show how two profiles differ")
 @click.argument("before", metavar="A")
 @click.argument("after", metavar="B")
 @click.option("-o", "--output", type=click.Choice(["table", "json", "yaml"]), default="table", show_default=True)
 @click.pass_context
 def diff(ctx: click.Context, before: str, after: str, output: str) -> None:
-    """Show what the profiles of two files do differently: plugins at each point, weights, args, after defaults.
+    """Show how the profiles in two files differ after defaulting: plugins per extension point, weights and args.
 
-    Each file may be of either kind. Profiles are compared by schedulerName; if there is one in each file, these two.
-    How a profile is run (rollout, workers) counts if both are SchedulerProfiles.
+    Each file may be of either kind. Profiles are matched by schedulerName, unless each file has only one. rollout and
+    workers are compared if both sides are SchedulerProfiles.
 
     \b
     Examples:
@@ -221,8 +224,8 @@ def diff(ctx: click.Context, before: str, after: str, output: str) -> None:
       kubectl get sprof dense -o yaml | stowplan profile diff - dense.yaml
 
     \b
-    Exit codes, as diff has them:
-      0  they do the same
+    Exit codes, as for diff:
+      0  the profiles are equivalent
       1  they differ
       2  a file cannot be read or used
     """  # noqa: D301 - click looks for the character \b

@@ -36,57 +36,59 @@ if TYPE_CHECKING:
 @click.argument("cluster", nargs=-1, metavar="CLUSTER...")
 @click.option(
     "-f", "--file", metavar="FILE",
-    help="Run a Simulation (stowplan.io/v1alpha1) in virtual time, instead of CLUSTER.",
+    help="Run this Simulation (stowplan.io/v1alpha1) instead of placing the pods of CLUSTER.",
 )  # fmt: skip
 @click.option(
     "--results",
     callback=folder_option,
     metavar="DIR",
-    help="With -f: write summary.json, series, pods, attempts and events to this folder.",
+    help="With -f: write summary.json, series, pods, attempts and events to this directory.",
 )
-@click.option("--parquet", is_flag=True, help="With -f and --results: the tables as Parquet, too (needs pyarrow).")
+@click.option(
+    "--parquet", is_flag=True, help="With -f and --results: also write the tables as Parquet (needs pyarrow)."
+)
 @click.option(
     "--duration", callback=duration_option, metavar="TIME",
-    help="With -f: how much virtual time passes, as in 90m or 24h, instead of spec.duration.",
+    help="With -f: simulated time, such as 90m or 24h; overrides spec.duration.",
 )  # fmt: skip
-@click.option("--candidate", metavar="NAME", help="With -f: run this one of spec.candidates.")
+@click.option("--candidate", metavar="NAME", help="With -f: run this entry of spec.candidates.")
 @click.option(
     "-c", "--config", "configs", multiple=True, metavar="FILE",
-    help="A KubeSchedulerConfiguration (v1), YAML or JSON; give several to compare them. "
-    "Without one the default profile is used.",
+    help="A KubeSchedulerConfiguration (v1) in YAML or JSON; repeat to compare several. Default: kube-scheduler's "
+    "default profile.",
 )  # fmt: skip
 @click.option(
     "--reschedule-all", is_flag=True,
-    help="Place all pods anew, in order of priority, then of the input. Pods of DaemonSets, static pods, pods being "
-    "deleted, pods with resource claims or inline cloud disks, and pods of other schedulers keep their node. Pods with "
-    "persistent volumes move only to nodes that reach them.",
+    help="Reschedule all pods, by priority and then input order. DaemonSet pods, static pods, terminating pods, pods "
+    "with resource claims or inline cloud disks, and pods of other schedulers stay on their node. Pods with "
+    "persistent volumes move only to nodes that can access them.",
 )  # fmt: skip
 @click.option(
     "--explain", metavar="POD",
-    help="Show every node's verdicts and scores for this pod: namespace/name, a name, or the name of a workload "
-    "(its last pod).",
+    help="Show each node's filter results and scores for this pod: namespace/name, a name, or a workload name (its "
+    "last pod).",
 )  # fmt: skip
 @click.option("-o", "--output", type=click.Choice(["table", "json", "yaml"]), default="table", show_default=True)
 @click.option(
     "--shape", metavar="AMOUNTS",
-    help="Shape of a pod to look for room for, as in cpu=1,memory=4Gi. Default: one core with the cluster's memory "
-    "per core.",
+    help="Pod size used to measure the remaining capacity, such as cpu=1,memory=4Gi. Default: one core and the "
+    "cluster's memory per core.",
 )  # fmt: skip
 @click.option(
     "--load", type=click.IntRange(1, 1000), metavar="PERCENT",
-    help="OpenB lists only: draw copies of pods until they ask for so much of the cluster's GPUs.",
+    help="OpenB lists only: sample pods until they request this percentage of the cluster's GPUs.",
 )  # fmt: skip
 @click.option(
     "--tie-break", type=click.Choice(["heap", "random", "stable"]), default="heap", show_default=True,
-    help="Which of several best nodes is taken: as kube-scheduler 1.35 and later does it, at random (as earlier "
-    "ones), or the first.",
+    help="How to choose among nodes with the top score: heap (kube-scheduler 1.35 and later), random (earlier "
+    "versions) or stable (the first node).",
 )  # fmt: skip
 @click.option(
     "--seed", type=click.IntRange(0), default=0, show_default=True, metavar="NUMBER",
-    help="For what is random: --tie-break random, --load, candidates of preemption. With -f: instead of spec.seed.",
+    help="Random seed for --tie-break random, --load and preemption candidates. With -f: overrides spec.seed.",
 )  # fmt: skip
 @max_input_option
-@click.option("--timing", is_flag=True, help="Put the times into JSON and YAML, too; they differ from run to run.")
+@click.option("--timing", is_flag=True, help="Include timings in JSON and YAML output; they vary between runs.")
 @click.option("-q", "--quiet", is_flag=True, help="No progress bar and no warnings.")
 @extender_options
 @click.pass_context
@@ -112,12 +114,12 @@ def simulate(
 ) -> None:
     """Place the pending pods of a cluster with each configuration and compare; or, with -f, run a Simulation.
 
-    CLUSTER is any mix of manifests (files, folders, - for standard input), dumps of kubectl get -o json or yaml, and
-    OpenB lists (CSV), plain or gzipped. Manifests get what an API server would add; Deployments and other workloads
+    CLUSTER is any mix of manifests (files, directories, - for standard input), kubectl get -o json or yaml output, and
+    OpenB lists (CSV), plain or gzipped. Manifests get the API server's defaults; Deployments and other workloads
     become their pods.
 
-    A Simulation has a cluster, workloads with their autoscalers, and demand over time: docs/simulation.md. Ctrl-C ends
-    it early and leaves what is finished.
+    A Simulation has a cluster, workloads with their autoscalers, and demand over time: docs/simulation.md. Ctrl-C
+    stops it and keeps the results so far.
 
     \b
     Examples:
@@ -131,7 +133,7 @@ def simulate(
     \b
     Exit codes:
       0  it ran, whether pods are pending or not
-      1  it could not be finished: the pod to explain is not there, a run did not settle
+      1  it could not be finished: the pod to explain was not found, a run did not settle
       2  the input or the arguments cannot be used
     """  # noqa: D301 - click looks for the character \b
     from .simulation_run import RunArguments, run_simulation

@@ -21,14 +21,14 @@ COLUMNS: Final = ("TIME", "MOMENT", "ATTEMPT", "NODE", "PLACE", "WHAT")
 @click.option("-n", "--namespace", default="default", show_default=True, metavar="NS", help="Namespace of the pod.")
 @click.option(
     "--log", "logs", multiple=True, required=True, metavar="FILE",
-    help="Log of a worker in JSON; several are read as one, - is standard input.",
+    help="A worker's JSON log, or - for standard input; may be repeated.",
 )  # fmt: skip
 @click.option("-o", "--output", type=click.Choice(["table", "json"]), default="table", show_default=True)
 def story(pod: str, namespace: str, logs: tuple[str, ...], output: str) -> None:
-    """Print the events, attempts and effects of one pod, in order, from the logs of the workers that dealt with it.
+    """Print a pod's scheduling timeline from worker logs: its events, scheduling attempts and their effects.
 
-    POD is a name, or namespace/name. A pod that was made anew under the same name is another pod: each has a part of
-    its own. The worker must log in JSON (stowplan worker --log-format json, the default).
+    POD is a name, or namespace/name. If a pod was recreated under the same name, each one gets its own section. The
+    worker must log in JSON (stowplan worker --log-format json, the default).
 
     \b
     Examples:
@@ -37,9 +37,9 @@ def story(pod: str, namespace: str, logs: tuple[str, ...], output: str) -> None:
 
     \b
     Exit codes:
-      0  the story was printed
-      1  the logs say nothing about that pod
-      2  a log cannot be read, or is no JSON log
+      0  the timeline was printed
+      1  the pod is not in the logs
+      2  a log cannot be read, or is not JSON
     """  # noqa: D301 - click looks for the character \b
     key = pod if "/" in pod else f"{namespace}/{pod}"
     moments: list[dict[str, Any]] = []

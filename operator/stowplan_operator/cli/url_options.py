@@ -20,8 +20,8 @@ def url_options(command: Callable[..., Any]) -> Callable[..., Any]:
         multiple=True,
         metavar="CIDR",
         callback=_networks,
-        help="URLs in profiles may lead to addresses of this network although it is loopback, link-local or the like; "
-        "they may then name such an address instead of a service. May be given several times, as all of these.",
+        help="Allow URLs in profiles to resolve to this network even if it is loopback, link-local or similar, and "
+        "to use its IP addresses instead of a Service name. All URL options may be repeated.",
     )
     @click.option(
         "--deny-url-network",
@@ -29,7 +29,7 @@ def url_options(command: Callable[..., Any]) -> Callable[..., Any]:
         multiple=True,
         metavar="CIDR",
         callback=_networks,
-        help="They may not lead to addresses of this network, such as that of nodes, whatever else is allowed.",
+        help="Reject URLs that resolve to this network, such as the node network. Overrides every allow rule.",
     )
     @click.option(
         "--allow-url-host",
@@ -37,7 +37,7 @@ def url_options(command: Callable[..., Any]) -> Callable[..., Any]:
         multiple=True,
         metavar="NAME",
         callback=_hosts,
-        help="They may name this host, too, and not only services of the cluster.",
+        help="Allow this host in URLs, in addition to the cluster's Services.",
     )
     @click.option(
         "--allow-url-port",
@@ -45,9 +45,9 @@ def url_options(command: Callable[..., Any]) -> Callable[..., Any]:
         multiple=True,
         metavar="PORT",
         type=click.IntRange(1, 65535),
-        help=f"They may have this port, too. Always allowed: {', '.join(map(str, sorted(DEFAULT_RULES.ports)))}.",
+        help=f"Allow this port in URLs. Always allowed: {', '.join(map(str, sorted(DEFAULT_RULES.ports)))}.",
     )
-    @click.option("--allow-url-http", "http", is_flag=True, help="They may begin with http://, port 80 included.")
+    @click.option("--allow-url-http", "http", is_flag=True, help="Allow http:// URLs, including port 80.")
     @wraps(command)
     def run(
         *args: Any,

@@ -19,21 +19,21 @@ from .url_options import url_options
 @click.command(short_help="run scheduler profiles on a cluster")
 @click.option(
     "--config", required=True, metavar="FILE",
-    help="A WorkerConfiguration (stowplan.io/v1alpha1), or a plain KubeSchedulerConfiguration, whose profiles are "
-    "then all active.",
+    help="A WorkerConfiguration (stowplan.io/v1alpha1), or a KubeSchedulerConfiguration, in which case all profiles "
+    "are active.",
 )  # fmt: skip
 @cluster_options
 @bind_option("127.0.0.1:10270")
 @click.option(
     "--ready-file", metavar="FILE",
-    help='Written as {"pid": ..., "port": ...} once the server listens; removed at the end.',
+    help='Write {"pid": ..., "port": ...} to this file once the server is listening. It is removed on exit.',
 )  # fmt: skip
-@log_options("stowplan story reads json.")
+@log_options("stowplan story needs json.")
 @click.option(
     "--tether", "parent", type=click.IntRange(1), metavar="PID",
-    help="End when this process ends, which must be the one that started this worker.",
+    help="Exit when this process exits. It must be the worker's parent.",
 )  # fmt: skip
-@click.option("--seed", type=click.IntRange(0), metavar="NUMBER", help="For what is random. Default: a new one.")
+@click.option("--seed", type=click.IntRange(0), metavar="NUMBER", help="Random seed. Default: a new one at each start.")
 @url_options
 def worker(
     config: str,
@@ -49,12 +49,12 @@ def worker(
 ) -> None:
     """Watch a cluster and place the pods whose schedulerName is a profile of the configuration.
 
-    Of several workers of one group one acts, by a Lease; the others are ready to take over. The file is read again when
-    it changes, and at SIGHUP: the new profiles then decide, without losing the queue or what is being bound. A file
-    that is wrong changes nothing; /status and the log say why.
+    The workers of a group use Lease-based leader election. The configuration is reloaded when the file changes and on
+    SIGHUP, without losing the queue or bindings in flight. An invalid file is ignored, and /status and the log show the
+    error.
 
-    SIGTERM and Ctrl-C end it: no pod is tried any more, bindings that were sent are waited for, the Lease is given
-    back. A second one ends it at once.
+    On SIGTERM or Ctrl-C, the worker stops scheduling, waits for bindings in flight and releases the Lease. A second
+    signal stops it immediately.
 
     \b
     Examples:
@@ -63,8 +63,8 @@ def worker(
 
     \b
     Exit codes:
-      0  it was asked to end, and did
-      1  something broke, or the address is taken
+      0  clean shutdown
+      1  internal error, or the address is in use
       2  the configuration, the kubeconfig or the arguments cannot be used
     """  # noqa: D301 - click looks for the character \b
     # Hundreds of thousands of objects are made below, and nearly all of them stay.

@@ -115,7 +115,9 @@ KINDS: Final = (
             Column("DESIRED", ".status.desiredNodes", "integer", wide=True),
             Column("SAVINGS/H", ".status.recommendation.savingsPerHour", wide=True),
             Column("CAPACITY", ".spec.capacityTypes", wide=True),
-            Column("PRICE", ".spec.machines[0].price", wide=True, description="Per hour, of the first machine."),
+            Column(
+                "PRICE", ".spec.machines[0].price", wide=True, description="Hourly price of the first instance type."
+            ),
             Column("WEIGHT", ".spec.weight", "integer", wide=True),
         ),
     ),

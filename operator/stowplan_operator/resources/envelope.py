@@ -45,13 +45,13 @@ class ObjectMeta(BaseModel):
 class Condition(Part):
     """One thing that is so, is not so, or is not known (metav1.Condition)."""
 
-    type: str = needed("What it is about.", min_length=1, max_length=316)
-    status: Literal["True", "False", "Unknown"] = needed("Whether it is so.")
-    reason: str = needed("Why, as a word for programs.", min_length=1, max_length=1024)
+    type: str = needed("Type of the condition.", min_length=1, max_length=316)
+    status: Literal["True", "False", "Unknown"] = needed("Status of the condition.")
+    reason: str = needed("Machine-readable reason for the status.", min_length=1, max_length=1024)
     message: str = option("", "Why, for readers.", max_length=32768)
-    observed_generation: int = option(0, "The metadata.generation that it is about.", ge=0)
+    observed_generation: int = option(0, "The metadata.generation that the condition is based on.", ge=0)
     last_transition_time: Annotated[str, Field(json_schema_extra={"format": "date-time"})] = needed(
-        "When `status` changed last."
+        "When `status` last changed."
     )
 
 
@@ -60,7 +60,7 @@ Conditions = Annotated[tuple[Condition, ...], FromList]
 
 def observed_generation() -> Any:
     """The field that every status begins with."""
-    return option(0, "The metadata.generation that this status is about.", ge=0)
+    return option(0, "The metadata.generation that this status is based on.", ge=0)
 
 
 class ModelStatus(Part):

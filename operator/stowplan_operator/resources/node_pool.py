@@ -83,7 +83,7 @@ class NodePoolSpec(Part):
     )
     autoscaling: Autoscaling = option({}, "Timing and thresholds.")
     machines: Annotated[tuple[InstanceType, ...], FromList] = needed(
-        "Kinds of machines that nodes of the pool are made of. The Cluster Autoscaler takes one per pool.",
+        "Instance types for the pool's nodes. The Cluster Autoscaler takes one per pool.",
         min_length=1,
         max_length=256,
     )
@@ -99,7 +99,7 @@ class NodePoolSpec(Part):
     limits: Amounts = _as_simulated("limits")
     disruption: Disruption = _as_simulated("disruption")
     priority: int = _as_simulated("priority")
-    provider: ProviderSpec = option({}, "Whoever rents out the machines: how long they take to come, and how they go.")
+    provider: ProviderSpec = option({}, "The cloud provider: how long instances take to launch and terminate.")
 
 
 class Recommendation(Part):
@@ -129,7 +129,7 @@ class NodePool(Part):
 
     api_version: Literal["stowplan.io/v1alpha1"] = needed("stowplan.io/v1alpha1.")
     kind: Literal["NodePool"] = needed("NodePool.")
-    metadata: ObjectMeta = needed("Name and other metadata of Kubernetes.")
+    metadata: ObjectMeta = needed("Standard object metadata.")
     spec: NodePoolSpec = needed("The pool.")
     status: NodePoolStatus = option({}, "What the pool has and does.")
 

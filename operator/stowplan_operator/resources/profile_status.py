@@ -32,7 +32,7 @@ class WorkerStatus(Part):
     name: str = needed("Name of the worker.", min_length=1, max_length=MAX_NAME)
     generation: int = option(0, "The metadata.generation of the profile that it runs.", ge=0)
     hash: str = option("", "Hash of the profile that it runs.", max_length=_HASH_LENGTH)
-    leading: bool = option(False, "Whether it is the one that acts.")
+    leading: bool = option(False, "Whether this worker is the leader.")
 
 
 class SchedulerProfileStatus(Part):
@@ -41,27 +41,26 @@ class SchedulerProfileStatus(Part):
     observed_generation: int = observed_generation()
     applied_hash: str = option("", "Hash of the profile that the leading worker runs.", max_length=_HASH_LENGTH)
     hash_version: int = option(
-        0, "How hashes are computed. Hashes of different versions say nothing about each other.", ge=0
+        0, "Version of the hash algorithm. Hashes of different versions are not comparable.", ge=0
     )
     last_good: LastGood | None = option(None, "The last spec that was accepted.")
     workers: Annotated[tuple[WorkerStatus, ...], FromList] = parts(
         "The workers, and what each of them runs.", max_length=64
     )
-    pending: int | None = option(None, "Pods of the profile that wait. Absent: not known.", ge=0)
+    pending: int | None = option(None, "Pending pods of the profile. Absent if unknown.", ge=0)
     utilization_percent: int | None = option(
         None,
-        "Share of the nodes' allocatable that pods request, in percent: cpu or memory, whichever is more. Absent: not "
-        "known.",
+        "Pod requests as a percentage of node allocatable, for cpu or memory, whichever is higher. Absent if unknown.",
         ge=0,
     )
     shadow: dict[str, int] = option(
         {},
-        "Figures of a shadow since its worker started. agreementPercent: the share of compared pods for which it chose "
-        "the same node (agreed) or an equally good one (tied). Names that end in Percent are percentages; the others "
-        "count pods.",
+        "Shadow mode statistics since the worker started. agreementPercent is the share of compared pods for which "
+        "it chose the same node (agreed) or an equally good one (tied). Keys that end in Percent are percentages; "
+        "the others are pod counts.",
         max_length=64,
     )
-    shadow_summary: str = option("", "The figures of a shadow in words.", max_length=1024)
+    shadow_summary: str = option("", "Human-readable summary of the shadow mode statistics.", max_length=1024)
     gate: GateStatus | None = option(None, "The simulation of the newest generation, with rollout.gate.")
     prediction: Prediction | None = option(None, "Predicted and observed figures of the last gated rollout.")
     conditions: Conditions = parts("Ready, Accepted, Programmed, Degraded, Paused.", max_length=16)

@@ -60,7 +60,7 @@ class PluginEntry(Part):
     name: PluginName = needed("Name of the plugin.")
     weight: int | None = option(
         None,
-        "How much its score counts. Absent or 0: 1. It counts at score, placementScore and multiPoint only.",
+        "Score weight. Absent or 0 means 1. Applies only at score, placementScore and multiPoint.",
         ge=0,
         le=MAX_INT32,
     )
@@ -69,9 +69,9 @@ class PluginEntry(Part):
 class DisabledPlugin(Part):
     """A default plugin that is left out."""
 
-    name: PluginName = needed("Name of the plugin; * stands for all default plugins.")
+    name: PluginName = needed("Name of the plugin; * means all default plugins.")
     weight: int | None = option(
-        None, "Must be 0 or absent; configurations that kube-scheduler writes itself have it.", ge=0, le=0
+        None, "Must be 0 or absent. Accepted because kube-scheduler writes it in its own configurations.", ge=0, le=0
     )
 
 
@@ -79,12 +79,12 @@ class PluginSet(Part):
     """What one extension point has beside, or instead of, the default plugins (upstream: PluginSet)."""
 
     enabled: Annotated[tuple[PluginEntry, ...], FromList] = parts(
-        "Plugins that are added after the default ones, in this order. A default plugin that is named here takes this "
-        "place and weight.",
+        "Plugins to run after the default ones, in this order. A default plugin listed here gets this position and "
+        "weight.",
         max_length=MAX_PLUGINS,
     )
     disabled: Annotated[tuple[DisabledPlugin, ...], FromList] = parts(
-        "Default plugins that are left out.", max_length=MAX_PLUGINS
+        "Default plugins to disable.", max_length=MAX_PLUGINS
     )
 
 
@@ -96,22 +96,24 @@ def _point(description: str) -> PluginSet | None:
 class Plugins(Part):
     """Plugins by extension point. Points that are left out have the default plugins (upstream: Plugins)."""
 
-    pre_enqueue: PluginSet | None = _point("Before a pod enters the queue.")
-    queue_sort: PluginSet | None = _point("The order of the queue: exactly one, and the same for a group of workers.")
-    pre_filter: PluginSet | None = _point("What filter needs to know about the pod, once per attempt.")
-    filter: PluginSet | None = _point("Which nodes a pod can run on.")
-    post_filter: PluginSet | None = _point("What is tried if there is none: preemption.")
-    pre_score: PluginSet | None = _point("What score needs to know about the pod, once per attempt.")
-    score: PluginSet | None = _point("Which of the nodes is best.")
-    reserve: PluginSet | None = _point("What is set aside before binding, and given back if that fails.")
-    permit: PluginSet | None = _point("Whether binding begins, waits, or is denied.")
-    pre_bind: PluginSet | None = _point("What must be done before binding.")
-    bind: PluginSet | None = _point("How a pod is bound; at least one.")
-    post_bind: PluginSet | None = _point("What is done after binding.")
-    multi_point: PluginSet | None = _point("Plugins at every point that they implement.")
-    placement_generate: PluginSet | None = _point("Placements of a group of pods; at most one.")
-    placement_score: PluginSet | None = _point("Which of the placements is best.")
-    pod_group_post_filter: PluginSet | None = _point("What is tried for a group of pods that fits nowhere.")
+    pre_enqueue: PluginSet | None = _point("Plugins that run before a pod enters the queue.")
+    queue_sort: PluginSet | None = _point(
+        "The plugin that sorts the queue: exactly one, and the same for all profiles of a worker group."
+    )
+    pre_filter: PluginSet | None = _point("Plugins that prepare state for filter, once per attempt.")
+    filter: PluginSet | None = _point("Plugins that filter out nodes that cannot run the pod.")
+    post_filter: PluginSet | None = _point("Plugins that run when no node is feasible, such as preemption.")
+    pre_score: PluginSet | None = _point("Plugins that prepare state for score, once per attempt.")
+    score: PluginSet | None = _point("Plugins that rank the feasible nodes.")
+    reserve: PluginSet | None = _point("Plugins that reserve resources before binding, and release them if it fails.")
+    permit: PluginSet | None = _point("Plugins that allow, delay or deny binding.")
+    pre_bind: PluginSet | None = _point("Plugins that run before binding.")
+    bind: PluginSet | None = _point("Plugins that bind the pod; at least one.")
+    post_bind: PluginSet | None = _point("Plugins that run after binding.")
+    multi_point: PluginSet | None = _point("Plugins to enable or disable at every extension point that they implement.")
+    placement_generate: PluginSet | None = _point("The plugin that generates placements for a pod group; at most one.")
+    placement_score: PluginSet | None = _point("Plugins that rank the placements of a pod group.")
+    pod_group_post_filter: PluginSet | None = _point("Plugins that run when a pod group is unschedulable.")
 
 
 class PluginConfig(Part):
@@ -120,8 +122,8 @@ class PluginConfig(Part):
     name: PluginName = needed("Name of the plugin.")
     args: FreeForm | None = option(
         None,
-        "Its arguments, of the kind <name>Args of kubescheduler.config.k8s.io/v1. apiVersion and kind may be left out. "
-        "They are checked by the operator, as a configuration file is; the condition Accepted says what is wrong.",
+        "Plugin arguments, of kind <name>Args in kubescheduler.config.k8s.io/v1. apiVersion and kind are optional. "
+        "The operator validates them and reports errors in the Accepted condition.",
     )
 
 
@@ -132,21 +134,21 @@ class ScoredResource(Part):
     """A resource and how much it counts (upstream: ResourceSpec)."""
 
     name: str = needed("Name of the resource, as in cpu or nvidia.com/gpu.", min_length=1, max_length=317)
-    weight: int | None = option(None, "How much it counts beside the others. Absent: 1.", ge=1, le=100)
+    weight: int | None = option(None, "Weight of the resource. Absent means 1.", ge=1, le=100)
 
 
 class ShapePoint(Part):
     """A point of a piecewise linear function (upstream: UtilizationShapePoint)."""
 
     utilization: int = needed("Percent of a node's allocatable that pods request.", ge=0, le=100)
-    score: int = needed("Score there, 0 to 10.", ge=0, le=10)
+    score: int = needed("Score at this utilization, 0 to 10.", ge=0, le=10)
 
 
 class RatioShape(Part):
     """The function of the strategy RequestedToCapacityRatio (upstream: RequestedToCapacityRatioParam)."""
 
     shape: Annotated[tuple[ShapePoint, ...], FromList] = needed(
-        "Its points by rising utilization; straight lines between them.", min_length=1, max_length=101
+        "Points in order of increasing utilization, interpolated linearly.", min_length=1, max_length=101
     )
 
 
@@ -154,14 +156,14 @@ class ScoringStrategy(Part):
     """How NodeResourcesFit ranks nodes (upstream: ScoringStrategy)."""
 
     type: Literal["LeastAllocated", "MostAllocated", "RequestedToCapacityRatio"] = needed(
-        "LeastAllocated prefers empty nodes and so spreads pods. MostAllocated prefers full nodes and so packs them. "
-        "RequestedToCapacityRatio follows the function that is given."
+        "LeastAllocated prefers empty nodes, which spreads pods. MostAllocated prefers full nodes, which bin-packs "
+        "them. RequestedToCapacityRatio uses the given scoring function."
     )
     resources: Annotated[tuple[ScoredResource, ...], FromList] = parts(
-        "Resources that count. None: cpu and memory alike.", max_length=MAX_PLUGINS
+        "Resources to score. Empty: cpu and memory with equal weight.", max_length=MAX_PLUGINS
     )
     requested_to_capacity_ratio: RatioShape | None = option(
-        None, "The function; for RequestedToCapacityRatio, and for that only."
+        None, "The scoring function. Required for RequestedToCapacityRatio, and not allowed otherwise."
     )
 
 
@@ -172,39 +174,41 @@ class ManagedResource(Part):
     """A resource that an extender looks after (upstream: ExtenderManagedResource)."""
 
     name: str = needed("Name of the extended resource.", min_length=1, max_length=317)
-    ignored_by_scheduler: bool = option(False, "Whether NodeResourcesFit leaves it to the extender.")
+    ignored_by_scheduler: bool = option(False, "Whether NodeResourcesFit ignores this resource.")
 
 
 class ExtenderTLS(Part):
     """How to talk HTTPS to an extender (upstream: ExtenderTLSConfig)."""
 
-    insecure: bool = option(False, "Do not verify its certificate.")
-    server_name: str = option("", "Name that its certificate must have.", max_length=253)
-    cert_file: str = option("", "File with the client's certificate.", max_length=4096)
-    key_file: str = option("", "File with the client's key.", max_length=4096)
-    ca_file: str = option("", "File with the authority's certificates.", max_length=4096)
+    insecure: bool = option(False, "Skip verification of the server certificate.")
+    server_name: str = option("", "Server name to verify the certificate against.", max_length=253)
+    cert_file: str = option("", "Path of the client certificate.", max_length=4096)
+    key_file: str = option("", "Path of the client key.", max_length=4096)
+    ca_file: str = option("", "Path of the CA certificates.", max_length=4096)
     cert_data: str = option("", "The client's certificate, base64.", max_length=65536)
-    key_data: str = option("", "The client's key, base64. Who may read the profile reads it.", max_length=65536)
-    ca_data: str = option("", "The authority's certificates, base64.", max_length=65536)
+    key_data: str = option("", "The client key, base64. Anyone who can read the profile can read it.", max_length=65536)
+    ca_data: str = option("", "The CA certificates, base64.", max_length=65536)
 
 
 class Extender(Part):
     """An HTTP endpoint that filters, ranks, preempts or binds (upstream: Extender)."""
 
-    url_prefix: str = needed("URL at which it is reached, without the verb.", min_length=1, max_length=2048)
-    filter_verb: str = option("", "Appended to the URL for filter. Empty: it does not filter.", max_length=253)
-    preempt_verb: str = option("", "The same for preemption.", max_length=253)
-    prioritize_verb: str = option("", "The same for scores.", max_length=253)
-    weight: int = option(0, "How much its scores count.", ge=0, le=MAX_INT32)
-    bind_verb: str = option("", "The same as the other verbs, for binding.", max_length=253)
-    enable_https: bool = option(False, "Whether to talk HTTPS.", alias="enableHTTPS")
-    tls_config: ExtenderTLS | None = option(None, "How to talk HTTPS.")
-    http_timeout: str = option("", "Longest time for an answer, as in 5s. Empty: 5s.", max_length=64)
-    node_cache_capable: bool = option(False, "Whether it knows the nodes, so that names are enough.")
-    managed_resources: Annotated[tuple[ManagedResource, ...], FromList] = parts(
-        "Resources that it looks after. None: it is asked about every pod.", max_length=MAX_PLUGINS
+    url_prefix: str = needed("Base URL of the extender, without the verb.", min_length=1, max_length=2048)
+    filter_verb: str = option("", "Verb appended to urlPrefix for filter calls. Empty: not called.", max_length=253)
+    preempt_verb: str = option("", "Verb appended to urlPrefix for preempt calls. Empty: not called.", max_length=253)
+    prioritize_verb: str = option(
+        "", "Verb appended to urlPrefix for prioritize calls. Empty: not called.", max_length=253
     )
-    ignorable: bool = option(False, "Whether pods are scheduled if it does not answer.")
+    weight: int = option(0, "Weight of the extender's scores.", ge=0, le=MAX_INT32)
+    bind_verb: str = option("", "Verb appended to urlPrefix for bind calls. Empty: not called.", max_length=253)
+    enable_https: bool = option(False, "Whether to use HTTPS.", alias="enableHTTPS")
+    tls_config: ExtenderTLS | None = option(None, "TLS settings.")
+    http_timeout: str = option("", "Timeout of each call, such as 5s. Empty: 5s.", max_length=64)
+    node_cache_capable: bool = option(False, "Whether the extender caches nodes, so that only node names are sent.")
+    managed_resources: Annotated[tuple[ManagedResource, ...], FromList] = parts(
+        "Extended resources that the extender manages. Empty: it is called for every pod.", max_length=MAX_PLUGINS
+    )
+    ignorable: bool = option(False, "Whether scheduling continues if the extender fails or is unreachable.")
 
 
 # ---- how it is run ---------------------------------------------------------------------------------------------------
@@ -234,24 +238,25 @@ class Rollout(Part):
 
     mode: Literal["Active", "Shadow", "Paused"] = option(
         "Active",
-        "Active binds the pods that ask for schedulerName. Shadow decides about the pods of shadowOf, without binding "
-        "any, and reports how often it agrees with what happened. Paused does nothing; pods wait.",
+        "Active binds the pods that use schedulerName. Shadow computes placements for the pods of shadowOf without "
+        "binding them, and reports how often it agrees with that scheduler. Paused schedules nothing; pods stay "
+        "pending.",
     )
-    shadow_of: SchedulerName = option(DEFAULT_SCHEDULER, "The scheduler whose pods a shadow decides about.")
+    shadow_of: SchedulerName = option(DEFAULT_SCHEDULER, "The scheduler whose pods are evaluated in Shadow mode.")
     gate: Gate | None = option(None, "Until a new generation has passed it, the last good one runs.")
 
 
 class Workers(Part):
     """The workers that run the profile. Profiles of the same group share them."""
 
-    group: GroupName = option("default", "Name of the group. It cannot be changed.")
+    group: GroupName = option("default", "Name of the worker group. Immutable.")
     replicas: int = option(
-        1, "Workers of the group. One of them leads, the others stand by and take over from it.", ge=1, le=10
+        1, "Number of workers in the group. One is the leader; the others are on standby.", ge=1, le=10
     )
     runtime: Literal["Child", "Deployment"] | None = option(
         None,
-        "Child: a process beside the operator, without stand-by. Deployment: pods of their own. Absent: what the "
-        "operator was started with.",
+        "Child: a child process of the operator, without standby. Deployment: separate pods. Absent: the operator's "
+        "--runtime.",
     )
 
 
@@ -259,27 +264,29 @@ class SchedulerProfileSpec(Part):
     """The profile, and how it is run."""
 
     scheduler_name: SchedulerName = needed(
-        "The name that pods ask for with spec.schedulerName. It cannot be changed. Of two profiles with one name the "
-        "older one counts."
+        "The name that pods set in spec.schedulerName. Immutable. If two profiles have the same one, the older "
+        "profile wins."
     )
     take_over: bool = option(
         False,
-        "Must be true for the name default-scheduler: its pods would otherwise be bound by two schedulers. Set it when "
-        "kube-scheduler no longer runs, or no longer has this name.",
+        "Must be true if schedulerName is default-scheduler, to prevent two schedulers from binding the same pods. "
+        "Set it only when kube-scheduler no longer runs under this name.",
     )
     percentage_of_nodes_to_score: int | None = option(
         None,
-        "The search ends when so many nodes, in percent of all, are found feasible; never before 100 are. Absent or 0: "
-        "50 less the number of nodes divided by 125, at least 5.",
+        "Stop filtering once this percentage of all nodes is found feasible, but not before 100 nodes are. Absent or "
+        "0: 50 - nodes / 125, at least 5.",
         ge=0,
         le=100,
     )
-    plugins: Plugins | None = option(None, "Changes of the default plugins.")
+    plugins: Plugins | None = option(None, "Changes to the default plugins.")
     plugin_config: Annotated[tuple[PluginConfig, ...], FromList] = parts(
-        "Arguments of plugins. Plugins that are not listed have their default ones.", max_length=MAX_PLUGINS
+        "Plugin arguments. Plugins that are not listed use their defaults.", max_length=MAX_PLUGINS
     )
     scoring_strategy: ScoringStrategy | None = option(
-        None, "Short for scoringStrategy in the args of NodeResourcesFit; instead of an entry in pluginConfig."
+        None,
+        "Shorthand for scoringStrategy in the NodeResourcesFit args. Cannot be combined with a pluginConfig entry "
+        "for that plugin.",
     )
     extenders: Annotated[tuple[Extender, ...], FromList] = parts(
         "HTTP services that filter and score nodes, trim preemption candidates, or bind. They need callExtenders, and "
@@ -290,7 +297,9 @@ class SchedulerProfileSpec(Part):
         False, "Must be true for a profile with extenders: the workers then send pods and nodes to those URLs."
     )
     schedule_gangs: bool = option(False, "Must be true for a profile that enables the plugin Coscheduling.")
-    rollout: Rollout = option({}, "What is done with the profile's decisions.")
+    rollout: Rollout = option(
+        {}, "Whether the profile binds pods, runs as a shadow or is paused, and what gates its changes."
+    )
     workers: Workers = option({}, "The workers that run it.")
 
 
@@ -299,7 +308,7 @@ class SchedulerProfile(Part):
 
     api_version: Literal["stowplan.io/v1alpha1"] = needed("stowplan.io/v1alpha1.")
     kind: Literal["SchedulerProfile"] = needed("SchedulerProfile.")
-    metadata: ObjectMeta = needed("Name and other metadata of Kubernetes.")
+    metadata: ObjectMeta = needed("Standard object metadata.")
     spec: SchedulerProfileSpec = needed("The profile, and how it is run.")
     status: SchedulerProfileStatus = option({}, "What runs.")
 

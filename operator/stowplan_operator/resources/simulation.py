@@ -41,6 +41,6 @@ class Simulation(Part):
 
     api_version: Literal["stowplan.io/v1alpha1"] = needed("stowplan.io/v1alpha1.")
     kind: Literal["Simulation"] = needed("Simulation.")
-    metadata: ObjectMeta = needed("Name and other metadata of Kubernetes.")
+    metadata: ObjectMeta = needed("Standard object metadata.")
     spec: SimulationSpec = needed("What is simulated.")
     status: SimulationStatus = option({}, "Whether it is valid, and how its run went.")
