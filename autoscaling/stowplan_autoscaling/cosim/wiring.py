@@ -83,7 +83,7 @@ def hpa_flags(controllers: ControllersSpec) -> HPAFlags:
     """The flags of the HPA controller.
 
     A sync has no flag for what it takes: it waits for a worker and for the client's turns, and is over at once
-    otherwise (docs/architecture/cosim.md, "When loops look").
+    otherwise (docs/architecture/cosim.md, "When control loops run").
     """
     hpa = controllers.hpa
     return HPAFlags(
