@@ -11,18 +11,11 @@ from typing import TYPE_CHECKING, Final
 from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.hpa.batch import asks_only_resources
 from stowplan_autoscaling.hpa.defaults import default_hpa
-from stowplan_autoscaling.hpa.fixed_width import MIN_INT64
 from stowplan_autoscaling.hpa.loop import SCALABLE
 from stowplan_autoscaling.hpa.metrics import PodMetric
 from stowplan_autoscaling.hpa.objects import (
-    ABLE_TO_SCALE,
-    SCALING_ACTIVE,
-    SCALING_LIMITED,
     CrossVersionObjectReference,
     HorizontalPodAutoscalerCondition,
-    MetricSpec,
-    MetricStatus,
-    MetricValueStatus,
     Scale,
     ScaleError,
 )
@@ -38,6 +31,7 @@ from stowplan_autoscaling.results import AutoscalerSample
 from stowplan_scheduler.objects import key_of
 from stowplan_scheduler.quantity import parse_quantity
 
+from .hpa_readings import blocking_reason, deciding_metric, utilization_target
 from .pressure import CpuPressures, Pressure, pressure_of
 from .recorded_metrics import RecordedMetrics
 from .scaled_jobs import ScaledJobLoop
@@ -60,7 +54,6 @@ if TYPE_CHECKING:
 _Conditions = tuple[HorizontalPodAutoscalerCondition, ...]
 
 KIND: Final = "HorizontalPodAutoscaler"
-_STABILIZED: Final = "ScaleDownStabilized"
 
 
 def stored_hpa(hpa: ControllerHPA) -> HorizontalPodAutoscaler:
@@ -153,7 +146,7 @@ class _Scaler:
         """Whether all that it asks about pods are resources of whole pods: their samples are taken together."""
         self.names = [metric_plan(metric).name for metric in hpa.spec.metrics]
         """What outcomes call its metrics."""
-        self.utilization = _utilization_of(hpa)
+        self.utilization = utilization_target(hpa)
         """Its name and target, if its only metric is the utilisation of a resource of whole pods."""
         self.deciding = ""
         """The metric that decided last."""
@@ -176,7 +169,7 @@ class _Scaler:
             return outcome.reason
         conditions = outcome.status.conditions
         if conditions is not self.conditions:
-            self.conditions, self.reason = conditions, _reason(conditions)
+            self.conditions, self.reason = conditions, blocking_reason(conditions)
         return self.reason
 
 
@@ -407,7 +400,7 @@ class Autoscalers:
             percent = resource.current.average_utilization
             value = None if percent is None else float(percent)
         else:
-            name, value, target = _deciding(hpa, scaler.names, outcome)
+            name, value, target = deciding_metric(hpa, scaler.names, outcome)
         scaler.deciding = name
         sample = self._sample_of(scaler)
         proposal, scale_to = outcome.proposal, outcome.scale_to
@@ -462,69 +455,3 @@ class Autoscalers:
 def _target(hpa: ControllerHPA) -> str:
     reference = hpa.spec.scale_target_ref
     return f"{reference.kind} {hpa.metadata.namespace}/{reference.name}"
-
-
-def _reason(conditions: _Conditions) -> str:
-    """What keeps an autoscaler from scaling."""
-    active = able = limited = None
-    for condition in conditions:
-        if condition.type == SCALING_ACTIVE:
-            active = condition
-        elif condition.type == ABLE_TO_SCALE:
-            able = condition
-        elif condition.type == SCALING_LIMITED:
-            limited = condition
-    if active is not None and active.status == "False":
-        return active.reason
-    if able is not None and (able.status == "False" or able.reason == _STABILIZED):
-        return able.reason
-    if limited is not None and limited.status == "True":
-        return limited.reason
-    return ""
-
-
-def _deciding(
-    hpa: HorizontalPodAutoscaler, names: list[str], outcome: Outcome
-) -> tuple[str, float | None, float | None]:
-    """Name, value and target of the metric that decided; of the first one if none did."""
-    pairs = list(zip(hpa.spec.metrics, outcome.status.current_metrics, strict=False))
-    named = [pair for pair, name in zip(pairs, names, strict=False) if name == outcome.metric]
-    for metric, status in named or pairs[:1]:
-        return _name(metric), *_amounts(metric, status)
-    return ("", None, None) if not hpa.spec.metrics else (_name(hpa.spec.metrics[0]), None, None)
-
-
-def _utilization_of(hpa: ControllerHPA) -> tuple[str, float | None] | None:
-    metrics = hpa.spec.metrics
-    resource = metrics[0].resource if len(metrics) == 1 else None
-    if resource is None or resource.target.average_utilization is None:
-        return None
-    return resource.name, float(resource.target.average_utilization)
-
-
-def _name(metric: MetricSpec) -> str:
-    resource = metric.resource or metric.container_resource
-    if resource is not None:
-        return resource.name
-    source = metric.pods or metric.object or metric.external
-    return "" if source is None else source.metric.name
-
-
-def _amounts(metric: MetricSpec, status: MetricStatus) -> tuple[float | None, float | None]:
-    spec = metric.resource or metric.container_resource or metric.pods or metric.object or metric.external
-    found = status.resource or status.container_resource or status.pods or status.object or status.external
-    if spec is None:
-        return None, None
-    target = spec.target
-    current = MetricValueStatus() if found is None else found.current
-    if target.average_utilization is not None:
-        return _or_none(current.average_utilization, 1), float(target.average_utilization)
-    if target.average_value is not None:
-        return _or_none(current.average_value, 1000), parse_quantity(target.average_value) / 1e9
-    wanted = None if target.value is None else parse_quantity(target.value) / 1e9
-    return _or_none(current.value, 1000), wanted
-
-
-def _or_none(amount: int | None, unit: int) -> float | None:
-    """An average over no replicas is MIN_INT64 in the HPA's status."""
-    return None if amount is None or amount == MIN_INT64 else amount / unit

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from .collect import ClusterInput
+from .cluster_input import ClusterInput
 from .errors import InputError
 from .load import load_cluster
 from .openb import GPU_RESOURCE, MODEL_LABEL, inflate

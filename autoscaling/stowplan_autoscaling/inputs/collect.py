@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any, Final, NamedTuple, TypeVar, cast
+from typing import Any, Final, TypeVar, cast
 
 import msgspec
 from msgspec.structs import replace
@@ -42,7 +42,6 @@ from stowplan_scheduler.objects import (
     ReplicationController,
     ResourceClaim,
     ResourceClaimTemplate,
-    ResourceSlice,
     Service,
     StatefulSet,
     controller_of,
@@ -51,6 +50,7 @@ from stowplan_scheduler.objects import (
 from stowplan_scheduler.quantity import QuantityError
 
 from . import checks, workloads
+from .cluster_input import ClusterInput, Origins, Place
 from .decode import KINDS, ClusterObject, Head, decode_object, plain, read_head
 from .devices import MODEL, DeviceModels, DeviceObject, GivenDevices, check_devices
 from .errors import FieldError, InputError
@@ -86,40 +86,6 @@ _MATTERS: Final[Mapping[str, str]] = {
 _T = TypeVar("_T")
 
 
-class Place(NamedTuple):
-    """Where an object was read. `unit` is "document", "item" or "line"; `item` counts inside a list in a document."""
-
-    source: str
-    unit: str = ""
-    number: int = 0
-    item: int = 0
-
-    def __str__(self) -> str:
-        text = f"{self.source}: {self.unit} {self.number}" if self.unit else self.source
-        return f"{text}, item {self.item}" if self.item else text
-
-
-class Origins(Mapping[tuple[str, str], str]):
-    """Where each object was read: (kind, key) -> "web.yaml: document 3". The texts are made when asked for."""
-
-    def __init__(self) -> None:
-        self._places: dict[tuple[str, str], Place] = {}
-
-    def __getitem__(self, key: tuple[str, str]) -> str:
-        return str(self._places[key])
-
-    def __iter__(self) -> Iterator[tuple[str, str]]:
-        return iter(self._places)
-
-    def __len__(self) -> int:
-        return len(self._places)
-
-    def note(self, kind: str, key: str, place: Place) -> Place | None:
-        """Notes a place; returns the earlier one, and keeps it, where the object has been seen before."""
-        known = self._places.setdefault((kind, key), place)
-        return None if known is place else known
-
-
 @dataclass(frozen=True, slots=True)
 class _Entry:
     """An object with what is known of its origin."""
@@ -128,35 +94,6 @@ class _Entry:
     obj: ClusterObject
     dumped: bool
     place: Place
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ClusterInput:
-    """What a scheduler would find in the cluster that the inputs describe.
-
-    Pods stand in the order of the input, those that have a node already (`spec.node_name`) among them; pods that have
-    finished are left out. `origin` maps (kind, key), such as ("Pod", "default/web"), to the place it was read from; a
-    pod made from a workload has the workload's. `storage` has every claim of the pods, with the volumes and classes
-    that are given or assumed (see storage.py). `warnings` are single lines.
-    """
-
-    nodes: tuple[Node, ...]
-    pods: tuple[Pod, ...]
-    namespaces: tuple[Namespace, ...] = ()
-    priority_classes: tuple[PriorityClass, ...] = ()
-    services: tuple[Service, ...] = ()
-    replication_controllers: tuple[ReplicationController, ...] = ()
-    replica_sets: tuple[ReplicaSet, ...] = ()
-    stateful_sets: tuple[StatefulSet, ...] = ()
-    pod_disruption_budgets: tuple[PodDisruptionBudget, ...] = ()
-    device_classes: tuple[DeviceClass, ...] = ()
-    resource_slices: tuple[ResourceSlice, ...] = ()
-    storage: tuple[StorageObject, ...] = ()
-    device_claims: tuple[DeviceTaintRule | ResourceClaim | ResourceClaimTemplate, ...] = ()
-    """The other objects of dynamic resource allocation."""
-    pod_groups: tuple[PodGroup, ...] = ()
-    warnings: tuple[str, ...] = ()
-    origin: Mapping[tuple[str, str], str]
 
 
 class Collector:

@@ -9,7 +9,7 @@ from typing import Any, BinaryIO, Final, NamedTuple
 
 import msgspec
 
-from .collect import Place
+from .cluster_input import Place
 from .decode import plain, read_head
 from .errors import FieldError, InputError
 from .json_reader import malformed, read_json, without_logs

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import BinaryIO
 
-from .collect import ClusterInput, Collector, Place
+from .cluster_input import ClusterInput, Place
+from .collect import Collector
 from .documents import read_documents
 from .errors import FieldError, InputError
 from .json_reader import WHOLE_BYTES

@@ -15,7 +15,8 @@ from io import BytesIO
 from pathlib import Path
 from typing import Any, Final
 
-from stowplan_autoscaling.inputs.collect import Collector, Place
+from stowplan_autoscaling.inputs.cluster_input import Place
+from stowplan_autoscaling.inputs.collect import Collector
 from stowplan_autoscaling.inputs.decode import KINDS
 from stowplan_autoscaling.inputs.documents import plain_object, read_documents
 from stowplan_autoscaling.inputs.errors import InputError, shown

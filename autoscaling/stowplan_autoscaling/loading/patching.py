@@ -6,7 +6,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from stowplan_autoscaling.inputs.collect import Collector, Place
+from stowplan_autoscaling.inputs.cluster_input import Place
+from stowplan_autoscaling.inputs.collect import Collector
 from stowplan_autoscaling.inputs.decode import KINDS
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.inputs.rollouts import ROLLOUT

@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from stowplan_autoscaling.cluster.objects.batch import Job
-from stowplan_autoscaling.inputs.collect import Collector, Place
+from stowplan_autoscaling.inputs.cluster_input import Place
+from stowplan_autoscaling.inputs.collect import Collector
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.keda.jobs import JOB_LABEL, ScaledJob, decode_scaled_job
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.inputs.collect import ClusterInput
+from stowplan_autoscaling.inputs.cluster_input import ClusterInput
 from stowplan_autoscaling.inputs.devices import GivenDevices
 from stowplan_autoscaling.inputs.resource_claims import ResourceClaims
 from stowplan_scheduler.events import Event, ObjectDeleted, ObjectUpdated
