@@ -265,7 +265,7 @@ spec:
                       - rule: self.all(k, !(k in ['kubernetes.io/hostname', 'kubernetes.io/arch', 'kubernetes.io/os', 'node.kubernetes.io/instance-type',
                           'topology.kubernetes.io/zone', 'karpenter.sh/capacity-type', 'karpenter.sh/nodepool', 'stowplan.io/node-group',
                           'stowplan.io/node-pool']))
-                        message: labels that say which machine, zone or pool a node is of cannot be set
+                        message: labels for a node's instance type, zone or pool cannot be set
                     architecture:
                       description: Label kubernetes.io/arch.
                       type: string
@@ -333,7 +333,7 @@ spec:
                 - rule: self.all(k, !(k in ['kubernetes.io/hostname', 'kubernetes.io/arch', 'kubernetes.io/os', 'node.kubernetes.io/instance-type',
                     'topology.kubernetes.io/zone', 'karpenter.sh/capacity-type', 'karpenter.sh/nodepool', 'stowplan.io/node-group',
                     'stowplan.io/node-pool']))
-                  message: labels that say which machine, zone or pool a node is of cannot be set
+                  message: labels for a node's instance type, zone or pool cannot be set
               taints:
                 description: Taints of every node.
                 type: array

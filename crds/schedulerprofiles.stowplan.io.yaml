@@ -108,7 +108,7 @@ spec:
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                 x-kubernetes-validations:
                 - rule: self == oldSelf
-                  message: 'schedulerName cannot be changed: make another profile'
+                  message: 'schedulerName cannot be changed: create another profile'
                   reason: FieldValueForbidden
               takeOver:
                 description: Must be true if schedulerName is default-scheduler, to prevent two schedulers from binding the
@@ -153,10 +153,10 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                           - rule: '!has(self.weight) || self.weight == 0'
-                            message: a weight counts at score, placementScore, multiPoint only
+                            message: a weight applies only at score, placementScore, multiPoint
                             fieldPath: .weight
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -212,10 +212,10 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                           - rule: '!has(self.weight) || self.weight == 0'
-                            message: a weight counts at score, placementScore, multiPoint only
+                            message: a weight applies only at score, placementScore, multiPoint
                             fieldPath: .weight
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -273,10 +273,10 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                           - rule: '!has(self.weight) || self.weight == 0'
-                            message: a weight counts at score, placementScore, multiPoint only
+                            message: a weight applies only at score, placementScore, multiPoint
                             fieldPath: .weight
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -331,10 +331,10 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                           - rule: '!has(self.weight) || self.weight == 0'
-                            message: a weight counts at score, placementScore, multiPoint only
+                            message: a weight applies only at score, placementScore, multiPoint
                             fieldPath: .weight
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -389,10 +389,10 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                           - rule: '!has(self.weight) || self.weight == 0'
-                            message: a weight counts at score, placementScore, multiPoint only
+                            message: a weight applies only at score, placementScore, multiPoint
                             fieldPath: .weight
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -447,10 +447,10 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                           - rule: '!has(self.weight) || self.weight == 0'
-                            message: a weight counts at score, placementScore, multiPoint only
+                            message: a weight applies only at score, placementScore, multiPoint
                             fieldPath: .weight
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -505,7 +505,7 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -560,10 +560,10 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                           - rule: '!has(self.weight) || self.weight == 0'
-                            message: a weight counts at score, placementScore, multiPoint only
+                            message: a weight applies only at score, placementScore, multiPoint
                             fieldPath: .weight
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -618,10 +618,10 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                           - rule: '!has(self.weight) || self.weight == 0'
-                            message: a weight counts at score, placementScore, multiPoint only
+                            message: a weight applies only at score, placementScore, multiPoint
                             fieldPath: .weight
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -676,10 +676,10 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                           - rule: '!has(self.weight) || self.weight == 0'
-                            message: a weight counts at score, placementScore, multiPoint only
+                            message: a weight applies only at score, placementScore, multiPoint
                             fieldPath: .weight
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -734,10 +734,10 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                           - rule: '!has(self.weight) || self.weight == 0'
-                            message: a weight counts at score, placementScore, multiPoint only
+                            message: a weight applies only at score, placementScore, multiPoint
                             fieldPath: .weight
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -792,10 +792,10 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                           - rule: '!has(self.weight) || self.weight == 0'
-                            message: a weight counts at score, placementScore, multiPoint only
+                            message: a weight applies only at score, placementScore, multiPoint
                             fieldPath: .weight
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -850,7 +850,7 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -905,10 +905,10 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                           - rule: '!has(self.weight) || self.weight == 0'
-                            message: a weight counts at score, placementScore, multiPoint only
+                            message: a weight applies only at score, placementScore, multiPoint
                             fieldPath: .weight
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -966,7 +966,7 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -1021,10 +1021,10 @@ spec:
                               format: int32
                           x-kubernetes-validations:
                           - rule: self.name != '*'
-                            message: '* can be disabled only'
+                            message: '* is only allowed in disabled'
                             fieldPath: .name
                           - rule: '!has(self.weight) || self.weight == 0'
-                            message: a weight counts at score, placementScore, multiPoint only
+                            message: a weight applies only at score, placementScore, multiPoint
                             fieldPath: .weight
                         maxItems: 64
                         x-kubernetes-list-type: map
@@ -1147,7 +1147,7 @@ spec:
                         x-kubernetes-list-type: atomic
                         x-kubernetes-validations:
                         - rule: self.map(p, p.utilization).isSorted() && self.all(p, self.exists_one(q, q.utilization == p.utilization))
-                          message: points must stand by rising utilization, each once
+                          message: points must be in strictly increasing order of utilization
                 x-kubernetes-validations:
                 - rule: (self.type == 'RequestedToCapacityRatio') == has(self.requestedToCapacityRatio)
                   message: requestedToCapacityRatio must be set for the type RequestedToCapacityRatio, and for that only
@@ -1335,7 +1335,7 @@ spec:
                     default: default
                     x-kubernetes-validations:
                     - rule: self == oldSelf
-                      message: 'group cannot be changed: delete the profile and make it anew'
+                      message: 'group cannot be changed: delete the profile and recreate it'
                       reason: FieldValueForbidden
                   replicas:
                     description: Number of workers in the group. One is the leader; the others are on standby.
@@ -1361,10 +1361,10 @@ spec:
               message: 'default-scheduler needs takeOver: true, since kube-scheduler binds the pods of this name'
               fieldPath: .schedulerName
             - rule: '!has(self.scoringStrategy) || !has(self.pluginConfig) || !self.pluginConfig.exists(c, c.name == ''NodeResourcesFit'')'
-              message: 'scoringStrategy is short for args of NodeResourcesFit: keep it or the entry in pluginConfig'
+              message: 'scoringStrategy is shorthand for the args of NodeResourcesFit: set either it or the entry in pluginConfig'
               fieldPath: .scoringStrategy
             - rule: self.rollout.mode != 'Shadow' || self.rollout.shadowOf != self.schedulerName
-              message: shadowOf must be another scheduler than schedulerName
+              message: shadowOf must differ from schedulerName
               fieldPath: .rollout.shadowOf
           status:
             description: What runs.

@@ -133,7 +133,8 @@ spec:
                     x-kubernetes-list-type: atomic
                     x-kubernetes-validations:
                     - rule: size(self) == 0
-                      message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'
+                      message: 'a custom resource cannot refer to files: put the content inline, or use stowplan simulate
+                        -f'
                   snapshot:
                     description: A cluster dump (`kubectl get nodes,pods,... -A -o json`), relative to this file. Its objects
                       are used unchanged; pods stay on their nodes.
@@ -141,7 +142,8 @@ spec:
                     maxLength: 4096
                     x-kubernetes-validations:
                     - rule: size(self) == 0
-                      message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'
+                      message: 'a custom resource cannot refer to files: put the content inline, or use stowplan simulate
+                        -f'
                   nodeGroups:
                     description: Fixed-size groups of identical nodes.
                     type: array
@@ -382,7 +384,7 @@ spec:
                 maxLength: 4096
                 x-kubernetes-validations:
                 - rule: size(self) == 0
-                  message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'
+                  message: 'a custom resource cannot refer to files: put the content inline, or use stowplan simulate -f'
               nodePools:
                 description: Autoscaled node pools, managed by the node autoscaler in spec.supply.
                 type: array
@@ -1043,7 +1045,8 @@ spec:
                     maxLength: 4096
                     x-kubernetes-validations:
                     - rule: size(self) == 0
-                      message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'
+                      message: 'a custom resource cannot refer to files: put the content inline, or use stowplan simulate
+                        -f'
               workloads:
                 description: Workloads and their autoscalers.
                 type: object
@@ -1077,7 +1080,8 @@ spec:
                     x-kubernetes-list-type: atomic
                     x-kubernetes-validations:
                     - rule: size(self) == 0
-                      message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'
+                      message: 'a custom resource cannot refer to files: put the content inline, or use stowplan simulate
+                        -f'
                   tasks:
                     description: Run time and resource usage of the pods of Jobs and CronJobs. Pods of unlisted Jobs run for
                       one minute.
@@ -1517,7 +1521,8 @@ spec:
                           x-kubernetes-list-type: atomic
                       x-kubernetes-validations:
                       - rule: '!has(self.csv)'
-                        message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'
+                        message: 'a custom resource cannot refer to files: put the content inline, or use stowplan simulate
+                          -f'
                         fieldPath: .csv
                     web:
                       description: Synchronous requests, such as HTTP traffic.
@@ -2660,7 +2665,7 @@ spec:
                           x-kubernetes-list-type: atomic
                   x-kubernetes-validations:
                   - rule: '!has(self.trace)'
-                    message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'
+                    message: 'a custom resource cannot refer to files: put the content inline, or use stowplan simulate -f'
                     fieldPath: .trace
                 maxItems: 10000
                 x-kubernetes-list-type: map
@@ -3518,7 +3523,8 @@ spec:
                     maxLength: 4096
                     x-kubernetes-validations:
                     - rule: size(self) == 0
-                      message: 'a custom resource has no files beside it: give the content, or use stowplan simulate -f'
+                      message: 'a custom resource cannot refer to files: put the content inline, or use stowplan simulate
+                        -f'
                   currency:
                     description: 'Currency of all prices. Empty: that of the price book, or else USD.'
                     type: string

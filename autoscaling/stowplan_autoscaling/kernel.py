@@ -220,7 +220,7 @@ class Kernel:
 
     def _livelock(self) -> LivelockError:
         most = self.most_per_instant
-        return LivelockError(f"at {self.elapsed:.3f} s: more than {most:,} things happened within a millisecond")
+        return LivelockError(f"at {self.elapsed:.3f} s: more than {most:,} events within a millisecond")
 
     def _advance(self, until: int) -> bool:
         """Move to the next moment at which something happens, or to the end. Nothing is due now."""

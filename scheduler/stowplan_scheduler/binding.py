@@ -304,7 +304,7 @@ class Bindings(FailureHandler):
 
     def _extender_ignored(self, call: ExtenderCall, why: str) -> None:
         """Upstream only logs it. An event shows the pod's owner that it was placed without the extender."""
-        note = truncated(f"going on without {call.verb} of extender {call.extender.url_prefix}: {why}")
+        note = truncated(f"skipping {call.verb} of extender {call.extender.url_prefix}: {why}")
         self._s.emit(
             RecordEvent(
                 id=self._s.next_id(),

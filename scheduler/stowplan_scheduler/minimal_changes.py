@@ -173,7 +173,7 @@ def _ports(pod: PodInfo, info: NodeInfo, rejection: Rejection) -> str:
 
 
 def _other(pod: PodInfo, info: NodeInfo, rejection: Rejection) -> str:
-    return f"lift what {rejection.plugin} has against it: {', '.join(rejection.reasons)}"
+    return f"resolve the rejection by {rejection.plugin}: {', '.join(rejection.reasons)}"
 
 
 _TEXTS: Final[dict[str, Callable[[PodInfo, NodeInfo, Rejection], str]]] = {

@@ -159,7 +159,7 @@ def test_what_reacts_to_itself_for_ever_is_found(how: str) -> None:
         )
     else:
         kernel.at(START + 5 * MILLISECOND, again)
-    with pytest.raises(LivelockError, match=r"at 0\.005 s: more than 100 things happened within a millisecond"):
+    with pytest.raises(LivelockError, match=r"at 0\.005 s: more than 100 events within a millisecond"):
         kernel.run(START + SECOND)
 
 

@@ -100,7 +100,7 @@ _PROFILES: Final = (
     ),
     _profile(
         "spec.schedulerName",
-        "schedulerName cannot be changed: make another profile",
+        "schedulerName cannot be changed: create another profile",
         "spec.schedulerName",
         old={},
         accepts=[{"percentageOfNodesToScore": 50}],
@@ -108,7 +108,7 @@ _PROFILES: Final = (
     ),
     _profile(
         "spec.workers.group",
-        "group cannot be changed: delete the profile and make it anew",
+        "group cannot be changed: delete the profile and recreate it",
         "spec.workers.group",
         old={"workers": {"group": "batch"}},
         accepts=[{"workers": {"group": "batch", "replicas": 2}}],
@@ -117,7 +117,7 @@ _PROFILES: Final = (
     ),
     _profile(
         "spec",
-        "scoringStrategy is short for args of NodeResourcesFit: keep it or the entry in pluginConfig",
+        "scoringStrategy is shorthand for the args of NodeResourcesFit: set either it or the entry in pluginConfig",
         "spec.scoringStrategy",
         accepts=[
             {"scoringStrategy": _MOST},
@@ -128,7 +128,7 @@ _PROFILES: Final = (
     ),
     _profile(
         "spec",
-        "shadowOf must be another scheduler than schedulerName",
+        "shadowOf must differ from schedulerName",
         "spec.rollout.shadowOf",
         accepts=[
             {"rollout": {"mode": "Shadow"}},
@@ -163,7 +163,7 @@ _PROFILES: Final = (
     ),
     _profile(
         "spec.scoringStrategy.requestedToCapacityRatio.shape",
-        "points must stand by rising utilization, each once",
+        "points must be in strictly increasing order of utilization",
         "spec.scoringStrategy.requestedToCapacityRatio.shape",
         accepts=[_ratio((50, 5)), _ratio((0, 0), (80, 10), (100, 5))],
         refuses=[_ratio((80, 10), (0, 0)), _ratio((0, 0), (0, 1)), _ratio((0, 0), (100, 10), (99, 0))],
@@ -176,7 +176,7 @@ def _plugin_cases() -> Iterator[Case]:
         at = f"spec.plugins.{point}.enabled"
         yield _profile(
             f"{at}[]",
-            "* can be disabled only",
+            "* is only allowed in disabled",
             f"{at}[0].name",
             accepts=[_plugins(point, {"name": "Any"}), {"plugins": {point: {"disabled": [{"name": "*"}]}}}],
             refuses=[_plugins(point, {"name": "*"})],
@@ -184,7 +184,7 @@ def _plugin_cases() -> Iterator[Case]:
         if point not in WEIGHTED:
             yield _profile(
                 f"{at}[]",
-                f"a weight counts at {', '.join(WEIGHTED)} only",
+                f"a weight applies only at {', '.join(WEIGHTED)}",
                 f"{at}[0].weight",
                 accepts=[_plugins(point, {"name": "Any"}), _plugins(point, {"name": "Any", "weight": 0})],
                 refuses=[_plugins(point, {"name": "Any", "weight": 1})],
@@ -267,7 +267,7 @@ def _node_pool_cases() -> Iterator[Case]:
         accepts=({"mode": "Scale", "target": target}, {"target": target}, {"mode": "Kwok"}),
         refuses=({"mode": "Scale"},),
     )
-    restricted = "labels that say which machine, zone or pool a node is of cannot be set"
+    restricted = "labels for a node's instance type, zone or pool cannot be set"
     for at, field in (("spec.labels", "spec.labels"), ("spec.machines[].labels", "spec.machines[0].labels")):
 
         def spec(labels: Spec, at: str = at) -> Spec:
@@ -335,7 +335,7 @@ def _file_cases() -> Iterator[Case]:
         yield Case(
             kind=SIMULATION,
             at=at,
-            message="a custom resource has no files beside it: give the content, or use stowplan simulate -f",
+            message="a custom resource cannot refer to files: put the content inline, or use stowplan simulate -f",
             field=at.replace("[]", "[0]") + choice,
             accepts=(accepts,),
             refuses=(refuses,),

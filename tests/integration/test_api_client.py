@@ -211,7 +211,7 @@ def test_the_token_is_in_no_text(control_plane: ControlPlane, caplog: pytest.Log
             shown.append(await client.call(MYSELF))
 
     asyncio.run(test())
-    assert "credential not renewed" in caplog.text
+    assert "credential refresh failed" in caplog.text
     assert secret not in caplog.text
     assert secret not in " ".join(f"{each} {each!r}" for each in shown)
 

@@ -222,7 +222,7 @@ def test_a_silent_watch_is_given_up_and_nothing_is_lost(own_plane: ControlPlane)
             own_plane.freeze(API_SERVER)
             try:
                 await until(lambda: bool(reflector.last_error))
-                assert "nothing heard for 0.5 s" in reflector.last_error
+                assert "no data received for 0.5 s" in reflector.last_error
             finally:
                 own_plane.thaw(API_SERVER)
             await create_pod(client, namespace, "a")

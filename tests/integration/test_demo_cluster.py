@@ -40,7 +40,10 @@ def test_the_bookshop_s_pods_are_placed_by_its_profile_beside_kube_scheduler_s(
     comparison = done.stdout.partition("$ stowplan compare")[2].partition("\n== ")[0]
     assert "packed" in comparison
     assert "batch-packer" not in comparison, "the snapshot's profile must schedule its pods, without a warning"
-    assert "generation 1 runs, since generation 2 was refused: generation 2 failed Simulation packing" in done.stdout
+    assert (
+        "generation 1 is still running because generation 2 was rejected: generation 2 failed Simulation packing"
+        in done.stdout
+    )
     sizes = [line[2:5] for line in lines if line[:2] == ["rehearsal", "Kwok"]]
     assert sizes == [["3", "0", "0.57"], ["1", "0", "0.19"]]
     assert list(tmp_path.iterdir()) == []

@@ -29,7 +29,7 @@ PACK: Final[dict[str, Any]] = {"scoringStrategy": {"type": "MostAllocated"}}
 SPREAD: Final[dict[str, Any]] = {"scoringStrategy": {"type": "LeastAllocated"}}
 BAD: Final[dict[str, Any]] = {"pluginConfig": [{"name": "InterPodAffinity", "args": {"hardPodAffinityWeight": 1000}}]}
 DEFINITION: Final = "schedulerprofiles.stowplan.io"
-APPLY: Final = f"apply the definitions with kubectl apply -f crds/{DEFINITION}.yaml"
+APPLY: Final = f"install the CRDs with kubectl apply -f crds/{DEFINITION}.yaml"
 
 
 @pytest.fixture(scope="module")
@@ -49,7 +49,7 @@ LONG_LEASE: Final = (
 )
 """Outlasts an API server that starts on a busy machine. Of the options of one name the last one counts."""
 
-TOO_OFTEN: Final = "status changes too often: does somebody else write it, too?"
+TOO_OFTEN: Final = "status changes too often: another controller may be writing it"
 
 
 def worker_pids(operator: OperatorProcess) -> list[int]:
@@ -242,7 +242,7 @@ def test_a_kind_that_vanishes_ends_the_operator_with_a_reason_and_the_next_says_
         assert operator.ended() == 1
         lines = operator.last_lines(1000).splitlines()
         (said,) = [line for line in lines if line.startswith("stowplan: error: ")]
-        assert said == f"stowplan: error: the API server does not know {DEFINITION} any more: {APPLY}"
+        assert said == f"stowplan: error: the API server no longer serves {DEFINITION}: {APPLY}"
         # One line is enough.
         loud = [record for record in map(json.loads, set(lines) - {said}) if record["level"] in {"warning", "error"}]
         assert loud == []
@@ -261,4 +261,4 @@ def test_a_kind_that_vanishes_ends_the_operator_with_a_reason_and_the_next_says_
 def test_a_namespace_that_is_not_there_is_named_before_anything_is_done(bench: OperatorBench, tmp_path: Path) -> None:
     with OperatorProcess(bench.plane, tmp_path, options=("--namespace", "nowhere")) as operator:
         assert operator.ended() == 3
-        assert "there is no namespace nowhere: " in operator.last_lines()
+        assert "namespace nowhere does not exist: " in operator.last_lines()

@@ -54,7 +54,7 @@ def operator(bench: OperatorBench, tmp_path_factory: pytest.TempPathFactory) -> 
         yield made
         assert made.stop() == 0
         # No round ever failed, whatever the tests did.
-        assert made.records("a round failed") == []
+        assert made.records("reconciliation failed") == []
 
 
 @pytest.fixture(autouse=True)

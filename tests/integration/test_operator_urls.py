@@ -23,7 +23,7 @@ URLS: Final = {
 NOT_ASKED: Final = "spec.extenders: set spec.callExtenders: true to let the workers call them"
 NO_ADDRESS: Final = "must name a host, not an IP address"
 UNKNOWN: Final = "the host name cannot be resolved"
-LEADS: Final = "the host name stands for an address that is not allowed: a loopback address"
+LEADS: Final = "the host name resolves to an address that is not allowed: a loopback address"
 NO_SERVICE: Final = "must name a service as <service>.<namespace>.svc, or a host that is allowed by name"
 
 
@@ -79,7 +79,7 @@ def test_a_url_that_leads_to_a_special_address_is_refused_with_its_field_unless_
                 return (found.get("reason"), found.get("message")) == (reason, message)
 
             operator.until(says, f"{name}: {reason}: {message}")
-        assert operator.records("a round failed") == []
+        assert operator.records("reconciliation failed") == []
         assert operator.stop() == 0
 
 

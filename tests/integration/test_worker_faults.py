@@ -81,7 +81,7 @@ def test_an_api_server_that_hangs_for_longer_than_the_lease(bench: Bench, tmp_pa
         load.wait_created(20)
         bound_once(bench, worker, load)
         said = [record["msg"] for record in worker.records() if record["logger"].endswith("lease_runner")]
-        assert said[:3] == ["leading", "not leading any more", "leading"]
+        assert said[:3] == ["leading", "no longer the leader", "leading"]
 
 
 def refusals(worker: WorkerProcess) -> int:

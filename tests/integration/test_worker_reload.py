@@ -130,6 +130,6 @@ def test_what_a_worker_keeps_for_life_cannot_change(bench: Bench, tmp_path: Path
         worker.wait_ready()
         worker.configure(worker_configuration(NAME, name="other"))
         worker.until(lambda: bool(worker.status()["error"]), "the error is told")
-        assert worker.status()["error"].endswith("name: cannot change while the worker runs: start it anew")
+        assert worker.status()["error"].endswith("name: cannot change while the worker runs: restart it")
         time.sleep(1.5)
         assert worker.status()["name"] == group_of(tmp_path)

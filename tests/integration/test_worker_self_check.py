@@ -18,7 +18,7 @@ from stowplan_operator.api.kinds import WATCHED
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
-LACKS, HAS = "this worker cannot work", "what this worker needs is there now"
+LACKS, HAS = "startup checks failed", "startup checks now pass"
 
 
 @pytest.fixture(scope="module")

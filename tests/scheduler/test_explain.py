@@ -213,7 +213,7 @@ CHANGES: dict[str, tuple[list[NodeBuilder | PodBuilder], PodBuilder, list[tuple[
         [node("n1"), pod("a").labels(app="x").on("n1")],
         pod("p").anti_affinity("hostname", selector(app="x")),
         [(
-            "lift what InterPodAffinity has against it: node(s) didn't match pod anti-affinity rules",
+            "resolve the rejection by InterPodAffinity: node(s) didn't match pod anti-affinity rules",
             ("n1",),
         )],
     ),

@@ -414,10 +414,10 @@ class Checks:
 
 GIVEN_UP = (
     "preempted by",
-    "does not lead any more",
+    "is no longer the leader",
     "is already assigned to node",
     "is being deleted",
-    "was deleted and made anew",
+    "was deleted and recreated",
     "not found",
     "not now",
     "forbidden",

@@ -100,7 +100,7 @@ class FaultPlayer:
         self._kubelets.stop_node(name)
         self._loads.node_works(name, works=False)
         self._world.recorder.count("nodes_lost")
-        self._world.event("NodeLost", f"Node {name}", "The node falls silent", kind="Warning")
+        self._world.event("NodeLost", f"Node {name}", "The node stopped responding", kind="Warning")
 
     def _recover(self, name: str) -> None:
         self._silent[name] -= 1
@@ -112,7 +112,7 @@ class FaultPlayer:
                 life.end = ""
         self._kubelets.start_node(name)
         self._loads.node_works(name, works=True)
-        self._world.event("NodeRecovered", f"Node {name}", "The node is heard again")
+        self._world.event("NodeRecovered", f"Node {name}", "The node is responding again")
 
     # ---- cordons -----------------------------------------------------------------------------
 

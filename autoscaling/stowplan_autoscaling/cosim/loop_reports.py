@@ -149,10 +149,10 @@ def _interruption_loops(spec: SimulationSpec, pools: Sequence[Pool]) -> tuple[Lo
     return (
         LoopReport(
             loop=INTERRUPTION,
-            metric="spot machines that the provider takes back",
-            target="no pod on a machine when it goes",
+            metric="spot instances that the provider reclaims",
+            target="no pods on an instance when it is terminated",
             interval="at each notice",
-            delay=f"the machine goes {format_duration(spot.notice)} after the notice",
+            delay=f"the instance is terminated {format_duration(spot.notice)} after the notice",
             minimum=f"{sum(pool.spec.min for pool in pools)} nodes",
             maximum="all at once",
         ),
@@ -162,7 +162,7 @@ def _interruption_loops(spec: SimulationSpec, pools: Sequence[Pool]) -> tuple[Lo
 def _machine_delay(spec: SimulationSpec) -> str:
     provider = spec.provider
     whole = provider.request + provider.boot.median + provider.initialization
-    return f"a machine takes {format_duration(whole)} (median)"
+    return f"provisioning takes {format_duration(whole)} (median)"
 
 
 def _autoscaler_loops(
@@ -214,13 +214,13 @@ def _karpenter_loops(
         metric="price of nodes, and of what could replace them",
         target="lowest",
         interval="10s, at once after a decision",
-        delay=f"consolidateAfter {', '.join(after)}; 15s until a decision is looked at again",
+        delay=f"consolidateAfter {', '.join(after)}; 15s until a decision is validated",
         minimum=bounds[0],
         maximum=f"budgets of {budgets}",
     )
     drift = LoopReport(
         loop="Drift",
-        metric="nodes that are no longer what their pool asks for",
+        metric="nodes that have drifted from their pool",
         target="0",
         interval="at a change of the pool; 10s for those that wait, at once after a decision",
         delay=f"none before a replacement is asked for; {_machine_delay(simulation)}",

@@ -115,7 +115,7 @@ def _bytes(source: str) -> bytes:
         with Path(source).open("rb") as file:
             data = file.read(MAX_BYTES + 1)
     except FileNotFoundError:
-        raise InputError(source, "", "", "no such file or folder") from None
+        raise InputError(source, "", "", "no such file or directory") from None
     except (OSError, ValueError) as error:
         raise InputError(source, "", "", f"cannot be read: {error}") from None
     if data.startswith(_GZIP_MAGIC):

@@ -91,8 +91,8 @@ def _target(address: str) -> str:
         is_place = False
     if scheme not in SCHEMES or not is_place:
         raise ValueError(
-            f"{shown(address)} is no address of a Dask cluster such as dask://host:8786: one begins with dask://, "
-            "tcp:// or tls:// and has a port from 1 to 65535"
+            f"{shown(address)} is not a Dask address such as dask://host:8786: it must begin with dask://, tcp:// or "
+            "tls:// and have a port from 1 to 65535"
         )
     return f"{'tcp' if scheme == 'dask' else scheme}://{place}"
 
@@ -166,9 +166,9 @@ class _Session:
             return WorkerLostError(f"the Dask scheduler at {self._address} has dropped the run of {cell}")
         error = future.exception()
         if type(error).__name__ == "KilledWorker":
-            return WorkerLostError(f"workers of {self._address} died again and again with {cell}; out of memory?")
+            return WorkerLostError(f"workers of {self._address} died repeatedly while running {cell}; out of memory?")
         if isinstance(error, ImportError):
-            return ExecutorError(f"a worker of {self._address} has no Stowplan that fits: {error}")
+            return ExecutorError(f"a worker of {self._address} has no compatible Stowplan: {error}")
         return ExecutorError(f"a worker of {self._address} could not run {cell}: {type(error).__name__}: {error}")
 
     def _look(self) -> int:

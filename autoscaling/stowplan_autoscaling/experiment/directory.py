@@ -33,7 +33,7 @@ def claimed(root: str) -> Iterator[None]:
             names = sorted(path.name for path in folder.iterdir())
             if MARKER_FILE not in names:
                 if names and not _is_of_first_release(folder):
-                    message = f"holds {names[0]} and no earlier comparison: name an empty or a new folder"
+                    message = f"holds {names[0]} and no earlier comparison: name an empty or a new directory"
                     raise InputError(root, "", "", message)
                 (folder / MARKER_FILE).write_text(_MARKER, encoding="utf-8")
         except OSError as error:

@@ -76,7 +76,7 @@ class Plan:
             extenders=self.extenders,
         )
         if found.files != first.files:
-            message = "a file has changed while the comparison ran; the same command begins with what it says now"
+            message = "a file has changed while the comparison ran; rerun the command to use its new content"
             raise InputError(self.source, f"candidate {cell.candidate}", "", message)
         return found
 

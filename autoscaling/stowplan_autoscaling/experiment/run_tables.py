@@ -72,7 +72,9 @@ def check_tables(folder: str) -> None:
                 try:
                     number(cells[index])
                 except ValueError:
-                    message = f"{Path(folder, name)}: row {row}: {columns[index]}: {shown(cells[index])} is no number"
+                    message = (
+                        f"{Path(folder, name)}: row {row}: {columns[index]}: {shown(cells[index])} is not a number"
+                    )
                     raise DamagedTableError(message) from None
 
 

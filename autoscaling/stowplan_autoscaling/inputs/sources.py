@@ -93,7 +93,7 @@ def find_files(sources: Sequence[str]) -> list[str]:
     Raises InputError for what does not exist, for a folder with nothing to read, and for no argument at all.
     """
     if not sources:
-        raise InputError("", "", "", "no input: name a file, a folder, or - for standard input")
+        raise InputError("", "", "", "no input: name a file, a directory, or - for standard input")
     if list(sources).count(STDIN) > 1:
         raise InputError(STDIN, "", "", "standard input can only be read once")
     found: list[str] = []
@@ -111,7 +111,9 @@ def _files_in(folder: str) -> list[str]:
         folders[:] = sorted(name for name in folders if not name.startswith("."))
         found.extend(str(Path(parent, name)) for name in files if _is_manifest(name))
     if not found:
-        raise InputError(folder, "", "", f"the folder holds no {', '.join(MANIFEST_SUFFIXES)} file, plain or gzipped")
+        raise InputError(
+            folder, "", "", f"the directory holds no {', '.join(MANIFEST_SUFFIXES)} file, plain or gzipped"
+        )
     return sorted(found, key=lambda path: Path(path).parts)
 
 
@@ -160,7 +162,7 @@ def open_source(name: str, *, max_bytes: int | None, stdin: BinaryIO | None, pro
             yield _opened(stream, shown_name, max_bytes)
     except OSError as error:
         message = (
-            "no such file or folder" if isinstance(error, FileNotFoundError) else f"cannot be read: {error.strerror}"
+            "no such file or directory" if isinstance(error, FileNotFoundError) else f"cannot be read: {error.strerror}"
         )
         raise InputError(shown_name, "", "", message) from None
 
@@ -171,7 +173,7 @@ def _raw(name: str, stdin: BinaryIO | None) -> Iterator[BinaryIO]:
         try:
             file = Path(name).open("rb", buffering=0)  # noqa: SIM115 - closed below
         except ValueError:  # a NUL in the name
-            raise InputError(name, "", "", "no such file or folder") from None
+            raise InputError(name, "", "", "no such file or directory") from None
         with file:
             yield cast("BinaryIO", file)
     elif stdin is None:

@@ -188,13 +188,13 @@ def _check_engine(pool: NodePool, spec: SimulationSpec, field: str) -> None:
     if pool.max == 0:
         raise FieldError(f"{field}.max", "0: the pool can never have a node")
     if pool.changes and spec.supply.karpenter is None:
-        raise FieldError(f"{field}.changes", "are Karpenter's: nobody else replaces nodes whose pool has changed")
+        raise FieldError(f"{field}.changes", "require Karpenter: only it replaces drifted nodes")
     if spec.supply.cluster_autoscaler is None:
         return
     if len(pool.capacity_types) > 1:
         raise FieldError(f"{field}.capacityTypes", "the Cluster Autoscaler takes one per pool")
     if pool.limits:
-        raise FieldError(f"{field}.limits", "are Karpenter's: give the Cluster Autoscaler a max")
+        raise FieldError(f"{field}.limits", "are a Karpenter setting: give the Cluster Autoscaler a max")
 
 
 def _check_limits(pool: Pool, field: str) -> None:
@@ -251,15 +251,15 @@ def check_stock_outs(spec: SimulationSpec, pools: Sequence[Pool], types: Instanc
             for offer in machine.offers
         ]
         if not offers:
-            message = f"{shown(each.instance_type)}: no machine of it belongs to {_those(each.pool)}"
+            message = f"{shown(each.instance_type)}: this instance type is not used by {_those(each.pool)}"
             raise FieldError(f"{field}.instanceType", message)
         zones = sorted({offer.zone for offer in offers if offer.zone})
         if each.zone and not zones:
-            raise FieldError(f"{field}.zone", f"{shown(each.zone)}: machines of {_those(each.pool)} have no zones")
+            raise FieldError(f"{field}.zone", f"{shown(each.zone)}: instances of {_those(each.pool)} have no zones")
         _need(each.zone, zones, f"{field}.zone", "zone")
         terms = {offer.capacity_type for offer in offers if each.zone in {"", offer.zone}}
         if each.capacity_type is not None and each.capacity_type not in terms:
-            message = f"{each.capacity_type}: {_those(each.pool)} rents no such machine"
+            message = f"{each.capacity_type}: this capacity type is not used by {_those(each.pool)}"
             raise FieldError(f"{field}.capacityType", message)
 
 

@@ -376,8 +376,8 @@ def _check_type(each: InstanceType, where: str, *, is_known: bool) -> None:
     check_labels(each.labels, f"{where}.labels")
     for name in (CPU, MEMORY):
         if name not in each.capacity and not is_known:
-            raise FieldError(f"{where}.capacity.{name}", "must be set: a machine without it runs no pod")
+            raise FieldError(f"{where}.capacity.{name}", "must be set: a node without it runs no pod")
     for name in (CPU, MEMORY, PODS):
         if not parse_quantity(each.capacity.get(name, MAX_PODS)):
-            message = f"{shown(each.capacity[name])}: must be greater than zero: a machine without it runs no pod"
+            message = f"{shown(each.capacity[name])}: must be greater than zero: a node without it runs no pod"
             raise FieldError(f"{where}.capacity.{name}", message)

@@ -100,4 +100,4 @@ def _oddities(configurations: tuple[ConfigurationReport, ...]) -> Iterator[str]:
             victims = len(configuration.victims)
             yield f"{configuration.name} removes {victims} running pod{'s' * (victims > 1)} by preemption."
         if not configuration.settled:
-            yield f"{configuration.name} was given up: pods kept coming back without being placed."
+            yield f"{configuration.name} was aborted: pods kept being requeued without being placed."

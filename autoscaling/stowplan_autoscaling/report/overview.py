@@ -51,7 +51,7 @@ def overview(comparison: ComparisonReport, services: Sequence[str], documents: D
         titles.append((_TITLES.get(name) or first.title.capitalize(), unit, caption))
         controls.append(None)
     if not figures:
-        return tag("p", "There are no curves: no run has come to its end.", class_="empty")
+        return tag("p", "There are no curves: no run has finished.", class_="empty")
     places = documents.add(figures, [f"{title}: {words}" for title, _, words in titles])
     entries = candidate_keys(comparison)
     if served:

@@ -36,7 +36,7 @@ def page(title: str, subtitle: str, sections: list[tuple[str, str, Markup]], doc
     )
     body = tag(
         "body",
-        tag("a", "To the content", href="#content", class_="skip"),
+        tag("a", "Skip to content", href="#content", class_="skip"),
         tag(
             "header",
             tag("div", tag("h1", title), tag("p", subtitle, class_="lead")),

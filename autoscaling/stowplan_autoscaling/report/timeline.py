@@ -32,8 +32,8 @@ ALL: Final = "all workloads"
 OTHER: Final = "other pools"
 
 _THINNED: Final = (
-    f"Series of more than {MAX_POINTS:,} points are cut into {MAX_POINTS:,} equal parts, of which each shows the "
-    "mean of rates, the highest number of what waits, and the lowest of pods that are ready."
+    f"Series of more than {MAX_POINTS:,} points are downsampled to {MAX_POINTS:,} buckets. Each shows the mean for "
+    "rates, the maximum for backlogs and pending pods, and the minimum for ready pods."
 )
 
 _SERVICE: Final[dict[str, Keep]] = {"offered": "mean", "served": "mean", "failed": "mean"}

@@ -52,9 +52,9 @@ def build(runs: Sequence[CandidateRuns], pods: Mapping[str, Sequence[Pods]]) -> 
         if len(never):
             rows.append((one.name, _NEVER, never.mean(axis=0), len(never)))
     lead = (
-        "From the change of demand to a ready pod, as the mean over pods that became ready, of all seeds together. The "
-        "tail is what a target misses, so it has a bar of its own; so have pods that were never ready, up to their "
-        "end or that of the run (not to scale where it is full)."
+        "Mean time from the change in demand to a ready pod, over all seeds. The slowest pods are the ones that miss "
+        "an SLO, so they have their own bar. So do pods that never became ready, counted until they or the run ended "
+        "(not to scale if the bar is full)."
     )
     if not rows:
         return section(

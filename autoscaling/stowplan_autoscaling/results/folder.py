@@ -129,7 +129,7 @@ def _claim(folder: Path) -> None:
         found = sorted(path.name for path in folder.iterdir() if path.name not in _DRAFTS)
         if found and not _is_result(folder):
             raise InputError(
-                str(folder), "", "", f"holds {found[0]} and no earlier result: name an empty or a new folder"
+                str(folder), "", "", f"holds {found[0]} and no earlier result: name an empty or a new directory"
             )
         # From the first moment on, the folder says whose it is: who is killed now leaves one that can be used again.
         replace_file(folder / SUMMARY_FILE, msgspec.json.encode({"schema": SCHEMA, "complete": False}))

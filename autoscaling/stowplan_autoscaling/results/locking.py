@@ -21,7 +21,7 @@ def locked(directory: Path) -> Iterator[None]:
     try:
         directory.mkdir(parents=True, exist_ok=True)
     except (FileExistsError, NotADirectoryError):
-        raise InputError(str(directory), "", "", "is no folder") from None
+        raise InputError(str(directory), "", "", "is not a directory") from None
     except OSError as error:
         raise InputError(str(directory), "", "", f"cannot be written: {error.strerror}") from None
     key = threading.get_ident(), directory.resolve()

@@ -72,8 +72,8 @@ _PARTS: Final = {
     "autoscaler": "from the sample to the autoscaler's decision",
     "controller": "from the decision to the pod",
     "queue": "in the scheduler's queue",
-    "supply": "from a failed attempt until there was room or a node was asked for",
-    "node": "until that node took pods",
+    "supply": "from a failed attempt until there was room or a node was requested",
+    "node": "until that node was ready",
     "backoff": "in the scheduler's back-off before the attempt that succeeded",
     "image": "pulling images",
     "start": "starting containers",
@@ -145,12 +145,12 @@ _LISTED: Final[tuple[Measure, ...]] = (
         _WAIT,
         SECONDS,
         LOWER,
-        "Half of the pods were ready sooner: from the change of demand, or from their creation without an autoscaler "
-        "(Kaplan-Meier). Pods that were never ready count, and so do those that an autoscaler held back for more than "
-        "5 minutes; placeholders, DaemonSet pods and pods that were ready at the start do not.",
+        "Median time to ready: from the change of demand, or from pod creation without an autoscaler (Kaplan-Meier). "
+        "Pods that were never ready count, and so do those that an autoscaler held back for more than 5 minutes; "
+        "placeholders, DaemonSet pods and pods that were ready at the start do not.",
     ),
-    Measure("waiting.p95", "waiting p95", _WAIT, SECONDS, LOWER, "95% of the pods were ready sooner."),
-    Measure("waiting.p99", "waiting p99", _WAIT, SECONDS, LOWER, "99% of the pods were ready sooner."),
+    Measure("waiting.p95", "waiting p95", _WAIT, SECONDS, LOWER, "95th percentile of the time to ready."),
+    Measure("waiting.p99", "waiting p99", _WAIT, SECONDS, LOWER, "99th percentile of the time to ready."),
     *(
         Measure(f"waiting.{part}", f"  {part}", _WAIT, SECONDS, LOWER, f"Of that, {text}; mean over ready pods.")
         for part, text in _PARTS.items()
@@ -161,10 +161,10 @@ _LISTED: Final[tuple[Measure, ...]] = (
         _WAIT,
         SECONDS,
         LOWER,
-        "Half of the pods had a node sooner after their creation (Kaplan-Meier; pods that still wait count).",
+        "Median time from pod creation to binding (Kaplan-Meier; pods that are still pending count).",
     ),
-    Measure("pending.p95", "pending p95", _WAIT, SECONDS, LOWER, "95% of the pods had a node sooner."),
-    Measure("pending.p99", "pending p99", _WAIT, SECONDS, LOWER, "99% of the pods had a node sooner."),
+    Measure("pending.p95", "pending p95", _WAIT, SECONDS, LOWER, "95th percentile of the time to binding."),
+    Measure("pending.p99", "pending p99", _WAIT, SECONDS, LOWER, "99th percentile of the time to binding."),
     Measure("neverScheduled", "never scheduled", _WAIT, "pods", LOWER, "Pods that had no node by their end."),
     Measure(
         "stuck",
@@ -218,8 +218,8 @@ _LISTED: Final[tuple[Measure, ...]] = (
         _RISK,
         "core s",
         LOWER,
-        "Core seconds that limits refused. While work waits, a pod wants all the cores that it could use: this is more "
-        "than the work that is missing, and grows with the node.",
+        "CPU demand throttled by limits, in core-seconds. While work is queued, a pod demands all the cores that it "
+        "could use, so this exceeds the missing work and grows with node size.",
     ),
     Measure(
         "jobsFailed",
@@ -287,12 +287,17 @@ _LISTED: Final[tuple[Measure, ...]] = (
         _SUPPLY,
         "nodes",
         LOWER,
-        "Nodes asked for within 10 minutes after another one of their pool had begun to go.",
+        "Nodes requested within 10 minutes after another node of their pool began to be removed.",
     ),
     Measure("nodesStarted", "nodes started", _SUPPLY, "nodes", "", "Nodes of pools that were launched during the run."),
     Measure("nodesEnded", "nodes ended", _SUPPLY, "nodes", "", "Nodes of pools that were removed."),
     Measure(
-        "nodesFailed", "nodes failed", _SUPPLY, "nodes", LOWER, "Nodes of pools that were asked for and never came."
+        "nodesFailed",
+        "nodes failed",
+        _SUPPLY,
+        "nodes",
+        LOWER,
+        "Nodes of pools that were requested and never joined the cluster.",
     ),
     Measure("attempts", "attempts", _WORK, "count", "", "Attempts to place a pod."),
     Measure("unschedulable", "unschedulable", _WORK, "count", LOWER, "Attempts that found no node."),

@@ -109,7 +109,7 @@ def reply_of(status: int, body: bytes, retry_after: str | None = None) -> Reply:
         found = _Status(message=body[:_LONGEST].decode(errors="replace").strip())
     if seconds is None and found.details is not None and found.details.retry_after_seconds > 0:
         seconds = float(found.details.retry_after_seconds)
-    message = found.message or f"the server answered {status} without saying why"
+    message = found.message or f"the server returned status {status} without a message"
     return Reply(status=status, body=body, reason=found.reason or "", message=message, retry_after=seconds)
 
 

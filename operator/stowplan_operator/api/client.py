@@ -200,7 +200,7 @@ class ApiClient:
             credential = await asyncio.to_thread(self._connection.renew, forced)
             credential.load_into(self._connection.ssl_context)
         except ConnectionSettingsError as error:
-            log.warning("credential not renewed, the one before stays in use: %s", error)
+            log.warning("credential refresh failed; keeping the previous one: %s", error)
         else:
             self._credential = credential
 

@@ -232,7 +232,7 @@ class _Kubeconfig(_Source):
         module: Any = importlib.import_module("kubernetes.config.kube_config")
         config = module.KubeConfigMerger(self._paths).config
         if config is None or not isinstance(config.value, dict):
-            raise ConnectionSettingsError("this is no kubeconfig")
+            raise ConnectionSettingsError("this is not a kubeconfig")
         name = self._context if self._context is not None else config["current-context"]
         names = [entry.value["name"] for entry in config.value.get("contexts") or ()]
         if name not in names:

@@ -117,7 +117,7 @@ class ObjectDecoder:
         try:
             envelope = _ENVELOPE.decode(line)
         except msgspec.MsgspecError as error:
-            raise UndecodableError(f"{self._resource.kind}: a watch event that is none: {error}") from None
+            raise UndecodableError(f"{self._resource.kind}: malformed watch event: {error}") from None
         return self._of(envelope)
 
     def _of(self, envelope: _Any) -> WatchEvent | Bookmark | WatchError:
@@ -140,7 +140,7 @@ class ObjectDecoder:
         try:
             page = _PAGE.decode(data)
         except msgspec.MsgspecError as error:
-            raise UndecodableError(f"{self._resource.plural}: a list that is none: {error}") from None
+            raise UndecodableError(f"{self._resource.plural}: malformed list: {error}") from None
         if not page.metadata.resource_version:
             # Such as a proxy's empty object, which must not be taken for "there is nothing".
             raise UndecodableError(f"{self._resource.plural}: a list without resourceVersion")

@@ -92,7 +92,7 @@ class EventWriter:
             async with asyncio.timeout(patience):
                 await self._queue.join()
         except TimeoutError:
-            log.warning("%d events were not written in time", self._queue.qsize())
+            log.warning("%d events were not written before the timeout", self._queue.qsize())
 
     async def _keep_writing(self) -> None:
         while True:

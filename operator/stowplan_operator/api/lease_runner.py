@@ -146,7 +146,7 @@ class LeaseRunner:
             return
         self._told = leading
         elector = self._elector
-        log.info("leading" if leading else "not leading any more")
+        log.info("leading" if leading else "no longer the leader")
         self._listener(Leadership(leading, elector.epoch, elector.version))
 
     def _until(self, now: int) -> float:

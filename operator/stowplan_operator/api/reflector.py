@@ -262,7 +262,9 @@ class Reflector:
                 self._streams_lists = False
             elif error.status != 500 or error.retry_after:
                 raise
-            log.info("%s: the server streams no lists, so pages are read: %s", self._resource.plural, error)
+            log.info(
+                "%s: the server does not support streaming lists; using pagination: %s", self._resource.plural, error
+            )
 
     async def _list_pages(self) -> None:
         objects: list[Any] = []
@@ -304,7 +306,7 @@ class Reflector:
                     self._failing_since = None
                 self._watching_since = None
         if self._version == told and self._clock() - began < _SHORTEST_WATCH:
-            raise UnreachableError(0, "", "the watch ended as soon as it had begun")
+            raise UnreachableError(0, "", "the watch closed immediately")
 
     async def _read(self, stream: Stream, initial: list[Any] | None) -> None:
         """Read to the end. `initial`: collects the objects of a streamed list until the bookmark that ends it."""
@@ -313,7 +315,7 @@ class Reflector:
                 async with asyncio.timeout(self._stall):
                     lines = await stream.lines()
             except TimeoutError:
-                raise _SilentError(0, "", f"nothing heard for {self._stall:g} s") from None
+                raise _SilentError(0, "", f"no data received for {self._stall:g} s") from None
             if not lines:
                 if initial is not None:
                     raise UnreachableError(0, "", "the list ended before it was complete")

@@ -106,9 +106,11 @@ def compare(
     from .comparison_run import CompareArguments, run_comparison
 
     if report is not None and no_report:
-        raise click.UsageError("--report and --no-report exclude each other", ctx)
+        raise click.UsageError("--report and --no-report are mutually exclusive", ctx)
     if jobs is not None and executor is not None:
-        raise click.UsageError("--jobs is for this machine: with --executor the cluster's workers count", ctx)
+        raise click.UsageError(
+            "--jobs applies to local runs only: with --executor, the Dask workers set the parallelism", ctx
+        )
     ctx.exit(
         run_comparison(
             CompareArguments(

@@ -67,7 +67,7 @@ def run_comparison(arguments: CompareArguments) -> int:
     if not arguments.quiet:
         _warn(plan)
         if arguments.results is None:
-            click.echo(f"stowplan: results go to {root}; --results DIR names another folder", err=True)
+            click.echo(f"stowplan: results go to {root}; use --results DIR to choose another directory", err=True)
     try:
         # The report is made from the runs on disk, so the lock is held until it is written.
         with claimed(root):
@@ -107,12 +107,12 @@ def _check_report(arguments: CompareArguments, root: str) -> None:
     path = Path(arguments.report)
     folder = path.parent
     if path.is_dir():
-        raise BadInput(f"--report: {path}: is a folder")
+        raise BadInput(f"--report: {path}: is a directory")
     if folder.is_dir():
         if not os.access(folder, os.W_OK):
-            raise BadInput(f"--report: {path}: cannot be written: the folder {folder} is read-only")
+            raise BadInput(f"--report: {path}: cannot be written: the directory {folder} is read-only")
     elif folder.resolve() != Path(root).resolve():
-        raise BadInput(f"--report: {path}: cannot be written: there is no folder {folder}")
+        raise BadInput(f"--report: {path}: cannot be written: there is no directory {folder}")
 
 
 def _plan(arguments: CompareArguments) -> Plan:
@@ -214,7 +214,7 @@ def _write_report(report: ComparisonReport, arguments: CompareArguments, root: s
         damage = _damage(report, root)
         if not damage:
             raise
-        raise Failure(f"{damage}; without that folder the same command runs it again") from None
+        raise Failure(f"{damage}; delete that directory and rerun the command to repeat the run") from None
     return path
 
 
@@ -223,7 +223,7 @@ def _warn_of_old_page(arguments: CompareArguments, root: str) -> None:
 
     page = Path(root, _PAGE)
     if not arguments.quiet and page.exists() and page.stat().st_mtime < Path(root, COMPARISON_FILE).stat().st_mtime:
-        click.echo(f"stowplan: warning: {page}: is of an earlier comparison", err=True)
+        click.echo(f"stowplan: warning: {page}: is left over from an earlier comparison", err=True)
 
 
 def _damage(report: ComparisonReport, root: str) -> str:

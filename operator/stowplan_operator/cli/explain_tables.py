@@ -29,7 +29,7 @@ def print_explanation(console: Console, configuration: str, explanation: Explana
         console.print(_scores(scored, explanation.selected))
     unscored = [node for node in explanation.nodes if not node.rejections and node.total is None]
     if unscored and scored:
-        console.print(Text(f"  {len(unscored):,} more nodes fit but were not looked at (percentageOfNodesToScore)"))
+        console.print(Text(f"  {len(unscored):,} more nodes fit but were not evaluated (percentageOfNodesToScore)"))
     rejected = [node for node in explanation.nodes if node.rejections]
     if rejected:
         console.print(_rejected(rejected))

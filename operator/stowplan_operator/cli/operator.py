@@ -148,15 +148,15 @@ def operator(
     host, port = host_and_port(address)
     if len(namespace) > 63 or not re.fullmatch(DNS_LABEL, namespace):
         raise click.BadParameter(
-            f"\"{namespace}\" is no name of a namespace: lower case letters, digits and '-', at most 63",
+            f"\"{namespace}\" is not a valid namespace name: lower case letters, digits and '-', at most 63",
             param_hint="--namespace",
         )
     if runtime == "deployment" and not worker_image:
         raise click.BadParameter("is needed with --runtime deployment", param_hint="--worker-image")
     if len(worker_scheduler_name) > 63 or not re.fullmatch(DNS_SUBDOMAIN, worker_scheduler_name):
         raise click.BadParameter(
-            f'"{worker_scheduler_name}" is no name of a scheduler: '
-            "lower case letters, digits, '-' and '.', at most 63",
+            f"\"{worker_scheduler_name}\" is not a valid scheduler name: lower case letters, digits, '-' and '.', at "
+            "most 63",
             param_hint="--worker-scheduler-name",
         )
     try:
@@ -204,7 +204,7 @@ def operator(
         except OSError as error:
             raise Failure(f"{address}: {error.strerror or error}") from None
         except asyncio.CancelledError:
-            raise Failure("stopped before all workers had ended") from None
+            raise Failure("stopped before all workers had exited") from None
 
 
 @contextmanager

@@ -54,7 +54,7 @@ def duration(ctx: click.Context, param: click.Parameter, value: str | None) -> i
 def folder(ctx: click.Context, param: click.Parameter, value: str | None) -> str | None:
     """Callback of an option: a folder's name. Empty, as from a variable that is not set, it would mean this folder."""
     if value == "":
-        raise click.BadParameter("must not be empty: . is this folder", ctx, param)
+        raise click.BadParameter("must not be empty: use . for the current directory", ctx, param)
     return value
 
 

@@ -143,7 +143,7 @@ def _folder(arguments: RunArguments) -> FolderSink | None:
     from stowplan_autoscaling.results import FolderSink
 
     if arguments.parquet and arguments.results is None:
-        raise BadInput("--parquet: needs --results, the folder to write to")
+        raise BadInput("--parquet: needs --results, the directory to write to")
     if arguments.parquet:
         check_parquet()
     if arguments.results is None:

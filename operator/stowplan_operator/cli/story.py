@@ -102,7 +102,7 @@ def _nothing(key: str, known: Iterable[str]) -> str:
     name = key.partition("/")[2]
     same = sorted(other for other in known if other.partition("/")[2] == name)
     hint = f"; there is {', '.join(same[:3])}" if same else ""
-    return f"the log says nothing about pod {key}{hint}"
+    return f"the log has no entries for pod {key}{hint}"
 
 
 def _row(moment: dict[str, Any]) -> tuple[str, ...]:

@@ -57,7 +57,7 @@ def _print_comparison(console: Console, report: Report) -> None:
 def _comparison(report: Report) -> Table:
     title = f"{report.cluster.nodes:,} nodes, {report.cluster.pods:,} pods"
     if report.reschedule_all:
-        title += ", all placed anew"
+        title += ", all rescheduled"
     table = Table(title=title, title_justify="left", title_style="bold", box=SIMPLE_HEAD, pad_edge=False)
     table.add_column("")
     for configuration in report.configurations:
@@ -143,7 +143,7 @@ def _largest(room: LargestPod) -> str:
 
 def _decisions() -> Iterator[tuple[str, Cell | None]]:
     yield "decisions", lambda c: f"{c.decisions.attempts:,}"
-    yield "  nodes that fit, of those looked at (mean)", _fitting
+    yield "  feasible nodes, of those evaluated (mean)", _fitting
     yield "  best nodes: one", lambda c: f"{c.decisions.tie_sets['1']:,}"
     yield "  best nodes: 2-10", lambda c: f"{c.decisions.tie_sets['2-10']:,}"
     yield "  best nodes: 11-100", lambda c: f"{c.decisions.tie_sets['11-100']:,}"

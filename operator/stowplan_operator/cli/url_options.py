@@ -76,5 +76,5 @@ def _networks(ctx: click.Context, param: click.Parameter, value: tuple[str, ...]
 def _hosts(ctx: click.Context, param: click.Parameter, value: tuple[str, ...]) -> frozenset[str]:
     for name in value:
         if not is_host_name(name.lower()):
-            raise click.BadParameter(f'"{name}" is no name of a host, as in extender.example.com', ctx, param)
+            raise click.BadParameter(f'"{name}" is not a host name such as extender.example.com', ctx, param)
     return frozenset(map(str.lower, value))

@@ -113,7 +113,7 @@ def worker(
     except OSError as error:
         raise Failure(f"{error.filename or address}: {error.strerror or error}") from None
     except asyncio.CancelledError:
-        raise Failure("stopped before everything was answered") from None
+        raise Failure("stopped with requests still in flight") from None
     except ExceptionGroup as errors:
-        logging.getLogger("stowplan.worker").critical("a part of the worker broke, so it ends", exc_info=errors)
-        raise Failure("a part of the worker broke: see the log") from None
+        logging.getLogger("stowplan.worker").critical("a worker component failed; exiting", exc_info=errors)
+        raise Failure("a worker component failed: see the log") from None

@@ -155,9 +155,9 @@ class Child:
                 continue
             silence = time.monotonic() - self._heard_at
             if silence > self._settings.stuck_seconds:
-                return f"did not answer for {silence:.0f} s, and was ended"
+                return f"was unresponsive for {silence:.0f} s and was terminated"
             if silence > self._settings.silent_seconds:
-                detail = f"does not answer for more than {self._settings.silent_seconds:.0f} s"
+                detail = f"has been unresponsive for more than {self._settings.silent_seconds:.0f} s"
                 self._tell(replace(self.report, health=Health.SILENT, detail=detail, is_leading=False))
 
     async def _status(self) -> Any:
@@ -194,7 +194,7 @@ class Child:
             async with asyncio.timeout(self._settings.stop_seconds):
                 await process.wait()
         except TimeoutError:
-            log.warning("worker killed: it did not end in time", extra={"group": self.report.group})
+            log.warning("worker killed: it did not exit in time", extra={"group": self.report.group})
         finally:
             # Also if this is cancelled a second time: nothing of ours may act on without us.
             if process.returncode is None:
@@ -205,7 +205,7 @@ class Child:
 
 
 def _ending(code: int) -> str:
-    return f"ended by signal {-code}" if code < 0 else f"ended with exit code {code}; its log says why"
+    return f"terminated by signal {-code}" if code < 0 else f"exited with code {code}; see its log"
 
 
 class ChildWorkers:

@@ -323,7 +323,9 @@ def trouble_of(pod: Mapping[str, Any]) -> str:
             return ": ".join(filter(None, (text(waiting.get("reason")), text(waiting.get("message")))))
         ended = mapping(state.get("terminated")) or mapping(last.get("terminated"))
         if ended:
-            return f"its container ended: {text(ended.get('reason')) or 'Error'}, exit code {ended.get('exitCode')}"
+            return (
+                f"its container terminated: {text(ended.get('reason')) or 'Error'}, exit code {ended.get('exitCode')}"
+            )
     for condition in entries(status.get("conditions")):
         if condition.get("type") == "PodScheduled" and condition.get("status") == "False":
             return f"waits: {text(condition.get('message'))}"

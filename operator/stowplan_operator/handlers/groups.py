@@ -40,7 +40,7 @@ class LeaseTimes:
         """From nanoseconds. Raises ValueError if nobody could keep such a Lease, or for parts of seconds."""
         given = (duration, renew_deadline, retry_period)
         if any(time % NANOSECONDS for time in given):
-            raise ValueError("the times of Leases must be whole seconds")
+            raise ValueError("Lease durations must be whole seconds")
         times = cls(
             duration=duration // NANOSECONDS,
             renew_deadline=renew_deadline // NANOSECONDS,

@@ -145,7 +145,7 @@ def _reason(watcher: str, error: BaseException) -> BaseException:
     kind = next((kind for kind in KINDS if PLURALS[kind] == plural), "")
     if not kind:
         return error
-    return KindGoneError(f"the API server does not know {plural}.{GROUP} any more: {how_to_apply([kind])}")
+    return KindGoneError(f"the API server no longer serves {plural}.{GROUP}: {how_to_apply([kind])}")
 
 
 def _settings() -> kopf.OperatorSettings:

@@ -78,7 +78,7 @@ class MemoryStore:
                 wait = self._budget.spend(MEMORY, self._clock())
                 if wait:
                     return wait
-                log.warning("the last good profiles were changed by somebody else, and are put right")
+                log.warning("the last-known-good store was modified externally; restoring it")
             await self._write(stored)
         self._written, self.memory = stored, memory
         return 0.0
@@ -102,7 +102,7 @@ class MemoryStore:
     def _tell(left_out: tuple[str, ...]) -> None:
         if left_out:
             log.error(
-                "there is no room to remember these profiles: after a refused edit and a restart they will not run",
+                "the last-known-good store is full: these profiles will not run after an invalid edit and a restart",
                 extra={"profiles": ", ".join(left_out)},
             )
 

@@ -28,19 +28,21 @@ class OperatorMetrics:
         prometheus_client.disable_created_metrics()  # type: ignore[no-untyped-call]
         self.registry = CollectorRegistry(auto_describe=False)
         made: dict[str, Any] = {"registry": self.registry}
-        Gauge("stowplan_build_info", "1, with the version.", ["version"], **made).labels(__version__).set(1)
-        self.leading = Gauge("stowplan_operator_leading", "Whether this operator acts.", **made)
-        self.reconciliations = Counter("stowplan_operator_reconciliations", "Looks at the whole state.", **made)
+        Gauge("stowplan_build_info", "Always 1, labeled with the version.", ["version"], **made).labels(
+            __version__
+        ).set(1)
+        self.leading = Gauge("stowplan_operator_leading", "Whether this operator is the leader.", **made)
+        self.reconciliations = Counter("stowplan_operator_reconciliations", "Number of reconciliations.", **made)
         self.errors = Counter(
-            "stowplan_operator_reconcile_errors", "Looks that ended with an error, by what failed.", ["error"], **made
+            "stowplan_operator_reconcile_errors", "Reconciliations that failed, by the failing step.", ["error"], **made
         )
         self.seconds = Histogram(
             "stowplan_operator_reconcile_duration_seconds",
-            "Time to work out what should be, without writing it.",
+            "Time to compute the desired state, excluding writes.",
             buckets=_BUCKETS,
             **made,
         )
-        self.writes = Counter("stowplan_operator_status_writes", "Status that was written, by kind.", ["kind"], **made)
+        self.writes = Counter("stowplan_operator_status_writes", "Status updates written, by kind.", ["kind"], **made)
         self.pools = PoolMetrics(self.registry)
         self.registry.register(_Conditions(objects))
         ProcessCollector(registry=self.registry)

@@ -188,7 +188,7 @@ class Operator:
             finally:
                 self._term = None
                 self._metrics.leading.set(0)
-            log.info("acting no longer")
+            log.info("no longer the leader")
 
     def _new_term(self) -> Term:
         options = self._options
@@ -252,9 +252,9 @@ class Operator:
     def _not_ready(self) -> str:
         """A follower is ready: it takes over whenever it has to."""
         if not self._is_checked:
-            return "rights and kinds are not checked yet"
+            return "RBAC permissions and CRDs have not been checked yet"
         if self._term is not None and not self._term.is_settled_in:
-            return "not everything was read yet"
+            return "the initial sync is not complete"
         return ""
 
     async def _worker_metrics(self, group: str, path: str) -> bytes | None:

@@ -143,7 +143,7 @@ def _kept(verdict: Verdict, around: Surroundings, before: Mapping[str, Mapping[s
 def _accepted(verdict: Verdict) -> Condition:
     generation = verdict.profile.generation
     if verdict.refusal is None:
-        return condition(ACCEPTED, True, "Accepted", f"generation {generation} is good", generation)
+        return condition(ACCEPTED, True, "Accepted", f"generation {generation} is valid", generation)
     return condition(ACCEPTED, False, verdict.refusal.reason, str(verdict.refusal), generation)
 
 
@@ -151,19 +151,19 @@ def _programmed(running: Running, around: Surroundings) -> Condition:
     generation = running.accepted.generation
     answering = [report for report in around.reports if report.health is Health.ANSWERS]
     if around.is_waiting:
-        message = "workers of another group still act for this schedulerName; it is paused here until they let go"
+        message = "workers of another group still serve this schedulerName; it is paused here until they release it"
         return condition(PROGRAMMED, False, HANDING_OVER, message, generation)
     if not answering:
         details = "; ".join(f"{report.name}: {report.detail}" for report in around.reports if report.detail)
-        return condition(PROGRAMMED, False, WORKERS_STARTING, details or "no worker answers yet", generation)
+        return condition(PROGRAMMED, False, WORKERS_STARTING, details or "no worker is responding yet", generation)
     behind = [report for report in answering if not _runs(report, running)]
     if behind:
         refused = [report for report in behind if report.error]
         if refused:
-            message = f"worker {refused[0].name} goes on with what it had: {refused[0].error}"
+            message = f"worker {refused[0].name} keeps its previous configuration: {refused[0].error}"
             return condition(PROGRAMMED, False, WORKER_REFUSED, message, generation)
         names = ", ".join(sorted(report.name for report in behind))
-        message = f"waiting for {names} to take up generation {generation}"
+        message = f"waiting for {names} to load generation {generation}"
         return condition(PROGRAMMED, False, WORKERS_CHANGING, message, generation)
     message = f"{len(answering)} worker{'s' if len(answering) > 1 else ''} with generation {generation}"
     return condition(PROGRAMMED, True, "WorkersRun", message, generation)
@@ -183,11 +183,14 @@ def _runs(report: WorkerReport, running: Running) -> bool:
 def _degraded(verdict: Verdict, accepted: Accepted, around: Surroundings) -> Condition:
     generation = verdict.profile.generation
     if verdict.refusal is not None:
-        message = f"generation {accepted.generation} runs, since generation {generation} was refused: {verdict.refusal}"
+        message = (
+            f"generation {accepted.generation} is still running because generation {generation} was rejected: "
+            f"{verdict.refusal}"
+        )
         return condition(DEGRADED, True, OLDER_RUNS, message, generation)
     refused = [report for report in around.reports if report.error]
     if refused:
-        message = f"worker {refused[0].name} goes on with what it had: {refused[0].error}"
+        message = f"worker {refused[0].name} keeps its previous configuration: {refused[0].error}"
         return condition(DEGRADED, True, WORKER_REFUSED, message, generation)
     answering = [report for report in around.reports if report.health is Health.ANSWERS]
     if hindrance := _hindrance(answering):
@@ -199,7 +202,7 @@ def _degraded(verdict: Verdict, accepted: Accepted, around: Surroundings) -> Con
     for report in answering:
         if report.is_leading and accepted.name in report.contested:
             return condition(DEGRADED, True, CONTESTED, report.contested[accepted.name], generation)
-    return condition(DEGRADED, False, AS_EXPECTED, "nothing is known to be wrong", generation)
+    return condition(DEGRADED, False, AS_EXPECTED, "no known problems", generation)
 
 
 def _hindrance(reports: Sequence[WorkerReport]) -> tuple[str, str] | None:
@@ -233,8 +236,8 @@ def _ready(running: Running, accepted: Condition, programmed: Condition, around:
         message = "no worker holds the Lease of the group yet: its pods stay pending"
         return condition(READY, False, NO_LEADER, message, generation)
     if not leaders[0].is_synced:
-        return condition(READY, False, NOT_SYNCED, f"worker {leaders[0].name} still reads the cluster", generation)
+        return condition(READY, False, NOT_SYNCED, f"worker {leaders[0].name} is still syncing its caches", generation)
     if running.mode == Mode.SHADOW:
-        message = f"worker {leaders[0].name} decides in the shadow of another scheduler, and binds nothing"
+        message = f"worker {leaders[0].name} runs in shadow mode and binds no pods"
         return condition(READY, True, "Shadow", message, generation)
     return condition(READY, True, "Ready", f"worker {leaders[0].name} schedules its pods", generation)

@@ -51,29 +51,31 @@ async def _kinds(client: ApiClient) -> str:
     elif reply.is_success:
         known = {entry["kind"] for entry in reply.json().get("resources") or () if "/" not in entry["name"]}
     else:
-        return f"the API server does not answer as it should: {reply.message}"
+        return f"unexpected response from the API server: {reply.message}"
     missing = [kind for kind in KINDS if kind not in known]
     if not missing:
         return ""
-    return f"the cluster does not know {', '.join(missing)} ({API_VERSION}): {how_to_apply(missing)}"
+    return f"CRDs are not installed for {', '.join(missing)} ({API_VERSION}): {how_to_apply(missing)}"
 
 
 def how_to_apply(kinds: Sequence[str]) -> str:
     """What to do about kinds that a cluster does not know."""
     files = " ".join(f"-f crds/{PLURALS[kind]}.stowplan.io.yaml" for kind in kinds)
-    return f"apply the definitions with kubectl apply {files}"
+    return f"install the CRDs with kubectl apply {files}"
 
 
 async def _namespace(client: ApiClient, namespace: str) -> str:
     if not await is_missing(client, namespace, LEASE):
         # Whatever else is wrong, rights or the connection, is found by those who come next.
         return ""
-    return f"there is no namespace {namespace}: make it with kubectl create namespace {namespace}, or set --namespace"
+    return (
+        f"namespace {namespace} does not exist: create it with kubectl create namespace {namespace}, or set --namespace"
+    )
 
 
 async def _rights(client: ApiClient, namespace: str, rights: Sequence[Right]) -> str:
     found = await review(client, namespace, rights)
     if found.failure is not None:
-        return f"its rights cannot be checked: {found.failure.message}"
+        return f"its RBAC permissions cannot be checked: {found.failure.message}"
     denied = tuple(right for right in found.denied if not right.is_for_devices)
     return may_not("the operator", denied) if denied else ""

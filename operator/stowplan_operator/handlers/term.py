@@ -149,7 +149,7 @@ class Term:
         began = self._round_began
         if began is None or time.monotonic() - began < STUCK_SECONDS:
             return ""
-        return f"a round takes {time.monotonic() - began:.0f} s already"
+        return f"a reconciliation has been running for {time.monotonic() - began:.0f} s"
 
     async def serve(self) -> None:
         """Act until `stop`. Raises KopfEndedError."""
@@ -192,13 +192,13 @@ class Term:
         except (ApiError, OSError) as error:
             delay = self._backoff.next(time.monotonic())
             self._metrics.errors.labels(type(error).__name__).inc()
-            log.warning("not everything could be done", extra={"error": error, "again_in": round(delay, 1)})
+            log.warning("reconciliation incomplete", extra={"error": error, "again_in": round(delay, 1)})
             return delay
         except Exception as error:
             # A mistake of this program: the workers go on, and so does whatever does not meet it again.
             delay = self._backoff.next(time.monotonic())
             self._metrics.errors.labels(type(error).__name__).inc()
-            log.exception("a round failed", extra={"again_in": round(delay, 1)})
+            log.exception("reconciliation failed", extra={"again_in": round(delay, 1)})
             return delay
         finally:
             self._round_began = None
@@ -319,7 +319,7 @@ class Term:
     async def _end_kopf(self) -> None:
         # One that failed may hang, which was to be expected (`KopfThread.failed`).
         if not await asyncio.to_thread(self._kopf.stop) and self._kopf.failed is None:
-            log.warning("kopf did not end in time; it writes nothing, so the process goes on without it")
+            log.warning("kopf did not stop in time; continuing without it, since it writes nothing")
 
 
 def _call_soon(loop: asyncio.AbstractEventLoop, callback: Callable[[], object]) -> None:

@@ -49,7 +49,7 @@ class StatusWriter:
             if write.uid not in self._held_back:
                 self._held_back.add(write.uid)
                 about = {"object": f"{write.kind} {write.name}"}
-                log.warning("status changes too often: does somebody else write it, too?", extra=about)
+                log.warning("status changes too often: another controller may be writing it", extra=about)
             return wait
         await self._apply(write)
         return 0.0

@@ -22,13 +22,13 @@ ENCODED: Final = "Encoded"
 
 REASONS: Final[dict[str, str]] = {
     URL_REFUSED: "the URL is not allowed",
-    ADDRESS_REFUSED: "the host name stands for an address that is not allowed",
+    ADDRESS_REFUSED: "the host name resolves to an address that is not allowed",
     NAME_UNKNOWN: "the host name cannot be resolved",
-    UNREACHABLE: "there is no connection, or it was not a trusted one",
-    TOO_SLOW: "the answer did not come in time",
-    REDIRECTED: "the answer sends the request elsewhere, which is not followed",
-    TOO_LARGE: "the answer is larger than is read",
-    ENCODED: "the answer is compressed, which was not asked for",
+    UNREACHABLE: "the connection or its TLS verification failed",
+    TOO_SLOW: "the request timed out",
+    REDIRECTED: "the response is a redirect, which is not followed",
+    TOO_LARGE: "the response exceeds the size limit",
+    ENCODED: "the response is compressed, which was not requested",
 }
 """Why no answer was had: a reason for a condition, and its text. Neither quotes an address or an answer."""
 

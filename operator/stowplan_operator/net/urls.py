@@ -99,7 +99,7 @@ def _check_host(host: str, rules: UrlRules) -> list[str]:
     if host.startswith("[") or _NUMBER.fullmatch(labels[-1]) or (labels[-1] == "" and _NUMBER.fullmatch(labels[-2])):
         return ["must name a host, not an IP address"]
     if not is_host_name(host):
-        return ["has a host that is no DNS name"]
+        return ["has a host that is not a DNS name"]
     if host in rules.hosts:
         return []
     name = host.removesuffix(f".{rules.cluster_domain}").removesuffix(".svc")

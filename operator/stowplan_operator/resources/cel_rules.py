@@ -55,9 +55,11 @@ def _plugin_rules() -> list[Rule]:
     rules = []
     for point in EXTENSION_POINTS:
         at = f"spec.plugins.{point}.enabled"
-        rules.append(Rule(at=f"{at}[]", rule=f"self.name != '{ALL}'", message="* can be disabled only", field=".name"))
+        rules.append(
+            Rule(at=f"{at}[]", rule=f"self.name != '{ALL}'", message="* is only allowed in disabled", field=".name")
+        )
         if point not in WEIGHTED:
-            message = f"a weight counts at {', '.join(WEIGHTED)} only"
+            message = f"a weight applies only at {', '.join(WEIGHTED)}"
             rule = "!has(self.weight) || self.weight == 0"
             rules.append(Rule(at=f"{at}[]", rule=rule, message=message, field=".weight"))
         if point in SINGLE:
@@ -75,26 +77,26 @@ _PROFILE: Final = (
     Rule(
         at="spec.schedulerName",
         rule="self == oldSelf",
-        message="schedulerName cannot be changed: make another profile",
+        message="schedulerName cannot be changed: create another profile",
         immutable=True,
     ),
     Rule(
         at="spec.workers.group",
         rule="self == oldSelf",
-        message="group cannot be changed: delete the profile and make it anew",
+        message="group cannot be changed: delete the profile and recreate it",
         immutable=True,
     ),
     Rule(
         at="spec",
         rule="!has(self.scoringStrategy) || !has(self.pluginConfig) || "
         f"!self.pluginConfig.exists(c, c.name == '{FIT}')",
-        message=f"scoringStrategy is short for args of {FIT}: keep it or the entry in pluginConfig",
+        message=f"scoringStrategy is shorthand for the args of {FIT}: set either it or the entry in pluginConfig",
         field=".scoringStrategy",
     ),
     Rule(
         at="spec",
         rule="self.rollout.mode != 'Shadow' || self.rollout.shadowOf != self.schedulerName",
-        message="shadowOf must be another scheduler than schedulerName",
+        message="shadowOf must differ from schedulerName",
         field=".rollout.shadowOf",
     ),
     Rule(
@@ -112,7 +114,7 @@ _PROFILE: Final = (
     Rule(
         at="spec.scoringStrategy.requestedToCapacityRatio.shape",
         rule="self.map(p, p.utilization).isSorted() && self.all(p, self.exists_one(q, q.utilization == p.utilization))",
-        message="points must stand by rising utilization, each once",
+        message="points must be in strictly increasing order of utilization",
     ),
     *_plugin_rules(),
 )
@@ -163,7 +165,7 @@ def _pool_rules(at: str) -> tuple[Rule, ...]:
 
 
 def _node_pool_only() -> tuple[Rule, ...]:
-    message = "labels that say which machine, zone or pool a node is of cannot be set"
+    message = "labels for a node's instance type, zone or pool cannot be set"
     rule = f"self.all(k, !(k in {_RESTRICTED}))"
     return (
         Rule(
@@ -189,7 +191,7 @@ def _node_pool_only() -> tuple[Rule, ...]:
 
 
 def _file_rules() -> tuple[Rule, ...]:
-    message = "a custom resource has no files beside it: give the content, or use stowplan simulate -f"
+    message = "a custom resource cannot refer to files: put the content inline, or use stowplan simulate -f"
     return (
         *(Rule(at=field, rule="size(self) == 0", message=message) for field in simulation.FILE_FIELDS),
         *(

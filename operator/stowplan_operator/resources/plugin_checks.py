@@ -54,12 +54,12 @@ def is_gated(name: str) -> bool:
 def why_not(name: str, point: str, third_party: Mapping[str, PluginTraits]) -> str:
     """Why a plugin cannot be enabled at an extension point; "" if it can."""
     if name in REMOVED_PLUGINS:
-        return f"{shown(name)}: Kubernetes has no such plugin any more; NodeVolumeLimits does its work"
+        return f"{shown(name)}: was removed from Kubernetes; NodeVolumeLimits replaces it"
     traits = REGISTRY.get(name) or third_party.get(name) or BUNDLED.get(name)
     if traits is None:
         return f"{shown(name)}: {NO_SUCH_PLUGIN}; {advice_for([name], {*REGISTRY, *BUNDLED, *third_party})}"
     if is_gated(name) and name not in third_party:
         return f"{shown(name)}: {GATED}"
     if point != _MULTI_POINT and point not in traits.points:
-        return f"{shown(name)}: has nothing to do at {point}; its points are {', '.join(sorted(traits.points))}"
+        return f"{shown(name)}: does not implement {point}; its extension points are {', '.join(sorted(traits.points))}"
     return ""

@@ -40,7 +40,7 @@ def spec_problems(spec: SchedulerProfileSpec) -> Iterator[ProfileProblem]:
     yield from _unique([entry.name for entry in spec.plugin_config], "spec.pluginConfig")
     yield from _strategy_problems(spec)
     if spec.rollout.mode == "Shadow" and spec.rollout.shadow_of == spec.scheduler_name:
-        message = f"{shown(spec.rollout.shadow_of)}: must be another scheduler than schedulerName"
+        message = f"{shown(spec.rollout.shadow_of)}: must differ from schedulerName"
         yield ProfileProblem("spec.rollout.shadowOf", message)
     if spec.workers.runtime == "Child" and spec.workers.replicas != 1:
         message = f"{spec.workers.replicas}: must be 1 with runtime Child, which has no stand-by"
@@ -58,9 +58,9 @@ def _set_problems(point: str, plugin_set: PluginSet) -> Iterator[ProfileProblem]
 
 def _entry_problems(point: str, entry: PluginEntry, where: str) -> Iterator[ProfileProblem]:
     if entry.name == ALL:
-        yield ProfileProblem(f"{where}.name", "* can be disabled only")
+        yield ProfileProblem(f"{where}.name", "* is only allowed in disabled")
     if entry.weight and point not in WEIGHTED:
-        message = f"{entry.weight}: a weight counts at {', '.join(WEIGHTED)} only"
+        message = f"{entry.weight}: a weight applies only at {', '.join(WEIGHTED)}"
         yield ProfileProblem(f"{where}.weight", message)
 
 
@@ -69,7 +69,7 @@ def _strategy_problems(spec: SchedulerProfileSpec) -> Iterator[ProfileProblem]:
     if strategy is None:
         return
     if any(config.name == FIT for config in spec.plugin_config):
-        message = f"is short for args of {FIT}, which pluginConfig has, too: keep one of the two"
+        message = f"is shorthand for the args of {FIT}, which are also in pluginConfig: keep one of the two"
         yield ProfileProblem("spec.scoringStrategy", message)
     yield from _unique([resource.name for resource in strategy.resources], "spec.scoringStrategy.resources")
 

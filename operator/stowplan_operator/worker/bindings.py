@@ -30,7 +30,7 @@ from stowplan_scheduler.objects import Pod
 from .requests import UNKNOWN, Answer, BindPod, CallExtender, ReadPod, Request
 from .retries import MAX_TRIES, delay
 
-NOT_LEADING: Final = "this worker does not lead any more"
+NOT_LEADING: Final = "this worker is no longer the leader"
 
 
 class Stage(StrEnum):
@@ -202,7 +202,7 @@ class Bindings:
         """What a consistent view of the pod says; None if it is still to be bound."""
         name = bind.pod.key
         if pod.metadata.uid != bind.uid:
-            return self._failed(bind, f"pod {name} was deleted and made anew")
+            return self._failed(bind, f"pod {name} was deleted and recreated")
         if pod.spec.node_name == bind.effect.node_name:
             return self._finish(bind, DONE)
         if pod.spec.node_name:
@@ -240,7 +240,7 @@ class Bindings:
         bind.refusals += 1
         bind.reads = 0
         if bind.refusals >= MAX_TRIES:
-            return self._failed(bind, answer.message or "the API server refused it again and again")
+            return self._failed(bind, answer.message or "the API server rejected it repeatedly")
         self._wait(bind, now + delay(bind.refusals, answer.retry_after), reads_next=False)
         return None
 

@@ -120,7 +120,7 @@ class Carrier:
 
     async def _carry(self, request: Request) -> None:
         if not isinstance(request, ReadPod) and not self._may_write():
-            self._answered(Answer(id=request.id, status=NOT_SENT, message="this worker does not lead any more"))
+            self._answered(Answer(id=request.id, status=NOT_SENT, message="this worker is no longer the leader"))
             return
         if isinstance(request, CallExtender) and self._extenders is not None:
             self._answered(await self._extenders.carry(request, self._may_write))
@@ -207,7 +207,7 @@ class _Fenced:
 
     async def call(self, call: Call) -> Reply:
         if not self._may_write():
-            return Reply(status=UNKNOWN, message="this worker does not lead any more")
+            return Reply(status=UNKNOWN, message="this worker is no longer the leader")
         return await self._client.call(call)
 
 

@@ -62,24 +62,38 @@ class WorkerProfile(Part):
     # Not strict: files have its text.
     mode: Annotated[Mode, Field(strict=False)] = option(
         Mode.ACTIVE,
-        "Active binds the profile's pods. Shadow decides about the pods of `shadowOf` and never binds. "
-        "Paused leaves the pods where they are.",
+        "Active binds the profile's pods. Shadow computes placements for the pods of `shadowOf` and never binds. "
+        "Paused leaves the pods pending.",
     )
-    shadow_of: str = option("default-scheduler", "The scheduler whose pods a shadow decides about.", max_length=253)
+    shadow_of: str = option(
+        "default-scheduler", "The scheduler whose pods are evaluated in Shadow mode.", max_length=253
+    )
 
 
 class LeaderElection(Part):
     """The Lease by which one of several workers of a group is the one that acts."""
 
-    enabled: bool = option(True, "Whether a Lease is needed to act. Without, nobody else may run the same profiles.")
+    enabled: bool = option(
+        True, "Whether to use leader election. Without it, no other worker may run the same profiles."
+    )
     namespace: str = option("stowplan-system", "Namespace of the Lease.", min_length=1, max_length=63)
     lease_duration_seconds: int = option(
-        15, "How long others wait after the last renewal before they take over.", source="kube-scheduler", ge=1, le=3600
+        15,
+        "How long standby workers wait after the last Lease renewal before they take over.",
+        source="kube-scheduler",
+        ge=1,
+        le=3600,
     )
     renew_deadline_seconds: int = option(
-        10, "How long a leader acts after its last renewal.", source="kube-scheduler", ge=1, le=3600
+        10,
+        "How long the leader keeps leading without a successful Lease renewal.",
+        source="kube-scheduler",
+        ge=1,
+        le=3600,
     )
-    retry_period_seconds: int = option(2, "Time between tries.", source="kube-scheduler", ge=1, le=3600)
+    retry_period_seconds: int = option(
+        2, "Time between attempts to acquire or renew the Lease.", source="kube-scheduler", ge=1, le=3600
+    )
 
 
 class WorkerConfiguration(Part):
@@ -98,9 +112,7 @@ class WorkerConfiguration(Part):
         "One entry for each profile of the configuration; without any, all are active.", max_length=1000
     )
     leader_election: LeaderElection = Field(default=LeaderElection(), description="The Lease of the group.")
-    max_binds_in_flight: int = option(
-        DEFAULT_MAX_BINDS, "Bindings that are sent and not answered, at most.", ge=1, le=1000
-    )
+    max_binds_in_flight: int = option(DEFAULT_MAX_BINDS, "Maximum number of bindings in flight.", ge=1, le=1000)
 
     def as_document(self) -> dict[str, Any]:
         """The plain values of a file; reading them gives the same."""

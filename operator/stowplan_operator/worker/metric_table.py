@@ -316,7 +316,7 @@ OWN: Final[tuple[Metric, ...]] = (
         "stowplan_binds_total",
         "counter",
         "",
-        "Binding requests by the status code of the answer; 0 is no answer at all.",
+        "Binding requests by response status code; 0 means no response.",
         ("code",),
     ),
     Metric(
@@ -338,14 +338,14 @@ OWN: Final[tuple[Metric, ...]] = (
         "stowplan_queueing_hint_errors_total",
         "counter",
         "",
-        "Queueing hints that failed; the pod is tried again, as if the hint had said so.",
+        "Queueing hints that failed; the pod is requeued.",
         ("plugin", "event", "error"),
     ),
     Metric(
         "stowplan_cycle_errors_total",
         "counter",
         "",
-        "Attempts that a plugin ended by breaking its contract; the pod is tried again later.",
+        "Scheduling attempts aborted because a plugin violated its contract; the pod is retried later.",
         ("error",),
     ),
     Metric(
@@ -365,14 +365,12 @@ OWN: Final[tuple[Metric, ...]] = (
     Metric("stowplan_informers_synced", "gauge", "", "1 once the kind was listed in full.", ("kind",)),
     Metric("stowplan_lease_age_seconds", "gauge", "", "Seconds since the Lease was last renewed by this worker."),
     Metric("stowplan_lease_epoch", "gauge", "", "leaseTransitions of the Lease as this worker last saw it."),
-    Metric(
-        "stowplan_events_dropped_total", "counter", "", "Kubernetes events that were not written: the queue was full."
-    ),
+    Metric("stowplan_events_dropped_total", "counter", "", "Kubernetes events dropped because the queue was full."),
     Metric(
         "stowplan_heartbeat_age_seconds",
         "gauge",
         "",
-        "Seconds since the worker's loop last came round; it ends its lease if this grows.",
+        "Seconds since the last iteration of the worker's main loop; it gives up its Lease if this grows.",
     ),
     Metric(
         "stowplan_configuration_reloads_total",
@@ -388,5 +386,5 @@ OWN: Final[tuple[Metric, ...]] = (
         "1 for each profile that runs: its generation, hash and mode.",
         ("profile", "generation", "hash", "mode"),
     ),
-    Metric("stowplan_build_info", "gauge", "", "1, with the version of Stowplan.", ("version",)),
+    Metric("stowplan_build_info", "gauge", "", "Always 1, labeled with the version of Stowplan.", ("version",)),
 )

@@ -59,7 +59,7 @@ class ConfigurationFile:
             return None
         fixed = _fixed(self.current, loaded)
         if fixed:
-            self._refuse(digest, f"{self._path}: {fixed}: cannot change while the worker runs: start it anew")
+            self._refuse(digest, f"{self._path}: {fixed}: cannot change while the worker runs: restart it")
             return None
         self._looked_at = digest
         return loaded
@@ -74,7 +74,7 @@ class ConfigurationFile:
 
     def _refuse(self, digest: str, error: str) -> None:
         if error != self.error:
-            log.error("configuration refused, the one before stays", extra={"error": error})
+            log.error("configuration rejected; keeping the previous one", extra={"error": error})
         self._looked_at, self.error = digest, error
 
 

@@ -294,7 +294,7 @@ class Worker:
 
     def _broke(self, failure: Exception) -> None:
         self._metrics.count("stowplan_cycle_errors_total", type(failure).__name__)
-        log.error("an object or a plugin is broken; the worker goes on", exc_info=failure)
+        log.error("an object or a plugin is broken; the worker keeps running", exc_info=failure)
 
     # ---- leadership ------------------------------------------------------------------------------
 
@@ -320,7 +320,7 @@ class Worker:
     def _lead_or_follow(self, leadership: Leadership) -> None:
         now = self._clock()
         if leadership.leading:
-            log.info("the Lease is ours", extra={"epoch": leadership.epoch, "barrier": leadership.version})
+            log.info("acquired the Lease", extra={"epoch": leadership.epoch, "barrier": leadership.version})
             barrier = number_of(leadership.version)
             self._send(self._machine.lead(leadership.epoch, barrier, now))
             # Whatever a leader before us wrote must be known before anything is decided.
@@ -341,7 +341,7 @@ class Worker:
         while not self._machine.is_drained and time.monotonic() < end:
             await self._turn()
         if not self._machine.is_drained:
-            log.warning("not everything was answered in time", extra={"binds": self._machine.binds_under_way})
+            log.warning("shutdown timed out with requests in flight", extra={"binds": self._machine.binds_under_way})
         self._send(self._machine.follow(self._clock()))
         await self._carrier.cancel()
 

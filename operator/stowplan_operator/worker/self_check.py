@@ -51,11 +51,11 @@ class SelfCheck:
             looks += 1
             if looks >= PATIENCE and found != self.problem:
                 self.problem = found
-                log.error("this worker cannot work", extra={"error": found})
+                log.error("startup checks failed", extra={"error": found})
             await self._sleep(FIRST_SECONDS if looks < PATIENCE else THEN_SECONDS)
         if self.problem:
             self.problem = ""
-            log.info("what this worker needs is there now")
+            log.info("startup checks now pass")
 
     async def look(self) -> str:
         """What is wrong at this moment; "" if nothing is."""
@@ -72,9 +72,12 @@ class SelfCheck:
         if found.failure.is_unknown or found.failure.status >= 500:
             return f"the API server {self._client.connection.server} does not answer: {found.failure.message}"
         if found.failure.status == 401:
-            return f"the API server {self._client.connection.server} does not know this worker: {found.failure.message}"
+            return (
+                f"the API server {self._client.connection.server} rejected this worker's credentials: "
+                f"{found.failure.message}"
+            )
         # Rights cannot be asked about here; what is missing shows when it is needed.
-        log.warning("rights cannot be checked", extra={"error": found.failure.message})
+        log.warning("RBAC permissions cannot be checked", extra={"error": found.failure.message})
         return ""
 
 

@@ -57,7 +57,7 @@ class WorkerStates:
     def stuck(self, now: int, limit: float) -> str:
         """Why the worker counts as stuck: no heartbeat for more than `limit` seconds. "" if it does not."""
         age = (now - self._beat) / 1e9
-        return f"the loop did not come round for {age:.0f} s" if age > limit else ""
+        return f"the main loop has been stalled for {age:.0f} s" if age > limit else ""
 
     def cannot_work(self) -> str:
         """Which rights are missing, or whether there is no cluster; "" if all is well, as far as is known."""

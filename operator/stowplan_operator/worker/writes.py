@@ -38,7 +38,7 @@ PREEMPTED: Final = "PreemptionByScheduler"
 POD_SCHEDULED: Final = "PodScheduled"
 
 GONE: Final = Outcome(missing=True)
-NOT_WANTED: Final = "the preemptor does not wait any more"
+NOT_WANTED: Final = "the preemptor is no longer pending"
 
 
 class Job(msgspec.Struct, eq=False, kw_only=True):
@@ -243,7 +243,7 @@ class PodWrites:
         elif leading and _is_worth_repeating(answer) and job.tries < MAX_TRIES:
             self._wait(job, answer, now)
             return None
-        return self._end(job, Outcome(Result.FAILED, answer.message or "this worker does not lead any more"))
+        return self._end(job, Outcome(Result.FAILED, answer.message or "this worker is no longer the leader"))
 
     def _written(self, job: StorageWrites, answer: Answer, now: int, *, leading: bool) -> EvictionDone | None:
         """A conflict is final: the choice rests on a version that is gone. The pod is then tried again."""
@@ -258,7 +258,7 @@ class PodWrites:
         elif leading and (answer.is_retriable or answer.status == UNKNOWN) and job.tries < MAX_TRIES:
             self._wait(job, answer, now)
             return None
-        return self._end(job, Outcome(Result.FAILED, answer.message or "this worker does not lead any more"))
+        return self._end(job, Outcome(Result.FAILED, answer.message or "this worker is no longer the leader"))
 
     def _wait(self, job: Wish | Eviction | StorageWrites, answer: Answer, now: int) -> None:
         self._waits += 1
@@ -281,7 +281,7 @@ class PodWrites:
         """This worker leads no more: what has not left never will."""
         for uid in list(self._wishes):
             self.forget(uid)
-        outcome = Outcome(Result.FAILED, "this worker does not lead any more")
+        outcome = Outcome(Result.FAILED, "this worker is no longer the leader")
         ended = [self._end(job, outcome) for job in list(self._by_effect.values()) if not job.is_sent]
         self._ready.clear()
         self._waiting.clear()
@@ -303,7 +303,7 @@ class PodWrites:
             if job.is_dropped:
                 continue
             if not isinstance(job, Wish) and not isinstance(job.effect, ReleaseClaim) and not is_wanted(job.effect):
-                why = NOT_WANTED if isinstance(job, Eviction) else "the pod does not wait any more"
+                why = NOT_WANTED if isinstance(job, Eviction) else "the pod is no longer pending"
                 ended.append(self._end(job, Outcome(Result.FAILED, why)))
                 continue
             job.tries += 1

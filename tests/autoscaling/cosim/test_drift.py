@@ -133,7 +133,7 @@ def test_what_keeps_a_drifted_node_is_named(tmp_path: Path) -> None:
 def test_the_report_says_what_the_loop_of_drift_looks_at(tmp_path: Path) -> None:
     played = play(tmp_path, drifting({"at": "2m", "labels": {"image": "v2"}}, replicas=1))
     drift = loop(played, "Drift")
-    assert drift.metric == "nodes that are no longer what their pool asks for"
+    assert drift.metric == "nodes that have drifted from their pool"
     assert drift.target == "0"
     assert drift.runs > 60
     assert drift.decisions == 2

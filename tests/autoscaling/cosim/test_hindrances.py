@@ -29,7 +29,7 @@ def idle(folder: Path, *objects: dict[str, Any], duration: str = "12m", **pool: 
 def test_the_budgets_of_a_pool_are_named_once(tmp_path: Path) -> None:
     """They let no node go; those of another reason do not keep the empty ones."""
     played = idle(tmp_path / "all", deployment(), disruption={"budgets": [{"nodes": "0"}]})
-    assert reasons(played) == [("general", "Budget", "the budgets of the pool let no other node go now")]
+    assert reasons(played) == [("general", "Budget", "the pool's disruption budgets allow no more nodes now")]
     assert {row.end for row in played.rows(NodeRecord)} == {"Running"}
     played = idle(tmp_path / "other", deployment(), disruption={"budgets": [{"nodes": "0", "reasons": ["Drifted"]}]})
     assert reasons(played) == []

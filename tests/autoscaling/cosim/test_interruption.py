@@ -48,7 +48,7 @@ def test_the_cluster_autoscaler_alone_does_nothing_about_a_notice(tmp_path: Path
     loop = next(each for each in played.report.loops if each.loop == "Interruption")
     assert loop.stopped_by["NoTerminationHandler"] == loop.runs >= 1
     assert loop.stopped_by["PodsLost"] == len(taken(played))
-    assert loop.delay == "the machine goes 2m after the notice"
+    assert loop.delay == "the instance is terminated 2m after the notice"
     assert "SpotInterruption" not in {reason for _, _, reason in supply(played)}
 
 

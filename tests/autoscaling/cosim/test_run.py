@@ -119,7 +119,7 @@ def test_too_many_pods_end_a_run_with_the_name_of_the_bound(tmp_path: Path) -> N
 def test_what_never_settles_ends_with_the_name_of_the_bound(tmp_path: Path) -> None:
     """Twenty things in one millisecond are few: the start alone has more."""
     simulation = scene(deployment(replicas=5), bounds={"eventsPerInstant": 20})
-    with pytest.raises(UnfinishedError, match=r"spec\.bounds\.eventsPerInstant: at 0\.\d+ s: more than 20 things"):
+    with pytest.raises(UnfinishedError, match=r"spec\.bounds\.eventsPerInstant: at 0\.\d+ s: more than 20 events"):
         run(load_simulation(write(tmp_path, simulation)), sink=MemorySink())
 
 

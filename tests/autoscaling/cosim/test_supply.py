@@ -411,7 +411,7 @@ def test_each_loop_says_what_it_looks_at_and_how_late(tmp_path: Path) -> None:
     played = play(tmp_path, pooled(deployment(replicas=1), engine="clusterAutoscaler", duration="5m"))
     up, down = played.report.loops
     assert (up.loop, up.target, up.interval) == ("ScaleUp", "0", "10s, at once for a new unschedulable pod")
-    assert up.delay == "pods must be 2s old; a machine takes 30s (median)"
+    assert up.delay == "pods must be 2s old; provisioning takes 30s (median)"
     assert (up.decisions, down.decisions) == (1, 0)
     assert 25 <= up.runs <= 40
     assert down.target == "at most 50%"

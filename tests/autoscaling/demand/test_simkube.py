@@ -108,7 +108,7 @@ def test_what_is_no_trace_is_told_apart(tmp_path: Path, data: bytes) -> None:
 
 def test_a_trace_that_is_not_there() -> None:
     """Like any other file."""
-    with pytest.raises(InputError, match=r"absent\.sktrace: no such file or folder"):
+    with pytest.raises(InputError, match=r"absent\.sktrace: no such file or directory"):
         read_trace("absent.sktrace")
 
 

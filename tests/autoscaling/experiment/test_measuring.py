@@ -305,7 +305,7 @@ def test_a_cell_that_is_no_number_is_found(tmp_path: Path) -> None:
     lines = path.read_text().splitlines()
     lines[2] = "x" + lines[2]
     path.write_text("\n".join(lines) + "\n")
-    with pytest.raises(DamagedTableError, match=r'cluster.csv: row 2: seconds: "x\d+" is no number'):
+    with pytest.raises(DamagedTableError, match=r'cluster.csv: row 2: seconds: "x\d+" is not a number'):
         check_tables(str(tmp_path / "out"))
 
 
@@ -335,7 +335,7 @@ def test_a_folder_with_something_else_fails_the_run(tmp_path: Path) -> None:
     (tmp_path / "out" / "notes.txt").write_text("mine")
     found = run_cell(load_simulation(write(tmp_path, small())), str(tmp_path / "out"))
     assert found.state == "failed"
-    assert found.message.endswith("out: holds notes.txt and no earlier result: name an empty or a new folder")
+    assert found.message.endswith("out: holds notes.txt and no earlier result: name an empty or a new directory")
 
 
 def test_autoscalers_are_known_by_what_they_scale(tmp_path: Path) -> None:

@@ -239,7 +239,7 @@ def test_a_folder_with_something_else_is_refused(tmp_path: Path) -> None:
     plan = plan_of(written(tmp_path))
     with pytest.raises(InputError, match=r"holds simulation\.yaml and no earlier comparison: name an empty"):
         compare(plan, str(tmp_path), InProcess())
-    with pytest.raises(InputError, match="is no folder"):
+    with pytest.raises(InputError, match="is not a directory"):
         compare(plan, str(tmp_path / "simulation.yaml"), InProcess())
 
 

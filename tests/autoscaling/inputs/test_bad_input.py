@@ -283,19 +283,19 @@ def test_a_file_that_cannot_be_read_is_named(
 
 def test_a_missing_file_is_named(tmp_path: Path) -> None:
     """The commonest mistake of all."""
-    assert error_of(tmp_path / "absent.yaml").endswith("absent.yaml: no such file or folder")
+    assert error_of(tmp_path / "absent.yaml").endswith("absent.yaml: no such file or directory")
 
 
 def test_a_name_with_a_nul_is_a_missing_file() -> None:
     """Python raises ValueError for it, not OSError."""
-    assert "no such file or folder" in error_of("a\0b")
+    assert "no such file or directory" in error_of("a\0b")
 
 
 def test_a_folder_without_manifests_is_named(tmp_path: Path) -> None:
     """Hidden files and other suffixes do not count."""
     (tmp_path / "notes.txt").write_text("x", encoding="utf-8")
     (tmp_path / ".hidden.yaml").write_text(NODE, encoding="utf-8")
-    assert error_of(tmp_path) == f"{tmp_path}: the folder holds no .yaml, .yml, .json file, plain or gzipped"
+    assert error_of(tmp_path) == f"{tmp_path}: the directory holds no .yaml, .yml, .json file, plain or gzipped"
 
 
 def test_no_argument_at_all_is_an_error() -> None:

@@ -250,7 +250,7 @@ def test_preemption_and_giving_up_are_mentioned() -> None:
     found = msgspec.structs.replace(report_of(nodes, pods, name="a"), settled=False)
     assert highlights(report(found)) == (
         "a removes 1 running pod by preemption.",
-        "a was given up: pods kept coming back without being placed.",
+        "a was aborted: pods kept being requeued without being placed.",
     )
 
 

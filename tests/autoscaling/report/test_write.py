@@ -148,7 +148,7 @@ def test_the_verdict_has_goals_findings_and_changes(page: Page) -> None:
 
 def test_the_rules_by_which_things_are_left_out_are_stated(page: Page) -> None:
     """Points of series, and pages of nodes."""
-    assert "Series of more than 2,880 points are cut into 2,880 equal parts" in page.text
+    assert "Series of more than 2,880 points are downsampled to 2,880 buckets" in page.text
     assert "40 on a page" in page.text
 
 

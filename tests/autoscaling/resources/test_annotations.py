@@ -28,8 +28,8 @@ def annotated(annotations, name="web"):
 @pytest.mark.parametrize(
     ("key", "value", "said"),
     [
-        ("karpenter.sh/do-not-evict", "true", f"is no longer heeded; use {KEEP}"),
-        ("karpenter.sh/do-not-consolidate", "true", f"is no longer heeded; use {KEEP}"),
+        ("karpenter.sh/do-not-evict", "true", f"is no longer honored; use {KEEP}"),
+        ("karpenter.sh/do-not-consolidate", "true", f"is no longer honored; use {KEEP}"),
         ("scheduler.alpha.kubernetes.io/critical-pod", "", "use spec.priorityClassName"),
         ("karpenter.sh/do-not-disturb", "true", f"did you mean {KEEP}?"),
         ("karpenter.sh/do-not-disrput", "true", f"did you mean {KEEP}?"),
@@ -58,7 +58,7 @@ def test_the_wrong_place_is_named(tmp_path):
     assert warnings(tmp_path, outside, labelled, old) == [
         f"Deployment shop/web: annotation {KEEP} has no effect on a Deployment; set {KEEP} in its pod template",
         f"Deployment shop/api: {KEEP} has no effect as a label; make it an annotation",
-        f"Node old: annotation karpenter.sh/do-not-consolidate is no longer heeded; use {KEEP}",
+        f"Node old: annotation karpenter.sh/do-not-consolidate is no longer honored; use {KEEP}",
     ]
 
 

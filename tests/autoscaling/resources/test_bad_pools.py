@@ -137,7 +137,7 @@ CASES: dict[str, tuple[Change, str]] = {
     ),
     "a change of a pool of the Cluster Autoscaler": (
         changing({"at": "1m", "labels": {"a": "b"}}, engine="clusterAutoscaler"),
-        "spec.nodePools[0].changes: are Karpenter's: nobody else replaces nodes whose pool has changed",
+        "spec.nodePools[0].changes: require Karpenter: only it replaces drifted nodes",
     ),
     "a priority that the expander ignores": (
         pool("nodePools.0.priority", -2),
@@ -191,15 +191,15 @@ CASES: dict[str, tuple[Change, str]] = {
     "a type without name": (pool("instanceTypes.0.name", ""), "spec.instanceTypes[0].name: must be set"),
     "a machine without memory": (
         pool("instanceTypes.0.capacity", {"cpu": 4}),
-        "spec.instanceTypes[0].capacity.memory: must be set: a machine without it runs no pod",
+        "spec.instanceTypes[0].capacity.memory: must be set: a node without it runs no pod",
     ),
     "a machine of no cpu": (
         pool("instanceTypes.0.capacity", {"cpu": 0, "memory": "1Gi"}),
-        'spec.instanceTypes[0].capacity.cpu: "0": must be greater than zero: a machine without it runs no pod',
+        'spec.instanceTypes[0].capacity.cpu: "0": must be greater than zero: a node without it runs no pod',
     ),
     "a machine of no pods": (
         pool("instanceTypes.0.capacity.pods", "0"),
-        'spec.instanceTypes[0].capacity.pods: "0": must be greater than zero: a machine without it runs no pod',
+        'spec.instanceTypes[0].capacity.pods: "0": must be greater than zero: a node without it runs no pod',
     ),
     "a boot that ends before it begins": (
         pool("provider.boot", {"minimum": "30s", "maximum": "10s"}),
@@ -219,11 +219,11 @@ CASES: dict[str, tuple[Change, str]] = {
     ),
     "a stock-out on terms of nobody": (
         without({"pool": "burst", "zone": "a", "capacityType": "spot"}),
-        "spec.provider.stockOuts[0].capacityType: spot: pool burst rents no such machine",
+        "spec.provider.stockOuts[0].capacityType: spot: this capacity type is not used by pool burst",
     ),
     "a stock-out of a type of nobody": (
         without({"instanceType": "spare"}),
-        'spec.provider.stockOuts[0].instanceType: "spare": no machine of it belongs to any pool',
+        'spec.provider.stockOuts[0].instanceType: "spare": this instance type is not used by any pool',
     ),
     "a label of a group that is none": (
         at("spec.cluster.nodeGroups.0.labels", {"a.io/b": "x y"}),
@@ -261,7 +261,7 @@ def test_an_engine_without_pools_is_a_warning(engine: str, tmp_path: Path) -> No
     simulation = small()
     simulation["spec"]["supply"] = {engine: {}}
     assert load_simulation(write(tmp_path, simulation)).warnings == (
-        f"spec.supply.{engine}: there are no spec.nodePools: it has nothing to decide about",
+        f"spec.supply.{engine}: has no effect: there are no spec.nodePools",
     )
 
 
@@ -341,11 +341,11 @@ def test_settings_of_the_engine_that_does_not_decide_are_a_warning(
     simulation["spec"]["nodePools"][0].update(fields)
     simulation["spec"]["supply"] = {engine: {}}
     simulation["spec"]["cluster"] = {}
-    owner, other = ("Karpenter's", "the Cluster Autoscaler")
+    owner, other = ("a Karpenter setting", "the Cluster Autoscaler")
     if engine == "karpenter":
-        owner, other = ("the Cluster Autoscaler's", "Karpenter")
+        owner, other = ("a Cluster Autoscaler setting", "Karpenter")
     assert load_simulation(write(tmp_path, simulation)).warnings == tuple(
-        f"spec.nodePools[0].{name}: is {owner}: {other} does not heed it" for name in warned
+        f"spec.nodePools[0].{name}: is {owner}: {other} ignores it" for name in warned
     )
 
 

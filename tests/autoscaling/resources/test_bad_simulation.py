@@ -160,7 +160,7 @@ CASES: dict[str, tuple[Change, str]] = {
     ),
     "no such file": (
         at("spec.workloads.files", ["none.yaml"]),
-        "{folder}/none.yaml: no such file or folder",
+        "{folder}/none.yaml: no such file or directory",
     ),
     "pattern without match": (
         at("spec.workloads.files", ["*.yml"]),
@@ -226,7 +226,7 @@ CASES: dict[str, tuple[Change, str]] = {
     ),
     "scrapes that are too close": (
         at("spec.metrics", {"server": {"resolution": "5s"}}),
-        "spec.metrics.server.resolution: must be at least 10s, as metrics-server wants it",
+        "spec.metrics.server.resolution: must be at least 10s, as metrics-server requires",
     ),
     "work that takes no time": (
         lambda s: (without("spec.demand.0.web")(s), at("spec.demand.0.worker", {"concurrency": 2})(s)),
@@ -285,7 +285,7 @@ CASES: dict[str, tuple[Change, str]] = {
             without("spec.demand.0.web")(s),
             at("spec.demand.0.worker", WORKER)(s),
         ),
-        "spec.slo[0].demand: visits is no web service: it has no latency",
+        "spec.slo[0].demand: visits is not a web service: it has no latency",
     ),
     "negative seed": (at("spec.seed", -1), "spec.seed: -1: must be at least 0"),
     "no time": (
@@ -312,7 +312,7 @@ CASES: dict[str, tuple[Change, str]] = {
     ),
     "a settling that begins before 1970": (
         at("spec.settle", "1000000h"),
-        'spec.settle: "1000000h": so long before spec.start was before 1970',
+        'spec.settle: "1000000h": the settle period would begin before 1970',
     ),
     "kubelets that look all the time": (
         at("spec.kubelet", {"plegRelist": "1ns"}),

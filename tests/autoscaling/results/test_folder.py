@@ -162,7 +162,7 @@ def test_a_folder_with_other_things_is_refused(tmp_path: Path) -> None:
     (tmp_path / "notes.txt").write_text("mine")
     with pytest.raises(InputError) as failure:
         FolderSink(str(tmp_path))
-    assert str(failure.value) == f"{tmp_path}: holds notes.txt and no earlier result: name an empty or a new folder"
+    assert str(failure.value) == f"{tmp_path}: holds notes.txt and no earlier result: name an empty or a new directory"
     assert sorted(path.name for path in tmp_path.iterdir()) == ["notes.txt"]
 
 
@@ -171,7 +171,7 @@ def test_a_file_is_no_folder(tmp_path: Path) -> None:
     (tmp_path / "out").write_text("")
     with pytest.raises(InputError) as failure:
         FolderSink(str(tmp_path / "out"))
-    assert str(failure.value) == f"{tmp_path}/out: is no folder"
+    assert str(failure.value) == f"{tmp_path}/out: is not a directory"
 
 
 def test_the_summary_can_be_read_back(tmp_path: Path) -> None:

@@ -22,8 +22,8 @@ def test_an_answer_that_is_no_status_shows_its_text() -> None:
     """A proxy's page, cut; or nothing at all."""
     assert reply_of(502, b"<html>bad gateway\n").message == "<html>bad gateway"
     assert len(reply_of(502, b"x" * 5000).message) == 1024
-    assert reply_of(503, b"").message == "the server answered 503 without saying why"
-    assert reply_of(302, b"").message == "the server answered 302 without saying why"
+    assert reply_of(503, b"").message == "the server returned status 503 without a message"
+    assert reply_of(302, b"").message == "the server returned status 302 without a message"
     assert reply_of(500, b"\xff\xfe").message == "\N{REPLACEMENT CHARACTER}" * 2
 
 

@@ -94,7 +94,7 @@ def test_what_is_not_what_its_kind_says_is_named() -> None:
         decoder.event(line("ADDED", {**POD, "spec": {"nodeName": 5}}))
     with pytest.raises(UndecodableError, match=r"Pod \(no name\): "):
         decoder.object(b'{"metadata": 3}')
-    with pytest.raises(UndecodableError, match="a watch event that is none"):
+    with pytest.raises(UndecodableError, match="malformed watch event"):
         decoder.event(b'{"type":"ADD')
     with pytest.raises(UndecodableError, match="unknown type 'GONE'"):
         decoder.event(line("GONE", POD))
@@ -113,7 +113,7 @@ def test_a_page_leaves_out_what_it_cannot_read_and_says_so() -> None:
     assert skipped == ["Pod bad: Expected `str`, got `int` - at `$.spec.nodeName`"]
     empty = ObjectDecoder(PODS).page(b'{"metadata":{"resourceVersion":"3"},"items":null}', _never)
     assert (empty.objects, empty.version, empty.next_page) == ([], "3", "")
-    with pytest.raises(UndecodableError, match="pods: a list that is none"):
+    with pytest.raises(UndecodableError, match="pods: malformed list"):
         ObjectDecoder(PODS).page(b"<html>", _never)
     with pytest.raises(UndecodableError, match="pods: a list without resourceVersion"):
         ObjectDecoder(PODS).page(b"{}", _never)

@@ -207,7 +207,7 @@ def test_the_process_ends_with_the_exit_code(tmp_path: Path) -> None:
     """Not only inside of click's runner."""
     done = stowplan("simulate", str(tmp_path / "none.yaml"))
     assert (done.returncode, done.stdout) == (2, "")
-    assert done.stderr == f"stowplan: error: {tmp_path / 'none.yaml'}: no such file or folder\n"
+    assert done.stderr == f"stowplan: error: {tmp_path / 'none.yaml'}: no such file or directory\n"
 
 
 @pytest.mark.slow

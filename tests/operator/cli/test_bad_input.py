@@ -121,7 +121,7 @@ CASES: dict[str, tuple[Callable[[Path], list[str]], str]] = {
         in_cluster(f"{NODE}{POD}spec: {{}}\n"),
         "cluster.yaml: document 2: Pod default/web: spec.containers: must have at least one container",
     ),
-    "empty folder": (empty_folder, "nothing: the folder holds no .yaml, .yml, .json file, plain or gzipped"),
+    "empty folder": (empty_folder, "nothing: the directory holds no .yaml, .yml, .json file, plain or gzipped"),
     "binary file": (in_cluster(bytes(range(256))), "cluster.yaml: "),
     "YAML alias bomb": (in_cluster(BOMB), "cluster.yaml: "),
     "cyclic anchors": (in_cluster("a: &a\n  b: *a\n"), "cluster.yaml: "),

@@ -133,7 +133,7 @@ def test_the_folder_is_named_after_the_simulation(tmp_path: Path, monkeypatch: p
     monkeypatch.chdir(tmp_path)
     path = written(tmp_path, seeds=1, candidates=[{"name": "today"}])
     result = invoke("-f", path, "--no-report")
-    assert "stowplan: results go to small-comparison; --results DIR names another folder" in result.stderr
+    assert "stowplan: results go to small-comparison; use --results DIR to choose another directory" in result.stderr
     assert (tmp_path / "small-comparison" / "runs" / "today" / "seed-0" / "summary.json").exists()
 
 
@@ -163,7 +163,10 @@ def test_a_page_that_cannot_be_written_is_noticed_before_anything_runs(tmp_path:
     """The folder of the results may be a new one."""
     path = written(tmp_path, seeds=1, candidates=[{"name": "today"}])
     out = tmp_path / "out"
-    for page, message in ((tmp_path / "no" / "x", f"there is no folder {tmp_path / 'no'}"), (tmp_path, "is a folder")):
+    for page, message in (
+        (tmp_path / "no" / "x", f"there is no directory {tmp_path / 'no'}"),
+        (tmp_path, "is a directory"),
+    ):
         wrong = run_program("-f", path, "--results", str(out), "-q", "--report", str(page), cwd=tmp_path)
         assert wrong.returncode == 2
         assert wrong.stderr.startswith(f"stowplan: error: --report: {page}: ")
@@ -211,8 +214,8 @@ def test_tables_become_parquet(done: tuple[str, Path, Result]) -> None:
 
 BAD_ADDRESSES = ("cluster:1", "dask://", "tcp://", "dask://127.0.0.1", "tls://h:abc", "dask://h:99999", "dask://a@h:1")
 NO_ADDRESS = (
-    '--executor: "%s" is no address of a Dask cluster such as dask://host:8786: one begins with dask://, tcp:// or '
-    "tls:// and has a port from 1 to 65535\n"
+    '--executor: "%s" is not a Dask address such as dask://host:8786: it must begin with dask://, tcp:// or '
+    "tls:// and have a port from 1 to 65535\n"
 )
 
 
@@ -221,14 +224,17 @@ NO_ADDRESS = (
     ("arguments", "message"),
     [
         ((), "stowplan: error: Missing option '-f' / '--file'. (see stowplan compare --help)\n"),
-        (("-f", "none.yaml"), "stowplan: error: none.yaml: no such file or folder\n"),
+        (("-f", "none.yaml"), "stowplan: error: none.yaml: no such file or directory\n"),
         *((("--executor", address), NO_ADDRESS % address) for address in BAD_ADDRESSES),
-        (("--results", ""), "--results': must not be empty: . is this folder (see stowplan compare --help)\n"),
+        (
+            ("--results", ""),
+            "--results': must not be empty: use . for the current directory (see stowplan compare --help)\n",
+        ),
         (
             ("--executor", "dask://h:1", "-j", "2"),
-            "--jobs is for this machine: with --executor the cluster's workers count",
+            "--jobs applies to local runs only: with --executor, the Dask workers set the parallelism",
         ),
-        (("--report", "a.html", "--no-report"), "--report and --no-report exclude each other"),
+        (("--report", "a.html", "--no-report"), "--report and --no-report are mutually exclusive"),
         (("--seeds", "0"), "0 is not in the range 1<=x<=1000"),
     ],
 )
@@ -485,5 +491,5 @@ def test_what_an_earlier_comparison_left_does_not_pass_for_the_new_one(tmp_path:
     table.touch()
     assert "warning" not in invoke(*arguments).stderr
     assert table.exists()
-    assert f"warning: {page}: is of an earlier comparison" in invoke(*arguments, "--seed", "7").stderr
+    assert f"warning: {page}: is left over from an earlier comparison" in invoke(*arguments, "--seed", "7").stderr
     assert (page.exists(), table.exists()) == (True, False)

@@ -71,7 +71,7 @@ def test_each_call_takes_its_virtual_time(example):
 def test_a_call_that_is_longer_than_its_timeout_fails(example):
     edit(example / "simulation.yaml", "20ms", "31s")
     rows, _ = attempts(example, *FUNCTION)
-    assert {row["message"] for row in rows} == {'Post "http://127.0.0.1:8888/filter": the answer did not come in time'}
+    assert {row["message"] for row in rows} == {'Post "http://127.0.0.1:8888/filter": the request timed out'}
 
 
 def test_a_function_that_raises_fails_its_calls_and_is_reported_once(example):

@@ -52,16 +52,16 @@ def test_help_says_what_is_needed_and_shows_examples() -> None:
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
-        (("--namespace", "Bad_NS"), 'Invalid value for --namespace: "Bad_NS" is no name of a namespace'),
+        (("--namespace", "Bad_NS"), 'Invalid value for --namespace: "Bad_NS" is not a valid namespace name'),
         (("--bind", "8080"), 'Invalid value for --bind: "8080" is not HOST:PORT'),
         (("--runtime", "pods"), "Invalid value for '--runtime': 'pods' is not one of 'child', 'deployment'."),
         (("--runtime", "deployment"), "Invalid value for --worker-image: is needed with --runtime deployment"),
         (
             ("--worker-scheduler-name", "Main!"),
-            'Invalid value for --worker-scheduler-name: "Main!" is no name of a scheduler: lower case letters, digits',
+            'Invalid value for --worker-scheduler-name: "Main!" is not a valid scheduler name: lower case letters',
         ),
         (("--leader-elect-lease-duration", "1s"), "Invalid value for --leader-elect-lease-duration: leaseDuration"),
-        (("--leader-elect-retry-period", "1500ms"), "Invalid value for --leader-elect-lease-duration: the times of"),
+        (("--leader-elect-retry-period", "1500ms"), "Invalid value for --leader-elect-lease-duration: Lease durations"),
         (("--leader-elect-retry-period", "soon"), "Invalid value for '--leader-elect-retry-period': \"soon\" is not"),
         (("--kubeconfig", "/nowhere"), "kubeconfig /nowhere: no such file"),
         (
@@ -69,7 +69,7 @@ def test_help_says_what_is_needed_and_shows_examples() -> None:
             "Invalid value for '--allow-url-network': 10.0.0.1/8 has host bits set: ",
         ),
         (("--deny-url-network", "node"), "Invalid value for '--deny-url-network': 'node' does not appear to be"),
-        (("--allow-url-host", "0x7f.1"), "Invalid value for '--allow-url-host': \"0x7f.1\" is no name of a host"),
+        (("--allow-url-host", "0x7f.1"), "Invalid value for '--allow-url-host': \"0x7f.1\" is not a host name"),
         (("--allow-url-port", "0"), "Invalid value for '--allow-url-port': 0 is not in the range"),
         (("profile.yaml",), "Got unexpected extra argument (profile.yaml)"),
     ],

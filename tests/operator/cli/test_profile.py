@@ -299,7 +299,7 @@ def test_names_in_urls_are_looked_up_only_if_that_is_asked_for(tmp_path: Path, m
     assert asked == []
     assert urls_said(path, "--allow-url-host", "localhost", "--resolve-urls") == [
         text,
-        "spec.extenders[0].urlPrefix: the host name stands for an address that is not allowed: a loopback address",
+        "spec.extenders[0].urlPrefix: the host name resolves to an address that is not allowed: a loopback address",
         "spec.extenders[1].urlPrefix: the host name cannot be resolved",
     ]
     assert sorted(asked) == ["localhost", "nobody.mon.svc"]

@@ -388,7 +388,7 @@ def test_parquet_needs_a_folder(tmp_path: Path) -> None:
     result = simulate(tmp_path, "--parquet")
     assert (result.exit_code, result.stderr) == (
         2,
-        "stowplan: error: --parquet: needs --results, the folder to write to\n",
+        "stowplan: error: --parquet: needs --results, the directory to write to\n",
     )
 
 
@@ -409,7 +409,7 @@ def test_a_folder_that_is_not_ours_is_refused_before_the_run(tmp_path: Path) -> 
     assert result.exit_code == 2
     assert result.stderr == (
         f"stowplan: error: --results: {tmp_path}: holds simulation.yaml and no earlier result: "
-        "name an empty or a new folder\n"
+        "name an empty or a new directory\n"
     )
 
 

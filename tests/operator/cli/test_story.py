@@ -94,7 +94,7 @@ def test_logs_of_several_workers_are_one_story_and_namesakes_are_apart(tmp_path:
 def test_a_pod_that_the_log_does_not_know_is_an_error_with_a_hint(log: Path) -> None:
     result = story("cart", "--log", log)
     assert result.exit_code == 1
-    assert "the log says nothing about pod default/cart; there is shop/cart" in result.output
+    assert "the log has no entries for pod default/cart; there is shop/cart" in result.output
 
 
 def test_a_log_that_is_no_json_is_bad_input(tmp_path: Path) -> None:

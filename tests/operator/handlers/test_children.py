@@ -131,7 +131,7 @@ def test_a_worker_that_was_killed_is_started_again_and_meanwhile_reported_as_end
         assert pid is not None
         os.kill(pid, signal.SIGKILL)
         await until(lambda: report(children).health is Health.SILENT)
-        assert report(children).detail == "ended by signal 9"
+        assert report(children).detail == "terminated by signal 9"
         assert report(children).profiles == {}
         await until(lambda: answers(children))
         assert children.pid_of("default") != pid
@@ -143,7 +143,7 @@ def test_a_worker_that_cannot_start_says_so_until_a_change_lets_it(tmp_path: Pat
     async def body(children: ChildWorkers) -> None:
         await children.apply({"default": plan(1, crash=2)})
         await until(lambda: report(children).health is Health.SILENT)
-        assert report(children).detail == "ended with exit code 2; its log says why"
+        assert report(children).detail == "exited with code 2; see its log"
         await children.apply({"default": plan(2)})
         await until(lambda: answers(children, 2))
 
@@ -157,8 +157,8 @@ def test_a_worker_that_does_not_answer_is_silent_and_then_ended(tmp_path: Path) 
         await until(lambda: children.pid_of("default") is not None)
         pid = children.pid_of("default")
         await until(lambda: report(children).health is Health.SILENT)
-        assert report(children).detail.startswith("does not answer")
-        await until(lambda: "was ended" in report(children).detail)
+        assert report(children).detail.startswith("has been unresponsive")
+        await until(lambda: "was terminated" in report(children).detail)
         assert pid is not None
         assert not is_alive(pid)
 

@@ -286,7 +286,7 @@ def test_a_pod_that_has_ended_is_not_spoken_of(phase: str, pods: Pods) -> None:
         ({"containerStatuses": [{"state": {"waiting": {"reason": "CrashLoopBackOff"}}}]}, "CrashLoopBackOff"),
         (
             {"containerStatuses": [{"state": {"terminated": {"reason": "OOMKilled", "exitCode": 137}}}]},
-            "its container ended: OOMKilled, exit code 137",
+            "its container terminated: OOMKilled, exit code 137",
         ),
         (
             {
@@ -294,7 +294,7 @@ def test_a_pod_that_has_ended_is_not_spoken_of(phase: str, pods: Pods) -> None:
                     {"state": {"running": {}}, "lastState": {"terminated": {"reason": "Error", "exitCode": 2}}}
                 ]
             },
-            "its container ended: Error, exit code 2",
+            "its container terminated: Error, exit code 2",
         ),
         (
             {"conditions": [{"type": "PodScheduled", "status": "False", "message": "0/3 nodes are available"}]},

@@ -11,7 +11,7 @@ from stowplan_operator.handlers.url_verdicts import UrlVerdict
 from support.situations import COMPILER, PACK, Cluster, profile
 
 URL, OTHER = "https://extender.mon.svc/", "https://other.mon.svc/"
-REFUSED = UrlVerdict("AddressRefused", "the host name stands for an address that is not allowed: a loopback address")
+REFUSED = UrlVerdict("AddressRefused", "the host name resolves to an address that is not allowed: a loopback address")
 UNKNOWN = UrlVerdict("NameUnknown", "the host name cannot be resolved")
 EXTENDED: dict[str, Any] = {"extenders": [{"urlPrefix": OTHER}, {"urlPrefix": URL, "filterVerb": "filter"}]}
 NEEDS_OPT_IN = "spec.extenders: set spec.callExtenders: true to let the workers call them"

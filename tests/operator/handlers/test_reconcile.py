@@ -88,7 +88,7 @@ def test_while_workers_take_up_a_change_the_profile_says_whom_it_waits_for() -> 
     cluster.edit("dense", **SPREAD)
     cluster.step()
     assert cluster.shown("dense").startswith("Ready=False/WorkersChanging@2 Accepted=True/Accepted@2 Programmed=False")
-    assert cluster.condition("dense", "Programmed")["message"] == "waiting for default-0 to take up generation 2"
+    assert cluster.condition("dense", "Programmed")["message"] == "waiting for default-0 to load generation 2"
 
 
 # ---- refused ---------------------------------------------------------------------------------------------------------
@@ -117,7 +117,7 @@ def test_a_refused_edit_leaves_the_last_good_one_running_and_says_so() -> None:
         "Degraded=True/OlderConfigurationRuns@2 Paused=False/RolloutRuns@2"
     )
     assert cluster.condition("dense", "Degraded")["message"].startswith(
-        f"generation 1 runs, since generation 2 was refused: {BAD_FIELD}"
+        f"generation 1 is still running because generation 2 was rejected: {BAD_FIELD}"
     )
     assert cluster.status("dense")["lastGood"]["generation"] == 1
 
@@ -376,7 +376,7 @@ def test_after_a_restart_a_worker_that_died_meanwhile_is_reported() -> None:
 def test_before_any_worker_was_heard_a_new_profile_says_so() -> None:
     cluster = Cluster(profile(spec=PACK))
     cluster.step()
-    assert cluster.condition("dense", "Programmed")["message"] == "no worker answers yet"
+    assert cluster.condition("dense", "Programmed")["message"] == "no worker is responding yet"
 
 
 def test_several_workers_are_counted() -> None:

@@ -113,7 +113,7 @@ def judge(spec: Any, status: Any = None) -> Cluster:
 
 
 def test_the_document_that_is_spoilt_is_good() -> None:
-    assert judge(FULL).condition("dense", "Accepted")["message"] == "generation 1 is good"
+    assert judge(FULL).condition("dense", "Accepted")["message"] == "generation 1 is valid"
 
 
 @pytest.mark.slow

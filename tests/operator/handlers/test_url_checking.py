@@ -12,7 +12,7 @@ from support.names import Names
 
 GOOD, LOOP, GONE = "https://good.mon.svc/", "https://loop.mon.svc/", "https://gone.mon.svc/"
 ANSWERS: dict[str, Sequence[str]] = {"good.mon.svc": ("10.96.0.10",), "loop.mon.svc": ("127.0.0.1",)}
-REFUSED = UrlVerdict("AddressRefused", "the host name stands for an address that is not allowed: a loopback address")
+REFUSED = UrlVerdict("AddressRefused", "the host name resolves to an address that is not allowed: a loopback address")
 UNKNOWN = UrlVerdict("NameUnknown", "the host name cannot be resolved")
 
 

@@ -63,7 +63,7 @@ def server_context(pair, *, wants_client=False):
 
 @pytest.mark.parametrize(
     ("status", "size", "message"),
-    [(503, 0, "code 503"), (307, 0, "which is not followed"), (200, 5 << 20, "larger than is read")],
+    [(503, 0, "code 503"), (307, 0, "which is not followed"), (200, 5 << 20, "exceeds the size limit")],
 )
 def test_a_reply_that_cannot_be_used_is_a_failure_of_the_extender(status, size, message):
     with serving(lambda path, body: (status, b" " * size)) as url:
@@ -78,7 +78,7 @@ def test_a_late_reply_is_not_waited_for():
     with serving(lambda path, body: (release.wait(60), fine(path, body))[1]) as url:
         outcome = posted(url, http_timeout=50_000_000)
         release.set()
-    assert outcome.message == f'Post "{url}/filter": the answer did not come in time'
+    assert outcome.message == f'Post "{url}/filter": the request timed out'
 
 
 def test_certificates_are_verified_as_upstream_does(pair):

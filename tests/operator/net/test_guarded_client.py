@@ -138,7 +138,7 @@ def test_what_is_no_http_answer_is_an_answer_that_is_not_there(text: bytes) -> N
                 with pytest.raises(UrlRefusedError) as refused:
                     await client.request("GET", f"http://{HOST}:{port}/")
         assert refused.value.reason == "Unreachable"
-        assert str(refused.value) == "there is no connection, or it was not a trusted one"
+        assert str(refused.value) == "the connection or its TLS verification failed"
 
     asyncio.run(main())
 

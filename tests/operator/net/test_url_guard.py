@@ -250,7 +250,7 @@ def test_a_name_is_resolved_once_for_a_connection_and_a_second_answer_is_not_tru
 
     async def main() -> None:
         async with GuardedClient(resolver=names) as client:
-            with pytest.raises(UrlRefusedError, match="no connection"):
+            with pytest.raises(UrlRefusedError, match="TLS verification failed"):
                 await client.request("GET", "https://rebind.mon.svc")
             assert (names.asked, packets.sent) == (["rebind.mon.svc"], [("10.96.0.10", 443)])
             names.answers = {"rebind.mon.svc": ("127.0.0.1",)}

@@ -223,7 +223,10 @@ REFUSED = [
     ),
     (
         enabled("score", {"name": "ImageLocality"}, {"name": "NodeName"}),
-        'spec.plugins.score.enabled[1].name: "NodeName": has nothing to do at score; its points are filter, preFilter',
+        (
+            'spec.plugins.score.enabled[1].name: "NodeName": does not implement score; '
+            "its extension points are filter, preFilter"
+        ),
     ),
     (
         enabled("multiPoint", {"name": "GangScheduling"}),
@@ -235,11 +238,7 @@ REFUSED = [
     ),
     (
         enabled("filter", {"name": "EBSLimits"}),
-        (
-            'spec.plugins.filter.enabled[0].name: "EBSLimits": Kubernetes has no such plugin any more; '
-            "NodeVolumeLimits "
-            "does its work"
-        ),
+        ('spec.plugins.filter.enabled[0].name: "EBSLimits": was removed from Kubernetes; NodeVolumeLimits replaces it'),
     ),
     (
         {"plugins": {"bind": {"disabled": [{"name": "*"}]}}},

@@ -25,7 +25,7 @@ def reply(desk, request, value, status=200):
 
 
 def silence(desk, request):
-    return desk.answer(request, UNKNOWN, outcome=request.call.no_reply("the answer did not come in time"))
+    return desk.answer(request, UNKNOWN, outcome=request.call.no_reply("the request timed out"))
 
 
 def on(pod, node_name):

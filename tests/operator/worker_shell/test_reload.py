@@ -90,7 +90,7 @@ def test_name_and_lease_cannot_change(path: Path, changed: dict[str, Any], field
     file = opened(path)
     path.write_text(document(2, **changed))
     assert file.look() is None
-    assert file.error == f"{path}: {field}: cannot change while the worker runs: start it anew"
+    assert file.error == f"{path}: {field}: cannot change while the worker runs: restart it"
 
 
 def test_one_that_could_not_be_made_to_run_is_not_tried_again(path: Path) -> None:

@@ -104,7 +104,7 @@ def test_leases_are_asked_about_by_name_and_only_if_one_is_needed() -> None:
         ),
         (
             {"failure": Reply(status=401, message="Unauthorized")},
-            "the API server https://cluster.example:6443 does not know this worker: Unauthorized",
+            "the API server https://cluster.example:6443 rejected this worker's credentials: Unauthorized",
         ),
         # Whoever may not ask may still have every right.
         ({"failure": Reply(status=403, message="reviews are forbidden")}, ""),

@@ -83,7 +83,7 @@ def _of_metadata(metadata: Mapping[str, Any], spec: SimulationSpec, *, is_node: 
         if meant == key:
             yield from _of_value(key, str(text))
         elif meant and meant not in annotations:
-            why = "is no longer heeded; use" if key in _RETIRED else "is unknown and has no effect; did you mean"
+            why = "is no longer honored; use" if key in _RETIRED else "is unknown and has no effect; did you mean"
             yield f"annotation {key} {why} {meant}" + "?" * (key not in _RETIRED)
     theirs, value = (SCALE_DOWN_DISABLED_KEY, "true") if is_node else (autoscaler.SAFE_TO_EVICT, "false")
     if spec.supply.karpenter is not None and annotations.get(theirs) == value and DO_NOT_DISRUPT not in annotations:

@@ -48,8 +48,9 @@ def groups_over_zones(pools: Sequence[Pool], objects: Sequence[Manifest], demand
         name = next((name for name, pod in picky if not problem_of(pod, pool)), None)
         if name is not None:
             yield (
-                f"spec.nodePools[{index}].zones: {name} minds zones, but the Cluster Autoscaler takes all new nodes of "
-                f"{pool.name} to be in one and may leave its pods without any: give it a pool for each zone"
+                f"spec.nodePools[{index}].zones: {name} has zone constraints, but the Cluster Autoscaler assumes "
+                f"that all new nodes of {pool.name} are in one zone and may leave its pods pending: give it a pool "
+                "for each zone"
             )
 
 

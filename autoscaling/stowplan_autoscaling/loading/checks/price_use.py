@@ -67,7 +67,7 @@ def doubtful_prices(
     ]
     names = sorted({row.offering.instance_type for row in rows if row is not None and not row.offering.capacity_type})
     if names:
-        yield f"spec.prices.file: spot machines get the price of a row without a capacityType: {_listed(names)}"
+        yield f"spec.prices.file: spot instances get the price of a row without a capacityType: {_listed(names)}"
     yield from _other_zones(book, pools)
 
 

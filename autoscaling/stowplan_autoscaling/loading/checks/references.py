@@ -81,7 +81,7 @@ def _shared_downstreams(spec: SimulationSpec) -> Iterator[str]:
 def _check_clock(spec: SimulationSpec) -> None:
     """Moments must be numbers of 64 bits, and what is repeated must not be repeated without end."""
     if spec.settle > spec.start >= 0:
-        message = f"{shown(format_duration(spec.settle))}: so long before spec.start was before 1970"
+        message = f"{shown(format_duration(spec.settle))}: the settle period would begin before 1970"
         raise FieldError("spec.settle", message)
     if not 0 <= spec.start <= _LATEST - spec.duration:
         message = f"{shown(format_time(spec.start))}: the run must lie between 1970 and {format_time(_LATEST)}"
@@ -202,7 +202,7 @@ def _check_metrics(spec: SimulationSpec, known: Known) -> None:
             raise FieldError(f"{field}.object", "must be set with type Object, and only then")
     _check_names(spec.metrics, demands)
     if spec.metrics.server.resolution < 10 * SECOND:
-        raise FieldError("spec.metrics.server.resolution", "must be at least 10s, as metrics-server wants it")
+        raise FieldError("spec.metrics.server.resolution", "must be at least 10s, as metrics-server requires")
     if spec.metrics.server.request_timeout >= spec.metrics.server.resolution:
         raise FieldError("spec.metrics.server.requestTimeout", "must be less than resolution")
     adapter = spec.metrics.adapter
@@ -250,6 +250,6 @@ def _check_objectives(spec: SimulationSpec, known: Known) -> None:
                 f"{field}.demand", f"no {shown(objective.demand)} in spec.demand{near(objective.demand, list(demands))}"
             )
         if objective.latency is not None and entry.web is None:
-            raise FieldError(f"{field}.demand", f"{entry.name} is no web service: it has no latency")
+            raise FieldError(f"{field}.demand", f"{entry.name} is not a web service: it has no latency")
         if objective.queue_age is not None and entry.worker is None:
-            raise FieldError(f"{field}.demand", f"{entry.name} is no worker: it has no queue")
+            raise FieldError(f"{field}.demand", f"{entry.name} is not a worker: it has no queue")

@@ -29,20 +29,20 @@ def check_supply(spec: SimulationSpec) -> Iterator[str]:
         yield from _without_effect(pool, spec.supply, f"spec.nodePools[{index}]")
     if not spec.node_pools and spec.supply.none is None:
         name = "karpenter" if karpenter is not None else "clusterAutoscaler"
-        yield f"spec.supply.{name}: there are no spec.nodePools: it has nothing to decide about"
+        yield f"spec.supply.{name}: has no effect: there are no spec.nodePools"
 
 
 def _without_effect(pool: NodePool, supply: SupplySpec, field: str) -> Iterator[str]:
     """Settings of the engine that does not decide; where nobody does, none of them is anybody's."""
     if supply.karpenter is not None and pool.priority:
-        yield f"{field}.priority: is the Cluster Autoscaler's: Karpenter does not heed it"
+        yield f"{field}.priority: is a Cluster Autoscaler setting: Karpenter ignores it"
     if supply.cluster_autoscaler is None:
         return
     if pool.priority and "priority" not in supply.cluster_autoscaler.expander:
         yield f"{field}.priority: has no effect without priority in spec.supply.clusterAutoscaler.expander"
     if pool.weight:
-        yield f"{field}.weight: is Karpenter's: the Cluster Autoscaler does not heed it"
+        yield f"{field}.weight: is a Karpenter setting: the Cluster Autoscaler ignores it"
     untouched = Disruption()
     for name, about in Disruption.model_fields.items():
         if getattr(pool.disruption, name) != getattr(untouched, name):
-            yield f"{field}.disruption.{about.alias}: is Karpenter's: the Cluster Autoscaler does not heed it"
+            yield f"{field}.disruption.{about.alias}: is a Karpenter setting: the Cluster Autoscaler ignores it"

@@ -210,7 +210,7 @@ class AutoscalerLoop:
         self._changed[machine.pool.name] = None
         self._refused[machine.pool.name][machine.node] = machine.offer
         where = f" in {machine.offer.zone}" if machine.offer.zone else ""
-        self._log.stopped(UP, machine.pool.name, 0, "OutOfStock", f"no {machine.type.name}{where} can be had")
+        self._log.stopped(UP, machine.pool.name, 0, "OutOfStock", f"no capacity for {machine.type.name}{where}")
 
     def machine_noticed(self, machine: Machine) -> None:
         """A node termination handler cordons and drains it."""
@@ -311,7 +311,7 @@ class AutoscalerLoop:
             if machine.launched is not None:
                 instances.append(Instance(provider_id(machine.offer, machine.node), DELETING if leaves else RUNNING))
         for node, offer in self._refused[name].items():
-            error = InstanceError(OUT_OF_RESOURCES, "OutOfStock", "no such machine can be had")
+            error = InstanceError(OUT_OF_RESOURCES, "OutOfStock", "no capacity for this instance type")
             instances.append(Instance(provider_id(offer, node), CREATING, error))
         return GroupState(size + len(self._refused[name]), tuple(instances))
 
@@ -401,7 +401,7 @@ class AutoscalerLoop:
         if moves.blocking is not None:
             return f"{moves.blocking.pod.key}: {moves.reason}"
         if not decision.drain and (moves.pods or moves.on_completion):
-            return "pods have come to the empty node"
+            return "pods were scheduled to the empty node"
         return ""
 
     def _deleted(self, drain: ScaleDownDrain) -> None:

@@ -246,7 +246,7 @@ class KarpenterLoop:
         pools = [name for name in self._pools if not is_in_stock(name, kind.name, offer.zone, offer.capacity_type)]
         self._shelf.mark(pools, kind.name, offer, self._kernel.now)
         where = f"{offer.capacity_type} in {offer.zone}" if offer.zone else offer.capacity_type
-        self._log.stopped(UP, pool.name, 0, "OutOfStock", f"no {kind.name} can be had {where}")
+        self._log.stopped(UP, pool.name, 0, "OutOfStock", f"no capacity for {kind.name} {where}")
 
     # ---- provisioning ------------------------------------------------------------------------
 
@@ -335,7 +335,7 @@ class KarpenterLoop:
         for claim in command.replacements:
             machine = self._launch(claim, REPLACEMENT)
             if machine is None:
-                self._log.stopped(loop, claim.pool, 0, "OutOfStock", "no replacement can be had")
+                self._log.stopped(loop, claim.pool, 0, "OutOfStock", "no capacity for a replacement")
                 return
             replacements.append(machine.node)
             self._log.decided(loop, claim.pool, 1, len(claim.pods), "Replacement", _described(machine))

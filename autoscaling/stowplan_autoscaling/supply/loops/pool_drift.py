@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from .base import SupplyLog
 
 DRIFT: Final = "Drift"
-NO_BUDGET: Final = "the budgets of the pool let no other node go now"
+NO_BUDGET: Final = "the pool's disruption budgets allow no more nodes now"
 _WHAT: Final = {
     "instance_types": "instance types",
     "capacity_types": "capacity types",
@@ -125,9 +125,11 @@ class PoolDrift:
                 # It goes already, or a pod is on its way there: not for long.
                 continue
             if node.name not in candidates:
-                found.setdefault((pool, "PodsStay"), f"{node.name}: a pod or a budget of pods does not let it go")
+                found.setdefault(
+                    (pool, "PodsStay"), f"{node.name}: a pod or a PodDisruptionBudget blocks its disruption"
+                )
             elif not left[pool]:
                 found.setdefault((pool, "Budget"), NO_BUDGET)
             elif is_settled:
-                found.setdefault((pool, "NoPlace"), f"{node.name}: its pods have no place but there")
+                found.setdefault((pool, "NoPlace"), f"{node.name}: its pods fit on no other node")
         return found
