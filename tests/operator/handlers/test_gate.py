@@ -237,3 +237,11 @@ def test_what_the_administrator_did_not_allow_is_never_started(run, settings, re
         found = cluster.condition(name, type)
         assert (found["status"], found["reason"]) == ("False", reason)
         assert f"spec.run.{field}" in found["message"]
+
+
+def test_a_simulation_that_will_be_tried_again_does_not_expire():
+    cluster = Gated(PACK, {"run": {}, "ttlSecondsAfterFinished": 60})
+    cluster.finish(DOWN)
+    cluster.settle()
+    cluster.later(121)
+    assert (len(cluster.work.runs), cluster.work.expired) == (1, [])
