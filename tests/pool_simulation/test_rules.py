@@ -233,3 +233,76 @@ def test_fake_nodes_are_tainted_and_limited_across_pools():
 def test_a_target_flag_names_resource_group_and_namespace_exactly(text):
     with pytest.raises(ValueError, match=r"RESOURCE\.GROUP/NAMESPACE/NAME"):
         AllowedTarget.parse(text)
+
+
+@both_modes
+def test_nodes_that_do_not_start_are_given_up_even_if_the_pool_never_consolidates(mode):
+    world = World()
+    world.boot, world.demand = 10**6, 8
+    world.pool(mode=mode, autoscaling={"maxNodeProvisionTime": "1m"}, disruption={"consolidateAfter": "Never"})
+    world.run(200)
+    assert (len(world.launched), world.nodes, world.machines) == (2, {}, {})
+
+
+@pytest.mark.parametrize("fault", ["no nodeRef", "another provider ID"])
+def test_the_startup_timeout_deletes_no_machine_whose_node_is_in_the_cluster(fault):
+    world = grown("Scale", 2, autoscaling={"maxNodeProvisionTime": "1m"})
+    name = next(iter(world.nodes))
+    if fault == "no nodeRef":
+        world.machines[name]["status"] = {}
+    else:
+        world.touch(world.nodes[name])["spec"]["providerID"] = "other://id"
+    world.writes.clear()
+    world.run(200)
+    assert (world.writes, world.report().trouble.reason) == ([], "StartupTimeout")
+
+
+def test_an_instance_that_cannot_be_given_up_still_counts_against_max():
+    world = World()
+    world.boot, world.demand = 10**6, 8
+    world.pool(mode="Scale", max=2, autoscaling={"maxNodeProvisionTime": "1m"})
+    answer = world._answer
+    world._answer = lambda method, *rest: (500, {}) if method == "PATCH" else answer(method, *rest)
+    world.run(600)
+    assert len(world.launched) == 2
+
+
+def draining(mode):
+    world = grown(mode, 2)
+    world.refuses_evictions = True
+    world.keep_pods(1)
+    assert world.run(100, world.cordoned)
+    return world
+
+
+@both_modes
+@pytest.mark.parametrize("key", [DO_NOT_DISRUPT, "cluster-autoscaler.kubernetes.io/scale-down-disabled"])
+def test_protecting_a_node_ends_its_drain(mode, key):
+    world = draining(mode)
+    (name,) = world.cordoned()
+    world.touch(world.nodes[name])["metadata"]["annotations"][key] = "true"
+    world.refuses_evictions = False
+    world.run(20)
+    assert name in world.nodes
+    assert name not in world.cordoned()
+    assert world.pods_on(name)
+
+
+def test_a_drain_leaves_no_cordon_while_its_target_cannot_be_read():
+    """As when Cluster API's conversion webhook is down."""
+    world = draining("Scale")
+    world._cluster_api = lambda *_: (500, {})
+    world.run(20)
+    assert world.cordoned(), "a short outage ends no drain"
+    world.run(60)
+    assert (world.cordoned(), len(world.nodes), reasons(world)[-1]) == ([], 2, "ScaleDownFailed")
+
+
+def test_a_scan_that_fails_loses_no_change_of_the_cluster():
+    world = grown("Kwok", 1)
+    world.demand, world.paused = 8, 1
+    with pytest.raises(AttributeError):
+        world.run(20)
+    world.paused = None
+    world.run(60)
+    assert len(world.nodes) == 2

@@ -20,6 +20,7 @@ from stowplan_autoscaling.supply.cluster_autoscaler.decisions import (
     RemoveTaint,
 )
 from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import InstanceError
+from stowplan_autoscaling.supply.cluster_autoscaler.scale_down.eligibility import SCALE_DOWN_DISABLED_KEY
 from stowplan_autoscaling.supply.cluster_autoscaler.taints import DELETION_CANDIDATE
 from stowplan_operator.api.call import Caller
 from stowplan_operator.api.errors import ApiError
@@ -42,7 +43,7 @@ from .report import (
     pod_count,
 )
 from .running import RunningPool
-from .view import ClusterView
+from .view import ClusterView, is_protected
 
 log = logging.getLogger("stowplan.operator.pools")
 
@@ -62,6 +63,8 @@ class Actor:
         self._pools = pools
         self._emit = emit
         self._released: dict[str, int] = {}
+        self._stalled: set[str] = set()
+        """UIDs of nodes to uncordon even though their pool cannot be read."""
 
     async def carry_out(self, engine: Engine, result: LoopResult, now: int) -> Counter[str]:
         """Returns the nodes that were added, by group.
@@ -97,6 +100,13 @@ class Actor:
         pool = self._pools[pool_of(group)]
         assert pool.provider is not None
         assert pool.inventory is not None
+        # The engine counts instances as gone once it gives them up, but their release may have failed.
+        excess = min(amount, amount - pool.room())
+        if excess > 0:
+            engine.autoscaler.cluster_state.register_scale_up(engine.autoscaler.table.groups[group], -excess, now)
+            amount -= excess
+        if not amount:
+            return 0
         size, pool.grew_at = pool.inventory.size, now
         try:
             await pool.provider.grow(size, amount)
@@ -143,6 +153,7 @@ class Actor:
 
     async def _start_drain(self, engine: Engine, decision: DeleteNode, now: int) -> None:
         pool, node = self._pools[pool_of(decision.group)], self._view.nodes[decision.node]
+        self._stalled.discard(node.metadata.uid)
         pool.drains[decision.node] = Drain(self._client, node, decision, partial(_objection, engine, decision), now)
         failure = await self._try_mark(node, pool.name, Mark.DRAINING, now)
         if failure:
@@ -157,12 +168,17 @@ class Actor:
             own = {node.metadata.uid for node in pool.nodes} if pool.drains else set()
             for name, drain in list(pool.drains.items()):
                 if pool.stopped is not None and pool.stopped.reason == API_ERROR:
+                    if drain.is_stalled(now):
+                        self._stalled.add(drain.node.metadata.uid)
+                        self._end_drain(engine, pool, name, pool.stopped.message, now)
                     continue
                 try:
                     if pool.stopped is not None or pool.provider is None:
                         raise DrainFailedError("the pool has stopped")  # noqa: TRY301
                     if name not in known.empty | known.drained:
                         raise DrainFailedError("the set of pools has changed")  # noqa: TRY301
+                    if _is_kept(self._view.nodes.get(name)):
+                        raise DrainFailedError("it must not be disrupted")  # noqa: TRY301
                     if drain.node.metadata.uid not in own or await drain.step(pool.provider, now):
                         self._end_drain(engine, pool, name, "", now)
                 except DrainFailedError as error:
@@ -196,7 +212,11 @@ class Actor:
                     unsure.add(pool.name)
         for node in list(self._view.nodes.values()):
             name, state = mark_of(node)
-            if state and name not in unsure and not self._is_wanted(node, self._pools.get(name), state):
+            if not state:
+                self._stalled.discard(node.metadata.uid)
+            elif node.metadata.uid in self._stalled or (
+                name not in unsure and not self._is_wanted(node, self._pools.get(name), state)
+            ):
                 await self._try_mark(node, name, Mark.NONE, now)
 
     def _is_wanted(self, node: Node, pool: RunningPool | None, state: str) -> bool:
@@ -216,6 +236,12 @@ class Actor:
 def _objection(engine: Engine, decision: DeleteNode, now: int) -> str:
     moves = engine.autoscaler.pods_to_move(decision.node, now)
     return f"a pod on it cannot be moved ({moves.reason})" if moves is not None and moves.blocking else ""
+
+
+def _is_kept(node: Node | None) -> bool:
+    return node is not None and (
+        is_protected(node.metadata) or node.metadata.annotations.get(SCALE_DOWN_DISABLED_KEY) == "true"
+    )
 
 
 def _is_transient(error: Exception) -> bool:

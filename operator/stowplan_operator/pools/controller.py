@@ -63,6 +63,8 @@ class PoolController:
         self._offload = offload
         self._pools: dict[str, RunningPool] = {}
         self._engines: dict[bool, Engine] = {}
+        self._behind: set[bool] = set()
+        """Engines that have not had the view's last changes. After a failed scan they never will, and are replaced."""
         self._actor = Actor(client, view, self._pools, emit)
         self.reports: dict[str, PoolReport] = {}
         """By UID."""
@@ -76,7 +78,9 @@ class PoolController:
         soon = min(SOON, self._settings.scan_interval)
         if self._view.is_behind:
             return soon // 4
-        deltas = self._view.apply()
+        for acts in self._behind:
+            self._engines.pop(acts, None)
+        deltas, self._behind = self._view.apply(), set(self._engines)
         await self._read()
         await self._actor.clean_up(now)
         figures: dict[str, Figures] = {}
@@ -253,6 +257,7 @@ class PoolController:
         nodes = {name: node for name, node in self._view.nodes.items() if has_started(node)}
         result = await self._offload(partial(engine.run, deltas, nodes, inputs, now))
         self._engines[acts] = engine
+        self._behind.discard(acts)
         return engine, result
 
     def _advise(self, pool: RunningPool, figures: Figures) -> None:

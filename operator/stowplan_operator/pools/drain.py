@@ -33,6 +33,7 @@ from .report import PoolError
 from .view import is_protected
 
 _RELEASE_TIME: Final = 2 * MINUTE
+_STALL_TIME: Final = MINUTE
 _CUTOFF: Final = AutoscalingOptions().expendable_pods_priority_cutoff
 _DECODER: Final = ObjectDecoder(PODS)
 
@@ -55,9 +56,15 @@ class Drain:
         self._evict_at = self._begins = now + decision.delay
         self._has_begun = False
         self._empty_since: int | None = None
+        self._stepped_at = now
+
+    def is_stalled(self, now: int) -> bool:
+        """Whether it has had no step for too long, and has certainly not released the instance."""
+        return self._empty_since is None and now > self._stepped_at + _STALL_TIME
 
     async def step(self, provider: Provider, now: int) -> bool:
         """Do what is due; True once the instance is released. Raises DrainFailedError."""
+        self._stepped_at = now
         if now < self._begins:
             return False
         if not self._has_begun and (objection := self._objection(now)):

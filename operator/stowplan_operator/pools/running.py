@@ -78,7 +78,8 @@ class RunningPool:
         assert inventory is not None
         if self.stopped is not None:
             return PoolInput(definition=definition, inventory=replace(inventory, keeps="stopped"), may_grow=False)
-        if not definition.allows(EMPTY):
+        # Instances that never started are given up all the same; `removals` still keeps every node.
+        if not definition.allows(EMPTY) and not self.overdue:
             inventory = replace(inventory, keeps="consolidateAfter is Never")
         spare = inventory.size - definition.spec.min - len(self.drains)
         reasons = (EMPTY, UNDERUTILIZED)

@@ -167,6 +167,9 @@ class ScaledObject:
         cancelled = min(missing, sum(each.startswith(_REQUESTED) for each in ids))
         if not going and not cancelled:
             return
+        for machine in going:
+            if machine.id not in ids or not machine.spec.provider_id:
+                self._check_has_no_node(machine)
         if state.keeps or (going and missing > cancelled):
             raise NotNowError(state.keeps or "the target is still creating Machines")
         replicas = min(state.replicas, len(live) + missing - cancelled - len(doomed) - len(going))
@@ -181,6 +184,12 @@ class ScaledObject:
     async def undo(self, releasing: Collection[str]) -> None:
         """Remove our marks for which the replicas were never lowered."""
         await self._unmark(self._last, releasing)
+
+    def _check_has_no_node(self, machine: _Machine) -> None:
+        """An instance that is given up has not been drained, and without a nodeRef Cluster API drains nothing."""
+        nodes, named = self._view.nodes, machine.status.node_ref
+        if (named and named.name in nodes) or any(node.spec.provider_id == machine.id for node in nodes.values()):
+            raise NotNowError(f"Machine {machine.metadata.name} has a node, but its nodeRef or provider ID differs")
 
     def _member(self, machine: _Machine, doomed: Collection[str]) -> Member:
         """The provider ID must match too: the Machine may belong to another cluster with the same node names."""
