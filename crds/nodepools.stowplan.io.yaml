@@ -601,7 +601,7 @@ spec:
                     maxItems: 256
                     x-kubernetes-list-type: atomic
                   spot:
-                    description: Spot machines.
+                    description: Spot instances.
                     type: object
                     properties:
                       interruptionsPerHour:

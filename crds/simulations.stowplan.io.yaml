@@ -1000,7 +1000,7 @@ spec:
                     maxItems: 256
                     x-kubernetes-list-type: atomic
                   spot:
-                    description: Spot machines.
+                    description: Spot instances.
                     type: object
                     properties:
                       interruptionsPerHour:
@@ -3083,7 +3083,8 @@ spec:
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   sandboxMax:
-                    description: Maximum time for that setup; times are uniformly distributed. Default from the same.
+                    description: 'Maximum time for that setup; times are uniformly distributed. Default from reported start-ups:
+                      0.5 to 2 s.'
                     type: string
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -3174,13 +3175,13 @@ spec:
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   detach:
-                    description: Time to detach it. Default from the same.
+                    description: Time to detach it. Default from the EBS CSI driver's measurements.
                     type: string
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   sigma:
                     description: 'Standard deviation of the logarithm of these times; 0: always the same. Default from the
-                      same.'
+                      EBS CSI driver''s measurements.'
                     anyOf:
                     - type: integer
                     - type: string

@@ -46,8 +46,8 @@ def _hpa_loop(hpa: HorizontalPodAutoscaler, spec: SimulationSpec) -> LoopReport:
         metric=", ".join(name for name, _ in metrics),
         target=", ".join(target for _, target in metrics),
         interval=format_duration(spec.controllers.hpa.sync_period),
-        delay=f"samples every {format_duration(spec.metrics.server.resolution)}; down after {window} "
-        "unless its behavior says otherwise",
+        delay=f"samples every {format_duration(spec.metrics.server.resolution)}; scales down after {window} unless "
+        "its behavior says otherwise",
         minimum=f"{1 if hpa.spec.min_replicas is None else hpa.spec.min_replicas} pods",
         maximum=f"{hpa.spec.max_replicas} pods",
     )
@@ -170,7 +170,7 @@ def _autoscaler_loops(
 ) -> tuple[LoopReport, ...]:
     up = LoopReport(
         loop="ScaleUp",
-        metric="pods that are unschedulable and fit no node, upcoming ones included",
+        metric="unschedulable pods that fit no existing or upcoming node",
         target="0",
         interval=f"{format_duration(spec.scan_interval)}, at once for a new unschedulable pod",
         delay=f"pods must be {format_duration(max(spec.new_pod_scale_up_delay, 2 * SECOND))} old; "
@@ -182,7 +182,7 @@ def _autoscaler_loops(
         return (up,)
     down = LoopReport(
         loop="ScaleDown",
-        metric="requests of a node's pods, of what is allocatable; whether its pods fit elsewhere",
+        metric="pod requests as a share of node allocatable; whether the pods fit elsewhere",
         target=f"at most {spec.scale_down_utilization_threshold:.0%}",
         interval=format_duration(spec.scan_interval),
         delay=f"unneeded for {format_duration(spec.scale_down_unneeded_time)}, "
@@ -201,7 +201,7 @@ def _karpenter_loops(
     expiry = sorted({pool.spec.disruption.expire_after for pool in pools})
     provisioning = LoopReport(
         loop="Provisioning",
-        metric="pods that are unschedulable",
+        metric="unschedulable pods",
         target="0",
         interval=f"a batch closes {format_duration(spec.batch_idle_duration)} after its last pod, at most "
         f"{format_duration(spec.batch_max_duration)} after its first",
@@ -222,8 +222,8 @@ def _karpenter_loops(
         loop="Drift",
         metric="nodes that have drifted from their pool",
         target="0",
-        interval="at a change of the pool; 10s for those that wait, at once after a decision",
-        delay=f"none before a replacement is asked for; {_machine_delay(simulation)}",
+        interval="when the pool changes; every 10s for waiting nodes, immediately after a decision",
+        delay=f"none before a replacement is requested; {_machine_delay(simulation)}",
         minimum=bounds[0],
         maximum=f"one node per decision, budgets of {_budgets(pools, 'Drifted')}",
     )
@@ -231,7 +231,7 @@ def _karpenter_loops(
         loop="Expiration",
         metric="age of nodes",
         target=f"at most {', '.join(expiry)}",
-        interval="at the moment itself",
+        interval="immediately",
         delay="none",
         minimum=bounds[0],
         maximum="all at once",

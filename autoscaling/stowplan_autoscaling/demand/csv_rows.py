@@ -183,7 +183,7 @@ class _Values:
             if amount is None or not 0 <= amount.value < math.inf:
                 raise table.error(row, column, f"{shown(text)}: must be a number of at least 0")
             if amount.unit not in self._factors and not self._learn(amount.unit):
-                raise table.error(row, column, f"{shown(text)}: has another unit than the values before it")
+                raise table.error(row, column, f"{shown(text)}: has a different unit from the values before it")
             values.append(amount.value * self._factors[amount.unit])
             if values[-1] > _LARGEST:
                 raise table.error(row, column, f"{shown(text)}: must be at most {_LARGEST:g}")

@@ -56,14 +56,14 @@ def _series(document: msgspec.Raw, source: str, notes: list[str]) -> Iterator[_S
     try:
         value: Any = msgspec.json.decode(document)
         if isinstance(value, dict) and value.get("status") == "error":
-            raise InputError(source, "", "", f"is an error answer of Prometheus: {shown(value.get('error'), 200)}")
+            raise InputError(source, "", "", f"is a Prometheus error response: {shown(value.get('error'), 200)}")
         if isinstance(value, dict):
             warnings = msgspec.convert(value.get("warnings") or [], list[str])
             notes.extend(f"{source}: Prometheus warned: {shown(text, 200)}" for text in warnings[:5])
             value = value.get("data", value)
         if isinstance(value, dict) and value.get("resultType", "matrix") != "matrix":
-            raise InputError(source, "", "", "is the answer to an instant query: use /api/v1/query_range")
+            raise InputError(source, "", "", "is the response to an instant query: use /api/v1/query_range")
         value = value.get("result", [value]) if isinstance(value, dict) else value
         yield from msgspec.convert(value, list[_Series])
     except (msgspec.DecodeError, RecursionError, UnicodeDecodeError) as error:
-        raise InputError(source, "", "", f"is JSON, but not an answer of Prometheus' query_range: {error}") from None
+        raise InputError(source, "", "", f"is JSON, but not a Prometheus query_range response: {error}") from None

@@ -188,11 +188,11 @@ def object_key(document: Document) -> ObjectKey:
     """The key of an object of a trace. Raises FieldError where apiVersion, kind or name are missing."""
     for field in ("apiVersion", "kind"):
         if not isinstance(document.get(field), str) or not document[field]:
-            raise FieldError(field, f"{shown(document.get(field))}: must be a text")
+            raise FieldError(field, f"{shown(document.get(field))}: must be a string")
     metadata = _mapping(document.get("metadata"), "metadata")
     name, namespace = metadata.get("name"), metadata.get("namespace") or ""
     if not isinstance(name, str) or not name:
-        raise FieldError("metadata.name", f"{shown(name)}: must be a text")
+        raise FieldError("metadata.name", f"{shown(name)}: must be a string")
     return ObjectKey(f"{document['apiVersion']}.{document['kind']}", str(namespace), name)
 
 

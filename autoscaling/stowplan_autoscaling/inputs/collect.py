@@ -76,9 +76,9 @@ _OWNER_KINDS: Final = {
 }
 
 _MATTERS: Final[Mapping[str, str]] = {
-    "CronJob": "their pods are not made",
+    "CronJob": "their pods are not created",
     "LimitRange": "their defaults are not applied",
-    "ResourceQuota": "they limit nothing here",
+    "ResourceQuota": "they are not enforced",
     "RuntimeClass": "their overhead is not added",
 }
 """Kinds that are not read although they can change what a scheduler does."""

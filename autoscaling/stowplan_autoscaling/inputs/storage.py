@@ -249,7 +249,7 @@ class _Completion:
         rules = [f"volumes in use are pinned to the zone of their pod ({self._pinned})"] if self._pinned else []
         if self._lacking["classes"]:
             rules.append("a missing class is taken to be zonal and WaitForFirstConsumer")
-        assumed = "; ".join(rules) or "the missing objects are made as if they were new"
+        assumed = "; ".join(rules) or "the missing objects are created as if they were new"
         yield (
             f"storage objects are missing ({'; '.join(parts)}): {assumed}. Add the PersistentVolumeClaims, "
             "PersistentVolumes and StorageClasses to the input to replace this assumption"

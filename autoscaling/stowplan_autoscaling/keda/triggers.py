@@ -190,7 +190,7 @@ def _other_scaler(trigger: ScaleTrigger, path: str) -> _Scaler:
     """One that reports the value of its source as it is. Its metric is named after its type."""
     default = next((amount for amount, types in _DEFAULTS.items() if trigger.type in types), None)
     if default is None and (meant := get_close_matches(trigger.type, [*_SCALERS, *_RESOURCES], n=1, cutoff=0.8)):
-        raise FieldError(f"{path}.type", f"{shown(trigger.type)}: is no scaler of KEDA; did you mean {meant[0]}?")
+        raise FieldError(f"{path}.type", f"{shown(trigger.type)}: is not a KEDA scaler; did you mean {meant[0]}?")
     if not trigger.type or (default is None and not any(map(trigger.metadata.get, _TARGETS))):
         message = "must be a scaler of KEDA with its target in the metadata, such as targetValue or threshold"
         raise FieldError(f"{path}.type", f"{shown(trigger.type)}: {message}")

@@ -110,7 +110,7 @@ class Freezer:
             if node is not None and (kind := at(node.value, "metadata", "labels").get(_INSTANCE_TYPE)):
                 self._types.setdefault(workload, set()).add(kind)
         elif (name := scheduler_name(template)) in other_schedulers:
-            detail = f"schedulerName {shown(name)} is no profile of spec.schedulerProfiles"
+            detail = f"schedulerName {shown(name)} is not a profile in spec.schedulerProfiles"
             self._note(self._owners.top(manifest), reasons.OTHER_SCHEDULER, detail)
 
     # ---- autoscalers

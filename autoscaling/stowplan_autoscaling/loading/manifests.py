@@ -43,8 +43,8 @@ _SAME_FIELDS: Final = {"autoscaling/v2beta2": "autoscaling/v2", "batch/v1beta1":
 """Versions that older clusters dump, and those that they are read as."""
 
 _ELSEWHERE: Final[Mapping[str, str]] = {
-    "KubeSchedulerConfiguration": "a scheduler configuration belongs into spec.schedulerProfiles",
-    "Simulation": "there is one simulation, in a file of its own",
+    "KubeSchedulerConfiguration": "a scheduler configuration belongs in spec.schedulerProfiles",
+    "Simulation": "a Simulation must be in a file of its own",
 }
 _LARGEST: Final = 10**9
 

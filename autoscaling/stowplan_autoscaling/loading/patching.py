@@ -62,8 +62,8 @@ def other_work(candidate: Candidate, workloads: WorkloadsSpec, field: str) -> It
         for name in ("cpu", "memory"):
             if getattr(requests, name) is not None and getattr(task, name, None) is None:
                 yield (
-                    f"{field}.requests[{index}].{name}: changes what {requests.target} uses, too: say what it needs "
-                    f"in spec.workloads.tasks[].{name}"
+                    f"{field}.requests[{index}].{name}: also changes what {requests.target} uses: set its usage in "
+                    f"spec.workloads.tasks[].{name}"
                 )
 
 
@@ -94,12 +94,12 @@ def _owned(patch: Mapping[str, Any], manifest: Manifest, field: str) -> Mapping[
     """The patch, which must not make another object of it."""
     for name in _IDENTITY:
         if patch.get(name, manifest.value.get(name)) != manifest.value.get(name):
-            raise FieldError(f"{field}.{name}", f"{shown(patch[name])}: a patch cannot make another object of it")
+            raise FieldError(f"{field}.{name}", f"{shown(patch[name])}: a patch cannot change the object's identity")
     metadata = patch.get("metadata", {})
     for name, owned in (("name", manifest.name), ("namespace", manifest.namespace)):
         if isinstance(metadata, dict) and metadata.get(name, owned) != owned:
             raise FieldError(
-                f"{field}.metadata.{name}", f"{shown(metadata[name])}: a patch cannot make another object of it"
+                f"{field}.metadata.{name}", f"{shown(metadata[name])}: a patch cannot change the object's identity"
             )
     return patch
 

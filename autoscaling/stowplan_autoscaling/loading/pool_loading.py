@@ -70,7 +70,7 @@ def _pool(pool: NodePool, spec: SimulationSpec, types: InstanceTypes, members: C
     names = _chosen(pool, types, field)
     machines = machines_of(pool, names, zones, types, members, wanted=pool.instance_types)
     if spec.supply.cluster_autoscaler is not None and len(machines) > 1:
-        message = f"{len(machines)} types: nodes of one pool are alike for the Cluster Autoscaler: give it one"
+        message = f"{len(machines)} types: the Cluster Autoscaler needs identical nodes in a pool: give it one"
         raise FieldError(f"{field}.instanceTypes", message)
     return Pool(spec=pool, types=machines)
 
@@ -184,7 +184,7 @@ def _price_of_node(node: Manifest, types: InstanceTypes, name: str, zone: str, t
 
 def _check_engine(pool: NodePool, spec: SimulationSpec, field: str) -> None:
     if spec.supply.karpenter is not None and pool.min:
-        raise FieldError(f"{field}.min", f"{pool.min}: Karpenter keeps no minimum: set initial, and a budget")
+        raise FieldError(f"{field}.min", f"{pool.min}: Karpenter has no minimum: set initial and a disruption budget")
     if pool.max == 0:
         raise FieldError(f"{field}.max", "0: the pool can never have a node")
     if pool.changes and spec.supply.karpenter is None:

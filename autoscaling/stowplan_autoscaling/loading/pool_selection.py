@@ -81,9 +81,7 @@ def allowed_types(
     real = [labels for name, labels in found.items() if name not in types.inferred]
     for key in (each.key for each in requirements):
         if count := sum(key not in labels and _is_unknown(key, labels) for labels in real):
-            warnings.append(
-                f"{key} is not known of {count:,} instance types, so that requirement does not exclude them"
-            )
+            warnings.append(f"{key} is unknown for {count:,} instance types, so that requirement does not exclude them")
     return found
 
 

@@ -101,7 +101,7 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
         "the dump: pods of {} have containers that their template lacks: new pods get them, too": [
             name for name, each in mutations.items() if each.injected
         ],
-        "the dump: pods of {} have other requests than their template, as from a VPA: new pods get them, too": [
+        "the dump: pods of {} have different requests from their template, as with a VPA: new pods get them, too": [
             name for name, each in mutations.items() if each.resized
         ],
         "no demand for {}: the load is constant, at what the status of the HPA shows": list(observed),

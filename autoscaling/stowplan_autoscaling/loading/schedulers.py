@@ -37,7 +37,7 @@ def pointed(
     if not name:
         return list(objects), spec
     if name not in {*profiles, DEFAULT_SCHEDULER_NAME}:
-        message = f"{shown(name)}: is no profile of spec.schedulerProfiles{near(name, sorted(profiles))}"
+        message = f"{shown(name)}: is not a profile in spec.schedulerProfiles{near(name, sorted(profiles))}"
         raise FieldError(f"{field}.schedulerName", message)
     seen: set[str] = set()
 
@@ -59,7 +59,7 @@ def pointed(
     ]
     for index, each in enumerate(candidate.scheduler_for):
         if each not in seen:
-            message = f"{shown(each)}: is no namespace or namespace/name of a workload{near(each, sorted(seen))}"
+            message = f"{shown(each)}: is not a namespace or the namespace/name of a workload{near(each, sorted(seen))}"
             raise FieldError(f"{field}.schedulerFor[{index}]", message)
     return result, spec.model_copy(update={"demand": tuple(demand)})
 
@@ -133,4 +133,4 @@ def pending_warnings(config: KubeSchedulerConfiguration, left: Mapping[str, str]
     first = {name: workload for workload, name in reversed([*left.items()])}
     for name, workload in sorted(first.items()):
         hint = near(name, sorted(profile_names(config)))
-        yield f"{workload}: schedulerName {shown(name)} is no profile here, its pods stay pending{hint}"
+        yield f"{workload}: schedulerName {shown(name)} matches no profile, so its pods stay pending{hint}"

@@ -149,7 +149,7 @@ class _Reader:
                 raise self.error(row, "committed", "must be set beside committedPrice")
             return None
         if not count.value.is_integer():
-            raise self._invalid(row, "committed", "must be a whole number of machines")
+            raise self._invalid(row, "committed", "must be a whole number of instances")
         if not count.value:
             return None
         return Commitment(listed.offering, int(count.value), listed.net if price is None else price)

@@ -30,7 +30,7 @@ def build(comparison: ComparisonReport) -> Markup:
     options = f"--seed {comparison.seeds[0]} --seeds {len(comparison.seeds)} --duration {duration}"
     facts: list[tuple[str, Child]] = [
         ("Simulation", comparison.name),
-        ("Virtual time", f"{seconds(comparison.duration)} from {comparison.start}"),
+        ("Simulated time", f"{seconds(comparison.duration)} from {comparison.start}"),
         ("Seeds", f"{listed([str(seed) for seed in comparison.seeds], 40)}: {same_draws}"),
         ("Stowplan", origin.version),
         ("Behaves as", f"Kubernetes {origin.kubernetes}"),

@@ -79,8 +79,8 @@ def build(comparison: ComparisonReport, runs: Sequence[CandidateRuns], documents
     return section(
         "packing",
         "Packing",
-        "What pods request and use, as a share of allocatable. Stranded is what is free on nodes that no typical "
-        "pod fits, because another resource is short.",
+        "Pod requests and usage as a share of allocatable. Stranded capacity is free capacity on nodes where no "
+        "typical pod fits, because another resource is exhausted.",
         *content,
     )
 
@@ -195,9 +195,9 @@ def _scatter(runs: Sequence[CandidateRuns], pools: Sequence[str], documents: Doc
     entries = [key(palette.of_pool(index), pool_name(pool)) for index, pool in enumerate(pools)]
     if any(dot.pool not in pools for these in dots.values() for dot in these):
         entries.append(key(palette.GREY, "no pool, or another"))
-    limits = f" Of more than {NODES:,} nodes, those that were there longest." if _is_cut(dots, runs) else ""
+    limits = f" If there are more than {NODES:,} nodes, the longest-lived are shown." if _is_cut(dots, runs) else ""
     return (
-        tag("h3", "Each node: mean requests while it was there"),
+        tag("h3", "Each node: mean requests over its lifetime"),
         tag(
             "p",
             f"The larger the dot, the more expensive the node; the nearer the upper right, the fuller it was.{limits}",

@@ -47,7 +47,7 @@ class Question:
 
 PLACED: Final = Question("pending", "Until a pod had a node", "from its creation", Pods.until_placed)
 READY: Final = Question(
-    "waiting", "Until a pod was ready", "from the change of demand that it was made for", Pods.until_ready
+    "waiting", "Until a pod was ready", "from the change in demand that caused it", Pods.until_ready
 )
 
 

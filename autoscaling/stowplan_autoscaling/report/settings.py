@@ -75,7 +75,10 @@ def _effects(comparison: ComparisonReport) -> Child:
     head = tag("tr", [tag("th", title, scope="col") for title in ("settings", "effect", "difference")])
     return (
         tag("h3", "What the settings did"),
-        tag("p", "Of two candidates that differ in nothing else; the largest effect on each goal first."),
+        tag(
+            "p",
+            "Measured between two candidates that differ only in that setting; the largest effect on each goal first.",
+        ),
         scrolling(
             tag("table", tag("thead", head), tag("tbody", rows), class_="words effects"), label="Effects of settings"
         ),

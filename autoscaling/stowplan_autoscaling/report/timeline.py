@@ -89,8 +89,8 @@ def build(comparison: ComparisonReport, runs: Sequence[CandidateRuns], documents
     return section(
         "time",
         "Over time",
-        "On one time axis: a change of demand, the pods that an autoscaler asks for, the nodes that they wait "
-        "for, and what those cost.",
+        "On one time axis: changes in demand, the pods that an autoscaler requests, the nodes that they wait for, "
+        "and their cost.",
         tag("div", time_buttons(), class_="controls"),
         tabs("time", shown, group="candidate"),
         tag("ul", [tag("li", note) for note in notes], class_="notes"),
@@ -301,7 +301,7 @@ def _nodes(axis: TimeAxis, these: Series, choices: Choices) -> _Row:
     entries: list[Child] = [
         key(palette.of_pool(index), f"{pool_name(pool)} ready") for index, pool in enumerate(choices.pools)
     ]
-    entries += [key(palette.GREY, "starting", "hatch"), key(palette.GREY, "leaving, still paid for", "pale")]
+    entries += [key(palette.GREY, "starting", "hatch"), key(palette.GREY, "terminating, still billed", "pale")]
     ready = these.total("ready")
     words = f"{short(float(ready.min()))} to {short(_top(ready))} ready" if ready.size else "no rows"
     words += f"; at most {short(_top(these.total('starting')))} starting at once."

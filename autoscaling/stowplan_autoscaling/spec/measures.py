@@ -84,10 +84,10 @@ _LISTED: Final[tuple[Measure, ...]] = (
     Measure("cost", "cost", _COST, CURRENCY, LOWER, "What the nodes cost over the run, commitments included."),
     Measure("costPerMonth", "cost per month", _COST, CURRENCY, LOWER, "The same for 730 hours."),
     Measure(
-        "costPerThousand.*", "cost per 1,000 of {}", _COST, CURRENCY, LOWER, "The cost by what was served of a demand."
+        "costPerThousand.*", "cost per 1,000 of {}", _COST, CURRENCY, LOWER, "Cost per 1,000 units served of a demand."
     ),
     Measure("spotShare", "spot share", _COST, SHARE, "", "Share of the cost that went to spot instances."),
-    Measure("nodeHours", "node-hours", _NODES, "h", LOWER, "Hours of nodes as they are billed, added up."),
+    Measure("nodeHours", "node-hours", _NODES, "h", LOWER, "Total billed node-hours."),
     Measure("nodeHours.*", "node-hours of {}", _NODES, "h", LOWER, "The same for one node pool."),
     Measure(
         "replicaHours",
@@ -105,10 +105,17 @@ _LISTED: Final[tuple[Measure, ...]] = (
         _USE,
         SHARE,
         HIGHER,
-        "Requests of pods on nodes, of what is allocatable; both added up over the run.",
+        "CPU requests of scheduled pods as a share of allocatable, both summed over the run.",
     ),
     Measure("requested.memory", "memory requested", _USE, SHARE, HIGHER, "The same for memory."),
-    Measure("used.cpu", "CPU used", _USE, SHARE, HIGHER, "CPU used by pods, of what is allocatable, in the same way."),
+    Measure(
+        "used.cpu",
+        "CPU used",
+        _USE,
+        SHARE,
+        HIGHER,
+        "CPU usage of pods as a share of allocatable, both summed over the run.",
+    ),
     Measure("used.memory", "memory used", _USE, SHARE, HIGHER, "The same for memory."),
     Measure(
         "stranded.cpu",
@@ -165,7 +172,7 @@ _LISTED: Final[tuple[Measure, ...]] = (
     ),
     Measure("pending.p95", "pending p95", _WAIT, SECONDS, LOWER, "95th percentile of the time to binding."),
     Measure("pending.p99", "pending p99", _WAIT, SECONDS, LOWER, "99th percentile of the time to binding."),
-    Measure("neverScheduled", "never scheduled", _WAIT, "pods", LOWER, "Pods that had no node by their end."),
+    Measure("neverScheduled", "never scheduled", _WAIT, "pods", LOWER, "Pods that were never scheduled."),
     Measure(
         "stuck",
         "stuck pods",
@@ -181,9 +188,9 @@ _LISTED: Final[tuple[Measure, ...]] = (
         _WAIT,
         "h",
         LOWER,
-        "Hours of replicas, daemons among them, that were wanted and not ready for 10 minutes on end or longer.",
+        "Replica-hours, including DaemonSet pods, that were desired but not ready for 10 consecutive minutes or more.",
     ),
-    Measure("neverReady", "never ready", _WAIT, "pods", LOWER, "Pods that were not ready by their end."),
+    Measure("neverReady", "never ready", _WAIT, "pods", LOWER, "Pods that never became ready."),
     Measure(
         "downtime",
         "downtime",
@@ -207,10 +214,8 @@ _LISTED: Final[tuple[Measure, ...]] = (
         "Share of a demand, with the backlog that it began with, that was not served in the run.",
     ),
     Measure("latency.*", "{} latency", _SERVICE, SECONDS, LOWER, "Mean latency of the served requests of a demand."),
-    Measure(
-        "evictions", "evictions", _RISK, "pods", LOWER, "Pods that were evicted; not daemons of a node that is drained."
-    ),
-    Measure("preempted", "preempted", _RISK, "pods", LOWER, "Pods that were removed for others of higher priority."),
+    Measure("evictions", "evictions", _RISK, "pods", LOWER, "Evicted pods, excluding DaemonSet pods on drained nodes."),
+    Measure("preempted", "preempted", _RISK, "pods", LOWER, "Pods preempted by higher-priority pods."),
     Measure("oomKills", "OOM kills", _RISK, "count", LOWER, "Containers that were OOM-killed."),
     Measure(
         "throttled",
@@ -227,7 +232,7 @@ _LISTED: Final[tuple[Measure, ...]] = (
         _RISK,
         "count",
         LOWER,
-        "Jobs that were given up, or that their CronJob replaced before they were finished.",
+        "Jobs that failed, or that their CronJob replaced before they finished.",
     ),
     Measure(
         "jobsCompleted",
@@ -253,7 +258,8 @@ _LISTED: Final[tuple[Measure, ...]] = (
         _SUPPLY,
         SHARE,
         LOWER,
-        "Ready replicas missing from what the metrics called for, of the latter; mean over time and autoscalers.",
+        "Shortfall of ready replicas, as a share of the number that the metrics called for; mean over time and "
+        "autoscalers.",
     ),
     Measure(
         "overProvisioned",
@@ -261,17 +267,32 @@ _LISTED: Final[tuple[Measure, ...]] = (
         _SUPPLY,
         SHARE,
         LOWER,
-        "Ready replicas beyond what the metrics called for, of the latter; mean over time and autoscalers.",
+        "Excess of ready replicas, as a share of the number that the metrics called for; mean over time and "
+        "autoscalers.",
     ),
-    Measure("underProvisionedTime", "time under", _SUPPLY, SHARE, LOWER, "Share of time with too few of them."),
-    Measure("overProvisionedTime", "time over", _SUPPLY, SHARE, LOWER, "Share of time with too many of them."),
+    Measure(
+        "underProvisionedTime",
+        "time under",
+        _SUPPLY,
+        SHARE,
+        LOWER,
+        "Share of time with fewer ready replicas than the metrics called for.",
+    ),
+    Measure(
+        "overProvisionedTime",
+        "time over",
+        _SUPPLY,
+        SHARE,
+        LOWER,
+        "Share of time with more ready replicas than the metrics called for.",
+    ),
     Measure(
         "instability",
         "instability",
         _SUPPLY,
         SHARE,
         LOWER,
-        "Share of time in which ready replicas went another way than what the metrics called for.",
+        "Share of time in which ready replicas did not move in the direction that the metrics called for.",
     ),
     Measure(
         "flapping.replicas",

@@ -287,7 +287,7 @@ class ProviderSpec(GrownPart):
     stock_outs: Annotated[tuple[StockOut, ...], FromList] = parts(
         "Periods in which the provider has insufficient capacity.", max_length=256
     )
-    spot: SpotSettings = option({}, "Spot machines.")
+    spot: SpotSettings = option({}, "Spot instances.")
     region: str = option(
         "", "Region whose prices are used if the catalog has several. Empty: the region of the nodes.", max_length=63
     )

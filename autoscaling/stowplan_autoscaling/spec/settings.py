@@ -70,7 +70,7 @@ class KubeletSpec(Part):
         "500ms", "Minimum time to set up a pod's sandbox and network.", source="reported start-ups: 0.5 to 2 s"
     )
     sandbox_max: Duration = option(
-        "2s", "Maximum time for that setup; times are uniformly distributed.", source="the same"
+        "2s", "Maximum time for that setup; times are uniformly distributed.", source="reported start-ups: 0.5 to 2 s"
     )
     container_start: Duration = option("0s", "Time from the image being available until the container runs.")
     pleg_relist: PositiveDuration = option("1s", "Interval at which kubelet polls container states.", source=_KUBELET)

@@ -13,9 +13,9 @@ class VolumesSpec(Part):
 
     provision: Duration = option("1500ms", "Time to create a volume.", source=f"{_EBS}: median 1.5 s, p99 4 s")
     attach: Duration = option("2s", "Time to attach a volume to a node.", source=f"{_EBS}: mostly 1 to 4 s")
-    detach: Duration = option("2s", "Time to detach it.", source="the same")
+    detach: Duration = option("2s", "Time to detach it.", source=_EBS)
     sigma: Spread = option(
-        "0.42", "Standard deviation of the logarithm of these times; 0: always the same.", source="the same"
+        "0.42", "Standard deviation of the logarithm of these times; 0: always the same.", source=_EBS
     )
     attach_limit: int | None = option(
         None,

@@ -68,7 +68,7 @@ class Application(click.Group):
             return None
         command = getattr(import_module(source.module), cmd_name)
         if not isinstance(command, click.Command):
-            raise TypeError(f"{source.module}.{cmd_name} is no click command")
+            raise TypeError(f"{source.module}.{cmd_name} is not a click command")
         return command
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:

@@ -31,7 +31,9 @@ def functions_of(given: Sequence[str], urls: UrlRules | None) -> dict[str, Exten
     for text in given:
         url, _, place = text.partition("=") if "://" in text.partition("=")[0] else (ANY_URL, "", text)
         if url in functions:
-            raise BadInput(f"--extender: {text}: there is already one for {'all URLs' if url == ANY_URL else url}")
+            raise BadInput(
+                f"--extender: {text}: a function is already set for {('all URLs' if url == ANY_URL else url)}"
+            )
         functions[url] = _from_file(place, text)
     if urls is not None:
         functions.setdefault(ANY_URL, RealExtender(urls))

@@ -201,7 +201,7 @@ def _check_mode(ctx: click.Context, cluster: tuple[str, ...], file: str | None) 
         given = ctx.get_parameter_source(name) is not click.core.ParameterSource.DEFAULT
         wrong = name not in _OF_BOTH if file is not None else name in _OF_RUN
         if given and wrong:
-            where = "is for CLUSTER, not for -f" if file is not None else "needs -f"
+            where = "applies to CLUSTER, not to -f" if file is not None else "needs -f"
             raise click.UsageError(f"{max(param.opts, key=len)} {where}", ctx)
 
 

@@ -110,7 +110,7 @@ def run_simulation(arguments: RunArguments) -> int:
         _show(report, arguments.output)
     if report.complete:
         return 0
-    click.echo(f"stowplan: {report.stopped} at {clock(report.reached)} of virtual time{_kept(arguments)}", err=True)
+    click.echo(f"stowplan: {report.stopped} at {clock(report.reached)} of simulated time{_kept(arguments)}", err=True)
     return stop.exit_code if stop() else Failure.exit_code
 
 

@@ -95,7 +95,7 @@ def _moments(file: IO[str], path: str) -> Iterator[dict[str, Any]]:
         if found.get("logger") == LOGGER and "pod" in found:
             yield found
     if lines and not objects:
-        raise BadInput(f"{path}: holds no JSON lines: the worker must log with --log-format json")
+        raise BadInput(f"{path}: has no JSON lines: the worker must log with --log-format json")
 
 
 def _nothing(key: str, known: Iterable[str]) -> str:

@@ -64,7 +64,7 @@ class ProfileCompiler:
             return self._compiled(spec)
         if _HALF.search(_PAIR.sub("", key)):
             # No API server stores such a text, and no file can hold it.
-            raise ProblemError("spec", "holds a text that is not Unicode")
+            raise ProblemError("spec", "contains a string that is not valid Unicode")
         return self._profiles.get(key, lambda: self._compiled(spec))
 
     def configuration(self, members: Sequence[Member]) -> dict[str, Any]:

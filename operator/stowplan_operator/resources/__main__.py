@@ -19,4 +19,4 @@ if __name__ == "__main__":
         case ["reference"]:
             sys.stdout.write(profile_reference())
         case _:
-            sys.exit("usage: python -m stowplan_operator.resources crds FOLDER | reference")
+            sys.exit("usage: python -m stowplan_operator.resources crds DIRECTORY | reference")

@@ -30,10 +30,10 @@ from .spec_checks import WEIGHTED
 
 _KEPT: Final = frozenset({"api_version", "kind", "profiles", "extenders", "percentage_of_nodes_to_score"})
 _LOST: Final[Mapping[str, str]] = {
-    "leader_election": "workers elect their leader with a Lease of their group",
-    "client_connection": "workers are told by their own flags how to reach the API server",
-    "pod_initial_backoff_seconds": "all profiles of a worker share one back-off, which is the default one",
-    "pod_max_backoff_seconds": "all profiles of a worker share one back-off, which is the default one",
+    "leader_election": "workers use their group's Lease for leader election",
+    "client_connection": "workers get their API server connection from their own flags",
+    "pod_initial_backoff_seconds": "all profiles of a worker share the default back-off",
+    "pod_max_backoff_seconds": "all profiles of a worker share the default back-off",
 }
 
 
@@ -84,7 +84,7 @@ def to_profiles(
 
 def _name_problems(name: str, index: int, naming: Naming) -> Iterator[ProfileProblem]:
     if name == DEFAULT_SCHEDULER and not naming.take_over:
-        message = "kube-scheduler binds the pods of this name: give it another one, or say that it is taken over"
+        message = "kube-scheduler binds the pods of this name: choose another name, or confirm that it is taken over"
         yield ProfileProblem(f"profiles[{index}].schedulerName", f"{shown(name)}: {message}")
 
 
@@ -154,7 +154,7 @@ def _shared_problems(profiles: Sequence[SchedulerProfile]) -> Iterator[ProfilePr
     for profile in profiles:
         name = profile.spec.scheduler_name
         if name in seen:
-            yield ProfileProblem(f"{profile.name}: spec.schedulerName", f"{shown(name)}: is that of {seen[name]}, too")
+            yield ProfileProblem(f"{profile.name}: spec.schedulerName", f"{shown(name)}: is also used by {seen[name]}")
         seen.setdefault(name, profile.name)
     yield from different_extenders(profiles)
 

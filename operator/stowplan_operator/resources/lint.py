@@ -58,7 +58,7 @@ def lint(
         profile = examined.profile
         if profile is not None and examined.is_sound("metadata"):
             if profile.name in places:
-                message = f"{shown(profile.name)}: is in {places[profile.name]}, too"
+                message = f"{shown(profile.name)}: is also defined in {places[profile.name]}"
                 findings.append(Finding(document.place, ProfileProblem("metadata.name", message)))
             elif examined.is_sound("spec.schedulerName", "spec.workers", "spec.rollout", "spec.extenders"):
                 # What is wrong itself says nothing about others.

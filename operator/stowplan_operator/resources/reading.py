@@ -57,7 +57,7 @@ def _why_unreadable(value: object) -> str:
             elif isinstance(member, list):
                 below.extend(member)
             elif isinstance(member, str) and not _is_unicode(member):
-                return "holds a text that is no Unicode"
+                return "contains a string that is not valid Unicode"
         if not below:
             return ""
         level = below

@@ -57,7 +57,7 @@ def _workers(profile: SchedulerProfile, group: Sequence[SchedulerProfile]) -> It
         said = (
             f"must be those of {group[0].name}, because the workers of group {profile.spec.workers.group} have one list"
         )
-        yield ProfileProblem("spec.extenders", f"{said}: set the same, or another spec.workers.group")
+        yield ProfileProblem("spec.extenders", f"{said}: use the same value, or another spec.workers.group")
     if _queue_sort(profile) != _queue_sort(group[0]):
         said = f"the workers of group {profile.spec.workers.group} have one queue, which {group[0].name} sorts with"
         fix = "use that plugin with the same args, or another spec.workers.group"
@@ -66,7 +66,9 @@ def _workers(profile: SchedulerProfile, group: Sequence[SchedulerProfile]) -> It
     for field, value in mine.items():
         if theirs[field] != value:
             said = f"group {profile.spec.workers.group} has {shown(theirs[field])}, as {group[0].name} says"
-            yield ProfileProblem(f"spec.workers.{field}", f"{shown(value)}: {said}: set the same, or another group")
+            yield ProfileProblem(
+                f"spec.workers.{field}", f"{shown(value)}: {said}: use the same value, or another group"
+            )
 
 
 def _queue_sort(profile: SchedulerProfile) -> tuple[str, object]:

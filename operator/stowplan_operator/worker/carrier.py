@@ -162,7 +162,7 @@ class Carrier:
             case ChangeClaim(change=ReleaseClaim() as effect):
                 return await resource_claims.release(_Fenced(client, self._may_write), effect)
             case _:
-                raise TypeError(f"nobody carries out a {type(request).__name__}")
+                raise TypeError(f"no handler for a {type(request).__name__}")
 
     def _stamped(self, condition: PodCondition | None) -> PodCondition | None:
         """With the time of now where the condition's status changes. The API keeps whole seconds."""

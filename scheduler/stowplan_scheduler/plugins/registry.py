@@ -155,7 +155,7 @@ def load_third_party() -> Mapping[str, PluginFactory]:
             raise PluginLoadError(f"a plugin named {entry.name} already exists")
         plugin = entry.load()
         if not (isinstance(plugin, type) and issubclass(plugin, Plugin)):
-            raise PluginLoadError(f"plugin {entry.name}: {entry.value} is no subclass of Plugin")
+            raise PluginLoadError(f"plugin {entry.name}: {entry.value} is not a subclass of Plugin")
         if plugin.name != entry.name:
             raise PluginLoadError(f"plugin {entry.name}: {entry.value} calls itself {plugin.name}")
         found[entry.name] = cast(PluginFactory, plugin)

@@ -137,15 +137,15 @@ def test_what_may_be_misread_gets_a_note(tmp_path, content, note):
     [
         ("0,10\n60,20\n", "line 1: the header is missing"),
         ("t;value\n0;1.500\n", "could be 1.5 or 1500, and no other number shows the decimal mark: set `decimalMark`"),
-        ("t,value\n0,1 req/s\n1,1 req/min\n", 'line 3: value: "1 req/min": has another unit'),
+        ("t,value\n0,1 req/s\n1,1 req/min\n", 'line 3: value: "1 req/min": has a different unit'),
         ("t,value\n1.77245E+12,1\n1.77245E+12,2\n", "a spreadsheet has rounded the timestamps"),
         (table("Time,http_requests_total", 0, 60, 120), "is a counter: export its rate()"),
         (answer(series(__name__="http_requests_total")), "is a counter: query its rate()"),
         (answer(), "the query returned no series"),
         (answer(series((1, -1))), 'sample 2: value: "-1": must be a number of at least 0'),
-        ('{"status": "error", "error": "parse error"}', 'is an error answer of Prometheus: "parse error"'),
+        ('{"status": "error", "error": "parse error"}', 'is a Prometheus error response: "parse error"'),
         ('{"data": {"resultType": "vector", "result": []}}', "instant query: use /api/v1/query_range"),
-        ('{"kind": "Pod"}', "is JSON, but not an answer of Prometheus' query_range"),
+        ('{"kind": "Pod"}', "is JSON, but not a Prometheus query_range response"),
     ],
 )
 def test_what_cannot_be_read_names_the_cause(tmp_path, content, message):

@@ -79,10 +79,10 @@ def test_lifecycles_have_keys_that_are_lists(tmp_path: Path) -> None:
         ({"events": [event(1.5)]}, "events[0].ts: 1.5: must be a time in whole seconds since 1970"),
         ({"events": [event(-1)]}, "events[0].ts: -1: must be a time in whole seconds since 1970"),
         ({"events": [event(1, ["web"])]}, 'events[0].applied_objs[0]: "web": must be a mapping'),
-        ({"events": [event(1, [{"kind": "Pod"}])]}, "events[0].applied_objs[0].apiVersion: null: must be a text"),
+        ({"events": [event(1, [{"kind": "Pod"}])]}, "events[0].applied_objs[0].apiVersion: null: must be a string"),
         (
             {"events": [event(1, [], [{**WEB, "metadata": {}}])]},
-            "events[0].deleted_objs[0].metadata.name: null: must be a text",
+            "events[0].deleted_objs[0].metadata.name: null: must be a string",
         ),
         ({"pod_lifecycles": {"x": {}}}, 'pod_lifecycles["x"]: must be a kind and a namespace/name'),
     ],

@@ -335,7 +335,7 @@ def test_what_is_ignored_is_counted_in_warnings(load: Load) -> None:
         "kind: Service\napiVersion: serving.knative.dev/v1\nmetadata: {name: d}\n",
     )
     assert cluster.warnings == (
-        "1 CronJob ignored: their pods are not made",
+        "1 CronJob ignored: their pods are not created",
         "4 objects of other kinds ignored: ConfigMap (2), Secret (1), Service of serving.knative.dev/v1 (1)",
     )
 

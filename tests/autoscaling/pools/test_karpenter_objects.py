@@ -77,7 +77,7 @@ def test_requirements_choose_the_types(tmp_path, requirement, wanted):
 def test_a_label_that_the_catalog_lacks_excludes_nothing(tmp_path):
     loaded = load(tmp_path, node_pool(needs(f"{AWS}network-bandwidth", "Gt", "5000")))
     assert len(names(loaded)) == 6
-    assert "network-bandwidth is not known of 6 instance types" in said(loaded)
+    assert "network-bandwidth is unknown for 6 instance types" in said(loaded)
 
 
 def test_without_a_catalog_families_give_their_shapes(tmp_path):

@@ -128,7 +128,7 @@ def test_a_book_has_one_currency() -> None:
             f'line 2: currency: "US Dollar": {CURRENCY_RULE}',
         ),
         ("type,price,currency\nm,1,EUR\nc,1,USD\n", 'line 3: currency: "USD": an earlier row has EUR'),
-        ("type,price,committed\nm,1,1.5\n", 'line 2: committed: "1.5": must be a whole number of machines'),
+        ("type,price,committed\nm,1,1.5\n", 'line 2: committed: "1.5": must be a whole number of instances'),
         ("type,price,committedPrice\nm,1,1\n", "line 1: committedPrice needs the column committed"),
         ("type,price,committed,committedPrice\nm,1,,1\n", "line 2: committed: must be set beside committedPrice"),
         ('type,price\n"m,1\n', "prices.csv: line 2: not valid CSV"),

@@ -183,7 +183,7 @@ CASES: dict[str, tuple[Change, str]] = {
     ),
     "simulation among the workloads": (
         at("spec.workloads.objects.0.kind", "Simulation"),
-        'spec.workloads.objects[0]: kind: "Simulation": there is one simulation, in a file of its own',
+        'spec.workloads.objects[0]: kind: "Simulation": a Simulation must be in a file of its own',
     ),
     "HPA on nothing": (
         at("spec.workloads.objects.1.spec.scaleTargetRef.name", "wep"),

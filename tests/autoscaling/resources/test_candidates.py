@@ -173,8 +173,8 @@ WEB = {"kind": "Deployment", "namespace": "shop", "name": "web"}
         (
             {"patches": [{"target": WEB, "patch": {"metadata": {"name": "other"}}}]},
             (
-                'candidate x: spec.candidates[0].patches[0].patch.metadata.name: "other": a patch cannot make another '
-                "object of it"
+                'candidate x: spec.candidates[0].patches[0].patch.metadata.name: "other": a patch cannot change '
+                "the object's identity"
             ),
         ),
         (

@@ -232,7 +232,8 @@ def test_what_cannot_be_meant_is_warned_about(tmp_path: Path) -> None:
         "1 objects of other kinds ignored: ConfigMap (1)",
         "HorizontalPodAutoscaler shop/web: no demand for Deployment shop/web: its pods use nothing",
         (
-            'Deployment shop/web: schedulerName "default-schedule" is no profile here, its pods stay pending; did you '
+            'Deployment shop/web: schedulerName "default-schedule" matches no profile, so its pods stay pending; '
+            "did you "
             "mean default-scheduler?"
         ),
     )

@@ -38,13 +38,13 @@ def test_a_book_of_what_there_is_needs_no_warning(tmp_path: Path) -> None:
 def test_instance_types_that_are_nowhere_are_named(tmp_path: Path) -> None:
     """A few of them; commitments are paid nevertheless."""
     assert warnings(tmp_path, "type,price\nm,1\nM,1\n") == [
-        'spec.prices.file: instance types that the simulation has nowhere: "M"'
+        'spec.prices.file: instance types that the simulation does not use: "M"'
     ]
     named = '"x0", "x1", "x2", "x3", "x4" and 2 more'
-    paid = "; machines committed to are paid for all the same"
+    paid = "; committed instances are still billed"
     rows = "".join(f"x{number},1,{number}\n" for number in range(7))
     assert warnings(tmp_path, f"type,price,committed\n{rows}") == [
-        f"spec.prices.file: instance types that the simulation has nowhere: {named}{paid}"
+        f"spec.prices.file: instance types that the simulation does not use: {named}{paid}"
     ]
 
 
@@ -52,7 +52,7 @@ def test_five_instance_types_are_all_named(tmp_path: Path) -> None:
     """There are no more."""
     rows = "".join(f"x{number},1\n" for number in range(5))
     assert warnings(tmp_path, f"type,price\n{rows}") == [
-        'spec.prices.file: instance types that the simulation has nowhere: "x0", "x1", "x2", "x3", "x4"'
+        'spec.prices.file: instance types that the simulation does not use: "x0", "x1", "x2", "x3", "x4"'
     ]
 
 
@@ -67,7 +67,7 @@ def test_what_any_candidate_has_is_known(tmp_path: Path, candidate: str) -> None
 def test_columns_that_mean_nothing_are_named(tmp_path: Path) -> None:
     """A discount with another name would be lost."""
     assert warnings(tmp_path, "type,price,rebate,vcpu\nm,1,0.1,4\n") == [
-        'spec.prices.file: columns that mean nothing here: "rebate", "vcpu"'
+        'spec.prices.file: unused columns: "rebate", "vcpu"'
     ]
 
 

@@ -82,10 +82,7 @@ def test_what_is_left_out_is_named_on_standard_error(scheduler: Path) -> None:
     result = run("convert", scheduler, "--name", "dense")
     note = f"stowplan: note: {scheduler}: "
     assert result.stderr.splitlines() == [
-        (
-            f"{note}podMaxBackoffSeconds: is left out: all profiles of a worker share one back-off, which "
-            f"is the default one"
-        ),
+        (f"{note}podMaxBackoffSeconds: is left out: all profiles of a worker share the default back-off"),
         f"{note}profiles[0].plugins.filter.enabled[0].weight: is left out: it has no effect there",
     ]
     assert run("convert", scheduler, "--name", "dense", "-q").stderr == ""
@@ -96,7 +93,7 @@ def test_the_name_of_kube_scheduler_is_not_taken_by_the_way(scheduler: Path) -> 
     assert (result.exit_code, result.stdout) == (2, "")
     assert result.stderr == (
         f'stowplan: error: {scheduler}: profiles[0].schedulerName: "default-scheduler": kube-scheduler binds the pods '
-        "of this name: give it another one, or say that it is taken over (--name NAME, or --take-over)\n"
+        "of this name: choose another name, or confirm that it is taken over (--name NAME, or --take-over)\n"
     )
     taken = yaml.safe_load(run("convert", scheduler, "--take-over").stdout)
     assert taken["spec"]["schedulerName"] == "default-scheduler"
@@ -332,7 +329,7 @@ def test_the_same_object_twice_is_a_finding(tmp_path: Path) -> None:
     paths = [written(tmp_path / name, profile_object("dense")) for name in ("a.yaml", "b.yaml")]
     result = run("lint", *paths)
     assert result.exit_code == 1
-    assert result.stdout == f'{paths[1]}: metadata.name: "dense": is in {paths[0]}, too\n'
+    assert result.stdout == f'{paths[1]}: metadata.name: "dense": is also defined in {paths[0]}\n'
 
 
 @pytest.mark.parametrize(

@@ -248,7 +248,7 @@ def test_warnings_go_to_standard_error_unless_quiet(folder: Path) -> None:
     (folder / "cluster" / "quota.yaml").write_text("apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: q}\n")
     arguments = ("{}/cluster", "-o", "json")
     result = simulate(folder, *arguments)
-    warnings = ["1 ResourceQuota ignored: they limit nothing here"]
+    warnings = ["1 ResourceQuota ignored: they are not enforced"]
     assert result.stderr.splitlines() == [f"stowplan: warning: {warning}" for warning in warnings]
     assert json.loads(result.stdout)["warnings"] == warnings
     assert simulate(folder, *arguments, "--quiet").stderr == ""

@@ -357,8 +357,8 @@ def test_warnings_are_lines_that_quiet_silences(tmp_path: Path) -> None:
 
 ARGUMENTS = {
     "both": (["{}", "nodes.yaml"], "-f and CLUSTER exclude each other: nodes.yaml goes into spec.cluster.files"),
-    "an option of the other": (["{}", "--config", "a.yaml"], "--config is for CLUSTER, not for -f"),
-    "another": (["{}", "--reschedule-all"], "--reschedule-all is for CLUSTER, not for -f"),
+    "an option of the other": (["{}", "--config", "a.yaml"], "--config applies to CLUSTER, not to -f"),
+    "another": (["{}", "--reschedule-all"], "--reschedule-all applies to CLUSTER, not to -f"),
     "no duration": (
         ["{}", "--duration", "1d"],
         "Invalid value for '--duration': \"1d\" is not a duration such as 90m or 24h",

@@ -102,7 +102,7 @@ def test_a_log_that_is_no_json_is_bad_input(tmp_path: Path) -> None:
     path.write_text("2026-11-30T10:00:00Z info pod bound pod=shop/cart\n")
     result = story("cart", "--log", path)
     assert result.exit_code == 2
-    assert f"{path}: holds no JSON lines: the worker must log with --log-format json" in result.output
+    assert f"{path}: has no JSON lines: the worker must log with --log-format json" in result.output
 
 
 def test_a_log_that_is_not_there_is_bad_input(tmp_path: Path) -> None:

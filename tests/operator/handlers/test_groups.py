@@ -32,5 +32,5 @@ def test_any_text_that_a_profile_may_hold_reaches_the_worker_as_it_is(name: str)
 
 
 def test_half_a_character_is_refused() -> None:
-    with pytest.raises(ProblemError, match="not Unicode"):
+    with pytest.raises(ProblemError, match="not valid Unicode"):
         ProfileCompiler().compile({"schedulerName": "dense", "plugins": {"score": {"disabled": [{"name": "\ud83d"}]}}})

@@ -16,7 +16,7 @@ EXTENDER: dict[str, Any] = {"urlPrefix": "https://extender.example.com/", "filte
 def test_two_profiles_of_one_scheduler_make_no_configuration() -> None:
     with pytest.raises(ProfileError) as caught:
         to_configuration([profile("a", schedulerName="dense"), profile("b", schedulerName="dense")])
-    assert str(caught.value) == 'b: spec.schedulerName: "dense": is that of a, too'
+    assert str(caught.value) == 'b: spec.schedulerName: "dense": is also used by a'
 
 
 def test_a_configuration_has_one_list_of_extenders_for_all_its_profiles() -> None:

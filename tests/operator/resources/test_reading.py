@@ -118,4 +118,4 @@ def test_texts_that_no_terminal_can_show_are_made_visible() -> None:
 )
 def test_half_a_surrogate_pair_is_no_text(spec: dict[str, Any]) -> None:
     """JSON can spell one; no answer to the API server could quote it."""
-    assert problems({**profile_object(), "spec": spec}) == ["spec: holds a text that is no Unicode"]
+    assert problems({**profile_object(), "spec": spec}) == ["spec: contains a string that is not valid Unicode"]

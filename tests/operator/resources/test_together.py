@@ -45,16 +45,19 @@ def test_a_profile_that_is_refused_is_in_nobody_s_way() -> None:
 @pytest.mark.parametrize(
     ("theirs", "mine", "expected"),
     [
-        ({"replicas": 2}, {}, "replicas: 1: group default has 2, as dense says: set the same, or another group"),
+        ({"replicas": 2}, {}, "replicas: 1: group default has 2, as dense says: use the same value, or another group"),
         (
             {"runtime": "Deployment"},
             {"runtime": "Child"},
-            'runtime: "Child": group default has "Deployment", as dense says: set the same, or another group',
+            'runtime: "Child": group default has "Deployment", as dense says: use the same value, or another group',
         ),
         (
             {},
             {"runtime": "Child"},
-            'runtime: "Child": group default has "the operator\'s", as dense says: set the same, or another group',
+            (
+                'runtime: "Child": group default has "the operator\'s", as dense says: '
+                "use the same value, or another group"
+            ),
         ),
     ],
 )

@@ -84,7 +84,7 @@ def test_real_entry_points_are_read(monkeypatch: pytest.MonkeyPatch) -> None:
     ("name", "found", "message"),
     [
         ("NodeName", Mine, "a plugin named NodeName already exists"),
-        ("Mine", 7, "no subclass of Plugin"),
+        ("Mine", 7, "not a subclass of Plugin"),
         ("Other", Mine, "calls itself Mine"),
     ],
 )

@@ -138,7 +138,7 @@ def _problem(pod: Pod, pool: Pool, served: Container[str]) -> str:
         key: value for key, value in asked for each in pool.open_requirements if each.key == key and each.has(value)
     }
     matches: dict[tuple[str | None, ...], bool] = {}
-    problem = "asks for other labels of nodes"
+    problem = "requires other node labels"
     for machine in pool.types:
         for offer in machine.offers:
             labels = {**pool.labels(machine, offer), **chosen, HOSTNAME_LABEL: pool.name}

@@ -27,7 +27,7 @@ def unused_prices(
         return
     yield from (f"spec.prices.file: {note}" for note in book.notes)
     if book.unused_columns:
-        yield f"spec.prices.file: columns that mean nothing here: {_listed(book.unused_columns)}"
+        yield f"spec.prices.file: unused columns: {_listed(book.unused_columns)}"
     known = {*catalog, *(_label(manifest) for manifest in objects if manifest.kind == "Node")}
     for spec in specs:
         known |= {each.name for each in spec.instance_types}
@@ -40,8 +40,8 @@ def unused_prices(
     if unknown:
         paid = {each.offering.instance_type for each in book.commitments} & set(unknown)
         yield (
-            f"spec.prices.file: instance types that the simulation has nowhere: {_listed(unknown)}"
-            f"{'; machines committed to are paid for all the same' if paid else ''}"
+            "spec.prices.file: instance types that the simulation does not use: "
+            f"{_listed(unknown)}{('; committed instances are still billed' if paid else '')}"
         )
 
 

@@ -73,8 +73,8 @@ def _shared_downstreams(spec: SimulationSpec) -> Iterator[str]:
         users = [shown(name) for name, service in services if service and downstream.name in service.downstreams]
         if len(users) > 1 and downstream.partitions is None:
             yield (
-                f"spec.downstreams[{index}]: {', '.join(users)} do not share {shown(downstream.name)}: each has all of "
-                "it; give each a downstream with its part"
+                f"spec.downstreams[{index}]: {', '.join(users)} do not share {shown(downstream.name)}: each gets its "
+                "full capacity; give each a downstream with its share"
             )
 
 
