@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Final
 
 import msgspec
 
 from stowplan_autoscaling.experiment import ComparisonReport, Plan
 from stowplan_autoscaling.experiment.answer import warnings
+from stowplan_autoscaling.experiment.cell import folder_of
 from stowplan_autoscaling.experiment.judging import meets_limits
+from stowplan_autoscaling.experiment.run_tables import read_rows
 from stowplan_autoscaling.fitting.simulation import PROPOSED
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.loading.pool_members import offering_of
+from stowplan_autoscaling.results.records import TABLES, AttemptRecord
 
 from .messages import COMPLETED, FAILED, INVALID, NO_LIMITS, PASSED, Outcome, RunError, Trial, price_key
 
@@ -44,12 +48,13 @@ def outcome_of(plan: Plan, report: ComparisonReport, trial: Trial | None) -> Out
     )
 
 
-def check_exercised(report: ComparisonReport) -> None:
-    """A live cluster's pods have their nodes already: on a steady load any profile would pass. Raises RunError."""
-    attempts = next(each.metrics for each in report.candidates if each.name == PROPOSED).get("attempts")
-    if attempts is None or attempts.high == 0:
-        advice = "lengthen spec.duration, or add spec.faults that move pods"
-        raise RunError(INVALID, f"no pod was scheduled during the run, so it cannot judge the profile: {advice}")
+def check_exercised(plan: Plan, results: Path, trial: Trial) -> None:
+    """Any profile would pass a run in which it gets no pod, whatever other schedulers do. Raises RunError."""
+    profile = (trial.proposed["schedulerName"],)
+    folders = (folder_of(cell, str(results)) for cell in plan.cells if cell.candidate == PROPOSED)
+    if not any(profile in read_rows(folder, TABLES[AttemptRecord], "profile") for folder in folders):
+        advice = "lengthen spec.duration, or add spec.faults that move its pods"
+        raise RunError(INVALID, f"no pod was scheduled by the profile, so the run cannot judge it: {advice}")
 
 
 def _objection(report: ComparisonReport, trial: Trial, backtest_error: int | None) -> str:

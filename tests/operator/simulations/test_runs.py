@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from copy import deepcopy
 
 import pytest
 import yaml
@@ -77,6 +78,19 @@ def test_a_live_run_that_schedules_no_pod_passes_nothing(scenario, tmp_path, mon
     trial = Trial(current=PACK, proposed=PACK, require="NoWorse", max_backtest_error_percent=25)
     with pytest.raises(RunError, match="no pod was scheduled"):
         running.run_request(Request(name="x", spec=scenario, seconds=60, memory=0, live=Live(), trial=trial), tmp_path)
+
+
+@pytest.mark.parametrize("live", [None, Live()])
+def test_pods_of_other_schedulers_say_nothing_about_the_profile(scenario, tmp_path, monkeypatch, live):
+    (idle,) = objects = scenario["workloads"]["objects"]
+    objects.append(other := deepcopy(idle))
+    idle["spec"]["replicas"], other["metadata"]["name"] = 0, "other"
+    other["spec"]["selector"]["matchLabels"] = other["spec"]["template"]["metadata"]["labels"] = {"app": "other"}
+    del other["spec"]["template"]["spec"]["schedulerName"]
+    monkeypatch.setattr("stowplan_operator.simulations.live.fitted", lambda *_: (scenario, {}))
+    trial = Trial(current=PACK, proposed=DEFAULT, require="NoWorse", max_backtest_error_percent=25)
+    with pytest.raises(RunError, match="no pod was scheduled"):
+        running.run_request(Request(name="x", spec=scenario, seconds=60, memory=0, live=live, trial=trial), tmp_path)
 
 
 def test_a_profile_that_no_workload_names_is_given_the_workloads(run, scenario):
