@@ -125,10 +125,10 @@ class Bindings(FailureHandler):
                 return status.of(plugin.name)
         return None
 
-    def _give_back(self, binding: Binding, now: int) -> None:
+    def _give_back(self, binding: Binding, now: int, wakes: Wakes | None = None) -> None:
         """Unreserve and forget the pod, whatever a plugin raises."""
         self._unreserve(binding)
-        self._releases.begin(binding.state, now)
+        self._releases.begin(binding.state, now, wakes)
         self.waiting.pop(binding.assumed.uid, None)
         if self._s.cache.is_assumed_pod(binding.assumed):
             self._s.cache.forget_pod(binding.assumed)
@@ -343,7 +343,7 @@ class Bindings(FailureHandler):
     def _binding_failed(self, binding: Binding, failure: Failure, now: int, wakes: Wakes | None = None) -> None:
         """Give back and requeue; others may use the room (upstream handleBindingCycleError)."""
         queue, assumed = self._s.queue, binding.assumed
-        self._give_back(binding, now)
+        self._give_back(binding, now, wakes)
         if not failure.rejected:
             queue.move_all_to_active_or_backoff(ASSIGNED_POD_DELETE, assumed.pod, None, now)
         self._fail(binding.pod, binding.profile, failure, now)
