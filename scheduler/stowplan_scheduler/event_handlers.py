@@ -101,7 +101,10 @@ class EventHandlers:
             self._queue.move_all_to_active_or_backoff(ASSIGNED_POD_DELETE, last, None, now, _at_most(last.priority))
 
     def _assigned_added(self, info: PodInfo, now: int) -> None:
+        takes_room = bool(self._s.attempts.waiting) and not self._cache.is_assumed_pod(info)
         self._cache.add_pod(info)
+        if takes_room:
+            self._s.gangs.room_taken(info, now)
         self._queue.move_all_to_active_or_backoff(ASSIGNED_POD_ADD, None, info.pod, now)
 
     def _assigned_updated(self, before: PodInfo, new: PodInfo, now: int) -> None:

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_scheduler.queue import SECOND, QueuedPodInfo
 from stowplan_scheduler.queue.backoff_queue import backoff_duration
+from stowplan_scheduler.resources import CPU, EPHEMERAL_STORAGE, MEMORY, node_requested
 
 if TYPE_CHECKING:
     from stowplan_scheduler.framework.pod_info import PodInfo
@@ -99,6 +100,24 @@ class Gangs:
                 self.backoffs.pop(gang, None)
             elif was_started != (gang.bound > 0):
                 self._s.queue.reorder(gang.members.values())
+
+    def room_taken(self, pod: PodInfo, now: int) -> None:
+        """Another scheduler bound a pod. A waiting member that the kubelet would now refuse gives its node up."""
+        attempts, name = self._s.attempts, pod.pod.spec.node_name
+        node = self._s.cache.get_node(name)
+        there = [each.assumed for each in attempts.waiting.values() if each.node_name == name and PLUGIN in each.waits]
+        if node is None or not there:
+            return
+        taken = node_requested(pod.pod)
+        short = [
+            resource
+            for resource in (CPU, MEMORY, EPHEMERAL_STORAGE, *taken.scalar)
+            if taken.get(resource) and node.requested.get(resource) > node.allocatable.get(resource)
+        ]
+        is_full = len(node.pods) > node.allocatable.allowed_pod_number
+        for member in there:
+            if is_full or any(map(node_requested(member.pod).get, short)):
+                attempts.reject_waiting(member.uid, PLUGIN, f"another scheduler's pod took its room on {name}", now)
 
     # ---- what the plugin asks ------------------------------------------------------------------
 
