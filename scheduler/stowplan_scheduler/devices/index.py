@@ -43,6 +43,10 @@ class Hold:
     claim: ResourceClaim
     until: int = 0
     """The resource version by which the watch must have shown it, if it exists; 0 while that is not known."""
+    gang: str = ""
+    """The PodGroup whose members may share it: none of them writes it before enough of them have a node."""
+    users: int = 1
+    """The pods that have not released it yet."""
 
 
 class NewNodes(Protocol):
@@ -127,19 +131,25 @@ class DeviceIndex:
 
     # ---- allocations that are not written yet ----------------------------------------------------
 
-    def hold(self, allocated: ResourceClaim) -> Hold:
+    def hold(self, allocated: ResourceClaim, gang: str = "") -> Hold:
         """Count the allocation of a claim until the watch shows it allocated or deleted, or until `release`."""
         self.serial += 1
-        hold = self.holds[allocated.key] = Hold(allocated)
+        hold = self.holds[allocated.key] = Hold(allocated, gang=gang)
         self._count(allocated.status.allocation, 1)
         return hold
 
     def release(self, hold: Hold, version: int = 0) -> bool:
-        """End a hold, or with a resource version once the watch has come that far. Returns whether it ended now."""
-        if self.holds.get(hold.claim.key) is not hold:
-            return False
-        if version > self._newest:
-            hold.until = version
+        """One user is done. The last ends the hold, once the watch has come to `version`; True if it ended now."""
+        hold.users -= 1
+        hold.until = max(hold.until, version)
+        return self._end(hold)
+
+    def is_held(self, hold: Hold) -> bool:
+        """Whether a hold has not ended."""
+        return self.holds.get(hold.claim.key) is hold
+
+    def _end(self, hold: Hold) -> bool:
+        if not self.is_held(hold) or hold.users > 0 or hold.until > self._newest:
             return False
         del self.holds[hold.claim.key]
         self._count(hold.claim.status.allocation, -1)
@@ -183,7 +193,7 @@ class DeviceIndex:
         if last.metadata.resource_version.isdecimal():
             self._newest = max(self._newest, int(last.metadata.resource_version))
             for hold in [hold for hold in self.holds.values() if 0 < hold.until <= self._newest]:
-                self.release(hold)
+                self._end(hold)
 
     def _count(self, allocation: AllocationResult | None, sign: int) -> None:
         for result in () if allocation is None else allocation.devices.results:

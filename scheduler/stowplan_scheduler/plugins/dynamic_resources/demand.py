@@ -20,6 +20,7 @@ from stowplan_scheduler.devices.extended import claim_for, lacking_on
 from stowplan_scheduler.effects import RequestMapping
 from stowplan_scheduler.framework.cluster import Cluster
 from stowplan_scheduler.framework.pod_info import PodInfo
+from stowplan_scheduler.gangs import group_key
 from stowplan_scheduler.names import is_dra_extended_resource
 from stowplan_scheduler.objects import Node
 from stowplan_scheduler.objects.devices import ResourceClaim
@@ -48,7 +49,11 @@ class Demand:
         self.pod, self.cluster = pod.pod, cluster
         self.claims = claims_of(pod.pod, stores.of(ResourceClaim))
         self.allocated = [claim for claim in self.claims if claim.status.allocation is not None]
-        self.open = [claim for claim in self.claims if claim.status.allocation is None]
+        self.gang = group_key(pod.pod)
+        holds = [stores.devices.holds.get(claim.key) for claim in self.claims] if self.gang else ()
+        self.joined = {hold.claim.key: hold for hold in holds if hold and hold.gang == self.gang and hold.users}
+        """Unwritten allocations that other members of its gang chose."""
+        self.open = [claim for claim in self.claims if claim.status.allocation is None and claim.key not in self.joined]
         self.stale = stores.devices.extended_claims.get(pod.pod.metadata.uid) if served else None
         """A claim for the extended resources that an earlier attempt left behind."""
         self._served = served
@@ -78,7 +83,9 @@ class Demand:
                     raise ClaimError(f"request {name}: device class {option.device_class_name} does not exist")
 
     def is_current(self) -> bool:
-        """Whether the open claims are still open."""
+        """Whether the open claims are still open, and the joined ones still held."""
+        if not all(map(self.cluster.stores.devices.is_held, self.joined.values())):
+            return False
         stored = self.cluster.stores.of(ResourceClaim)
         return all((now := stored.get(claim.key)) and now.status.allocation is None for claim in self.open)
 
@@ -92,7 +99,7 @@ class Demand:
             answers = self.cluster.stores.devices.answers(self._question).at(view, self._answer)
         else:
             answers = np.full(view.size, FITS, np.int64)
-        for claim in self.allocated:
+        for claim in (*self.allocated, *(hold.claim for hold in self.joined.values())):
             answers[(answers >= FITS) & ~self.is_available(claim, view)] = NOT_AVAILABLE
         return answers
 

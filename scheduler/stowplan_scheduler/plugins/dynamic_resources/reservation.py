@@ -39,13 +39,17 @@ class Reservation(Preparation):
         writes = [ClaimWrite(claim) for claim in demand.open]
         if extended := demand.extended_on(node):
             writes.append(ClaimWrite(named(extended[0], demand.pod, index.serial), mappings=extended[1]))
-        self._holds: dict[str, Hold] = {}
+        self._holds: dict[str, Hold] = dict(demand.joined)
         self._writes = [ClaimWrite(claim) for claim in demand.allocated]
+        for claim in demand.claims:
+            if hold := demand.joined.get(claim.key):
+                hold.users += 1
+                self._writes.append(ClaimWrite(claim, hold.claim.status.allocation))
         for write, chosen in zip(writes, picks, strict=True):
             allocation = allocation_of(write.claim, chosen, node.metadata.name)
             self._writes.append(replace(write, allocation=allocation))
             allocated = replace(write.claim, status=ResourceClaimStatus(allocation=allocation))
-            self._holds[write.claim.key] = index.hold(allocated)
+            self._holds[write.claim.key] = index.hold(allocated, demand.gang)
         self._is_sent = self._is_written = False
         if self._awaited():
             note = f"waiting for binding conditions for device on node {node.metadata.name}"
@@ -53,7 +57,14 @@ class Reservation(Preparation):
 
     def effect(self, bare: PreBind) -> PreBind:
         self._is_sent = True
-        return replace(bare, resource_claims=tuple(self._writes))
+        return replace(bare, resource_claims=tuple(map(self._current, self._writes)))
+
+    def _current(self, write: ClaimWrite) -> ClaimWrite:
+        """Once another member has written a shared allocation, it must not be written again: it may have been freed."""
+        hold = self._holds.get(write.claim.key)
+        if hold is None or not hold.gang or write.mappings or self._stores.devices.is_held(hold):
+            return write
+        return ClaimWrite(hold.claim)
 
     def written(self, outcome: Outcome) -> None:
         self._is_written = True
