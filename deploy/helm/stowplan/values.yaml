@@ -44,7 +44,7 @@ operator:
 
 workers:
   # child: workers run in the operator's pod, which then has their RBAC permissions.
-  # deployment: workers run as Deployments, and the operator has no permissions on pods outside its namespace.
+  # deployment: workers run as Deployments, and the operator cannot bind or delete pods. It still lists them.
   runtime: child
   # Workers that are Deployments inherit the operator's placement, pull secrets and environment. A key here replaces
   # the inherited value: nodeSelector, tolerations, affinity, imagePullSecrets, priorityClassName, imagePullPolicy,

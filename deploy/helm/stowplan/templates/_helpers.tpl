@@ -52,11 +52,16 @@ and crds; the templates read those files and apply the values to them.
 {{- $names := list }}
 {{- with .Values }}
 {{- $drains := .pools.kwok.enabled }}
-{{- range .pools.scaleTargets }}{{ $drains = or $drains (eq (splitn "." 2 .resource)._1 "cluster.x-k8s.io") }}{{ end }}
+{{- range .pools.scaleTargets }}{{ $drains = or $drains (include "stowplan.hasMachines" .resource) }}{{ end }}
 {{- if $drains }}{{ $names = append $names "drains" }}{{ end }}
 {{- if .pools.kwok.enabled }}{{ $names = append $names "kwok-pools" }}{{ end }}
 {{- if .simulations.live.enabled }}{{ $names = append $names "live-simulations" }}{{ end }}
 {{- if .simulations.jobs.enabled }}{{ $names = append $names "simulation-jobs" }}{{ end }}
 {{- end }}
 {{- toJson $names }}
+{{- end }}
+
+{{/* Not empty if pools scale this RESOURCE.GROUP down, which takes drains and Machines. Other targets only grow. */}}
+{{- define "stowplan.hasMachines" -}}
+{{- if has . (list "machinedeployments.cluster.x-k8s.io" "machinesets.cluster.x-k8s.io") }}true{{ end }}
 {{- end }}
