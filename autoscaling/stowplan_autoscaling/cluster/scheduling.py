@@ -176,7 +176,7 @@ class SchedulerProcess:
 
     def _reply(self, effect: Effect, call: ExtenderCall) -> None:
         is_late = self._extender_call > call.timeout
-        outcome = call.no_reply("the answer did not come in time") if is_late else self._extenders.answer(call)
+        outcome = call.no_reply("the request timed out") if is_late else self._extenders.answer(call)
         if isinstance(effect, Bind):
             self._tell(EffectDone(effect.id, self._bind(effect) if outcome.is_done else outcome))
             self._look()
