@@ -8,7 +8,7 @@ tried in the order of the input.
 When is the end? The scheduler tries a pod that did not fit again only when something changed that may help it, or
 after some time. So the run goes on as long as there is a pod to try; when there is none, the clock jumps to the
 scheduler's next timer. It ends when every waiting pod has been tried since the last pod was bound or removed: another
-round would change nothing.
+round would change nothing. A gang that the scheduler would try again gets a few more rounds.
 """
 
 from __future__ import annotations
@@ -53,6 +53,7 @@ if TYPE_CHECKING:
     from stowplan_scheduler.framework.handle import PluginFactory
     from stowplan_scheduler.framework.pod_info import PodInfo
     from stowplan_scheduler.framework.runtime import Profile
+    from stowplan_scheduler.gangs import Gang
 
 MICROSECOND: Final = 1000
 _EPOCH: Final = parse_time("2100-01-01T00:00:00Z")
@@ -63,6 +64,9 @@ ATTEMPTS_WITHOUT_PROGRESS: Final = 5
 
 MOST_IDLE_JUMPS: Final = 1000
 """Timers in a row that bring no attempt, after which a run is given up; nearly every timer brings one."""
+
+GANG_ROUNDS: Final = 3
+"""Failures without any progress after which a gang stays pending. Gangs that nearly fit would take turns for ever."""
 
 _REPORT_EVERY: Final = 200
 
@@ -128,6 +132,8 @@ class Placement:
         """Grows whenever a pod is bound or removed."""
         self._tried_at: dict[str, int] = {}
         """Value of `_progress` at the last attempt, by uid."""
+        self._failures_at: dict[tuple[Gang, int], int] = {}
+        """How often a gang had failed when it was first looked at with this value of `_progress`."""
         self._version = 0
         self._explanation: Explanation | None = None
         self._load(cluster)
@@ -210,6 +216,9 @@ class Placement:
             if not self._try_all(progress, total):
                 return False
             if self._is_finished():
+                while self.scheduler.attempts.waiting:  # members of gangs that have had their rounds
+                    self._now = max(self.scheduler.attempts.next_timer() or 0, self._now)
+                    self._tell(TimerFired())
                 progress(total, total)
                 return True
             idle_jumps = idle_jumps + 1 if attempts == self._decisions.attempts else 0
@@ -259,11 +268,20 @@ class Placement:
         """Whether every pod that waits has been tried since the last progress; pods behind a gate do not wait."""
         if self.scheduler.attempts.preparations.by_uid:
             return False  # the scheduler looks at their claims after a second
+        gangs = self.scheduler.gangs
+        held = [binding.assumed for binding in self.scheduler.attempts.waiting.values()]
+        if not all(map(gangs.is_waiting, held)):
+            return False  # it waits for another Permit plugin, which has a deadline
+        trying = [*(gangs.of(member.pod) for member in held), *(gang for gang in gangs.backoffs if gang.retry)]
+        if min((self._rounds(gang) for gang in trying if gang), default=GANG_ROUNDS) < GANG_ROUNDS:
+            return False
         queue = self.scheduler.queue.pending_pods()
-        if queue.in_flight:
-            return False  # it waits for a Permit plugin, which has a deadline
         waiting = (*queue.active, *queue.backoff, *queue.error_backoff, *queue.unschedulable)
         return all(self._tried_at.get(pod.uid) == self._progress for pod in waiting)
+
+    def _rounds(self, gang: Gang) -> int:
+        """How often a gang has failed since the last progress."""
+        return gang.failures - self._failures_at.setdefault((gang, self._progress), gang.failures)
 
     # ---- effects -----------------------------------------------------------------------------
 

@@ -85,20 +85,42 @@ def test_a_node_autoscaler_adds_nodes_for_the_whole_gang(tmp_path, engine):
     assert 24 < gang.longest < 90
 
 
-@pytest.mark.parametrize(("nodes", "sizes", "placed"), [(4, (3, 3), 3), (9, (10,), 0), (12, (10, 3, 2), 12)])
+@pytest.mark.parametrize(
+    ("nodes", "sizes", "placed"), [(4, (3, 3), 3), (9, (10,), 0), (9, (10, 10), 0), (12, (10, 3, 2), 12)]
+)
 def test_static_placement_places_whole_gangs(tmp_path, nodes, sizes, placed):
+    objects = [each for number, size in enumerate(sizes) for each in training(f"g{number}", size)]
+    assert placed_of(tmp_path, nodes, objects) == (placed, True)
+
+
+def test_static_placement_waits_for_a_gang_that_backs_off_after_preemption(tmp_path):
+    """Gang a evicts all seven pods and still does not fit. Gang c then does."""
+    objects = [*training("a", 8), *training("b", 5), *training("c", 7)]
+    for job, name in zip(objects[::2], ("high", "middle", "high"), strict=True):
+        job["spec"]["template"]["spec"]["priorityClassName"] = name
+    for name, value in (("high", 10), ("middle", 5)):
+        objects += [
+            {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": name}, "value": value}
+        ]
+    for n in range(7):
+        spec = {**training("low", 1)[0]["spec"]["template"]["spec"], "nodeName": f"n{n}"}
+        objects += [{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": f"low-{n}"}, "spec": spec}]
+    assert placed_of(tmp_path, 7, objects) == (7, True)
+
+
+def placed_of(tmp_path, nodes, workloads):
     status = {"allocatable": {"cpu": "4", "pods": "110"}}
     objects = [
         {"apiVersion": "v1", "kind": "Node", "metadata": {"name": f"n{n}"}, "status": status} for n in range(nodes)
     ]
-    objects += [each for number, size in enumerate(sizes) for each in training(f"g{number}", size)]
+    objects += workloads
     (tmp_path / "cluster.yaml").write_text(yaml.safe_dump_all(objects))
     (tmp_path / "gangs.yaml").write_text(yaml.safe_dump(COSCHEDULING["configuration"]))
     done = CliRunner().invoke(
         cli, ["simulate", f"{tmp_path}/cluster.yaml", "-c", f"{tmp_path}/gangs.yaml", "-o", "json"]
     )
     (result,) = json.loads(done.stdout)["configurations"]
-    assert (result["pods"]["placed"], result["settled"]) == (placed, True)
+    return result["pods"]["placed"], result["settled"]
 
 
 @pytest.mark.slow
