@@ -9,6 +9,8 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from stowplan_autoscaling.cluster.admission.limit_range import apply_defaults
+from stowplan_autoscaling.cluster.objects.quota import default_limit_range
 from stowplan_autoscaling.contention.containers import main_container, running_containers
 from stowplan_autoscaling.contention.qos import QosClass, has_pod_level_resources, qos_class
 from stowplan_autoscaling.experiment.placeholders import placeholders_of
@@ -22,9 +24,11 @@ from stowplan_autoscaling.loading.load import LoadedSimulation, add_objects
 from stowplan_autoscaling.loading.manifests import Files, Manifest, Manifests
 from stowplan_autoscaling.loading.mutations import mutations_of
 from stowplan_autoscaling.loading.owners import Owners, at, entries, owner_of, target_of, template_of
+from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.spec.demand import Demand
 from stowplan_autoscaling.spec.errors import near
 from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_scheduler.defaulting import default_pod_spec
 from stowplan_scheduler.objects import Container, LabelSelector, Pod
 from stowplan_scheduler.quantity import milli_value, parse_quantity, value
 from stowplan_scheduler.selectors import SelectorError, label_selector_matches
@@ -130,7 +134,7 @@ class Inventory:
         return "it has pod-level resources" if has_pod_level_resources(_pod(own)) else ""
 
     def _add(self, running: Manifest, own: Manifest) -> None:
-        name, pod = running.described, _pod(running)
+        name, pod = running.described, self._admitted(running)
         demand = tuple(self._demand[name])
         costs = [each.costs for each in demand if each.costs]
         main = main_container(pod, costs[0].container, [each.name for each in costs[0].sidecars])
@@ -157,6 +161,9 @@ class Inventory:
             today = Setting(cpu, memory, target, spec.min_replicas or 1, usual if window is None else window)
             hpa, most = scaler, spec.max_replicas
             fewest = min(today.minimum, max(self._rules.min_replicas, self._for_budgets(running, pod)))
+            if own.kind == "StatefulSet":
+                # Its minimum may be a quorum or a replication factor, which no load shows.
+                fewest = today.minimum
             free |= set() if owner_of(scaler) else {HPA}
         elif scaler is not None and (scaled_on := free & _utilizations(scaler)):
             free -= scaled_on
@@ -180,6 +187,13 @@ class Inventory:
                 fewest=fewest,
                 most=most,
             )
+
+    def _admitted(self, running: Manifest) -> Pod:
+        """Its pod with the requests and limits that the API server and LimitRanges fill in."""
+        pod = _pod(running)
+        ranges = (typed_object(each) for each in self._loaded.of("LimitRange") if each.namespace == running.namespace)
+        spec, _ = apply_defaults(default_pod_spec(pod.spec), map(default_limit_range, ranges))
+        return msgspec.structs.replace(pod, spec=spec)
 
     def _is_plain(self, scaler: Manifest) -> bool:
         if scaler.kind != "HorizontalPodAutoscaler":
@@ -216,8 +230,8 @@ def _pod(manifest: Manifest) -> Pod:
 
 
 def _requests(container: Container) -> tuple[int, int]:
-    """Millicores and bytes. A limit stands in for a missing request."""
-    amounts = {**(container.resources.limits or {}), **(container.resources.requests or {})}
+    """Millicores and bytes."""
+    amounts = container.resources.requests or {}
     return milli_value(parse_quantity(amounts.get(CPU, 0))), value(parse_quantity(amounts.get(MEMORY, 0)))
 
 

@@ -18,6 +18,11 @@ def on(resource, **target):
 CPU, MEMORY = (on(name, type="Utilization", averageUtilization=70) for name in ("cpu", "memory"))
 
 
+def limit_range(**default):
+    spec = {"limits": [{"type": "Container", "default": default}]}
+    return {"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "all", "namespace": "shop"}, "spec": spec}
+
+
 def inventory(folder, *objects, demand=None, **rules):
     return prepared(
         folder, simulation(list(objects), [usage("web", 1)] if demand is None else demand), **rules
@@ -37,6 +42,10 @@ def inventory(folder, *objects, demand=None, **rules):
             {"cpu", "memory"},
         ),
         ([deployment("web", limits={"cpu": "500m", "memory": "1Gi"}), hpa("web")], {"hpa"}),
+        # Guaranteed by defaults: of the limits, and of the memory request.
+        ([deployment("web"), limit_range(cpu="500m", memory="1Gi")], set()),
+        ([deployment("web"), limit_range(cpu="1", memory="1Gi")], {"cpu", "memory"}),
+        ([deployment("web", requests={"cpu": "1"}, limits={"cpu": "1", "memory": "1Gi"})], set()),
     ],
 )
 def test_a_request_changes_only_where_its_effect_is_understood(objects, free, tmp_path):
@@ -60,6 +69,14 @@ def test_the_minimum_leaves_room_for_an_eviction(budget, fewest, tmp_path):
     meta = {"name": "web", "namespace": "shop"}
     pdb = {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": meta, "spec": spec}
     assert inventory(tmp_path, deployment("web"), hpa("web", minReplicas=8), pdb).workloads[WEB].fewest == fewest
+
+
+def test_the_minimum_of_a_stateful_set_stays(tmp_path):
+    target = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "web"}
+    demand = usage("web", 1)
+    demand["target"]["kind"] = "StatefulSet"
+    objects = deployment("web", kind="StatefulSet"), hpa("web", minReplicas=5, scaleTargetRef=target)
+    assert inventory(tmp_path, *objects, demand=[demand]).workloads["StatefulSet shop/web"].fewest == 5
 
 
 @pytest.mark.parametrize(
