@@ -59,10 +59,10 @@ def with_memory(workload: Workload, peak: float, rules: Rules) -> Setting:
 
 def is_capped(workload: Workload, samples: Samples) -> bool:
     """Whether it was often throttled, or out of replicas, in today's run."""
-    is_full = (samples.replicas >= workload.most) & (
-        samples.cpu_used > samples.cpu_requested * workload.today.target / 100
-    )
-    is_short = (samples.throttled > _OFTEN * samples.cpu_used) | (is_full & (workload.hpa is not None))
+    is_full = (samples.replicas >= workload.most) & (workload.most > 0)
+    if workload.hpa is not None:
+        is_full &= samples.cpu_used > samples.cpu_requested * workload.today.target / 100
+    is_short = (samples.throttled > _OFTEN * samples.cpu_used) | is_full
     return bool(is_short.mean() > _OFTEN)
 
 

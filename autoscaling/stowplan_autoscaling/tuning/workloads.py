@@ -17,6 +17,7 @@ from stowplan_autoscaling.experiment.placeholders import placeholders_of
 from stowplan_autoscaling.hpa.defaults import default_hpa
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.errors import InputError, shown
+from stowplan_autoscaling.inputs.replica_bounds import bounds_of
 from stowplan_autoscaling.inputs.rollouts import ROLLOUT
 from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of
 from stowplan_autoscaling.loading.checks.pool_use import pod_of
@@ -54,7 +55,8 @@ class Workload:
     """One that may be tuned. `name` is as result tables have it, `manifest` as the user has it.
 
     hpa: its HPA, if that scales on the pod's CPU utilization alone. free: which of cpu, memory and hpa may change.
-    other_cpu, other_memory: requests of the other containers. fewest, most: bounds of its replicas.
+    other_cpu, other_memory: requests of the other containers. fewest, most: bounds of its replicas;
+    `most` is 0 without an autoscaler.
     """
 
     name: str
@@ -151,7 +153,8 @@ class Inventory:
             # The history has only the mean CPU of its pods.
             free.discard(CPU)
         today, scaler = Setting(cpu, memory), self._scalers.get(name)
-        hpa, fewest, most = None, 0, 0
+        hpa, fewest = None, 0
+        most = 0 if scaler is None else bounds_of(scaler.kind, scaler.value).most or 0
         if scaler is not None and self._is_plain(scaler) and cpu:
             spec = default_hpa(autoscaler_of(scaler)).spec
             window = at(scaler.value, "spec", "behavior", "scaleDown").get("stabilizationWindowSeconds")
@@ -159,7 +162,7 @@ class Inventory:
             assert spec.metrics[0].resource is not None
             target = spec.metrics[0].resource.target.average_utilization or 0
             today = Setting(cpu, memory, target, spec.min_replicas or 1, usual if window is None else window)
-            hpa, most = scaler, spec.max_replicas
+            hpa = scaler
             fewest = min(today.minimum, max(self._rules.min_replicas, self._for_budgets(running, pod)))
             if own.kind == "StatefulSet":
                 # Its minimum may be a quorum or a replication factor, which no load shows.
