@@ -41,6 +41,11 @@ class Samples(NamedTuple):
     memory_used: Floats
     memory_requested: Floats
 
+    @property
+    def pod_memory(self) -> float:
+        """The most bytes that its pods used on average."""
+        return float((self.memory_used / np.maximum(self.ready + self.starting, 1)).max())
+
 
 def read_samples(folder: str) -> dict[str, Samples]:
     """By workload. Raises DamagedTableError."""
@@ -106,11 +111,16 @@ def total(uses: Iterable[Use]) -> Use:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Figures:
-    """Of a part of a run. unserved: the share of its requests that failed, by entry of spec.demand."""
+    """Of a part of a run.
+
+    unserved: the share of its requests that failed, by entry of spec.demand. pod_memory: see `Samples`; by workload,
+    and of the whole run.
+    """
 
     cost: float
     workloads: Mapping[str, Use]
     unserved: Mapping[str, float]
+    pod_memory: Mapping[str, float]
 
     def of(self, workload: str) -> Use:
         """All zero for one that did not exist."""
@@ -147,6 +157,7 @@ def figures_of(folder: str, loaded: LoadedSimulation, spans: Iterable[tuple[floa
             cost=cost.mean(begin, end) * (end - begin) / _HOUR,
             workloads={name: use(name, begin, end) for name in samples},
             unserved={name: unserved(table, begin, end) for name, table in tables.items()},
+            pod_memory={name: each.pod_memory for name, each in samples.items()},
         )
         for begin, end in spans
     ]

@@ -41,13 +41,21 @@ _RISK_FACTORS: Final = (1.0, 0.6, 1.4, 0.25)
 """The screen's risk is approximate, so finalists are taken on either side of the limit."""
 
 
-def memory_peak(workload: Workload, samples: Samples) -> float:
-    """The most bytes that its main container used in the whole history; 0 if that is not known."""
+def memory_peak(workload: Workload, simulated: float) -> float:
+    """The most bytes that its main container used; 0 if that is not known. `simulated`: those of a whole pod."""
     costs = [each.costs for each in workload.demand if each.costs]
-    simulated = float((samples.memory_used / np.maximum(samples.ready + samples.starting, 1)).max())
     own = simulated - sum(sidecar.memory for each in costs for sidecar in each.sidecars)
-    recorded = [each.usage.peak_memory for each in workload.demand if each.usage]
-    return max([own + sum(each.startup.memory for each in costs), *recorded]) if own > 0 else 0.0
+    peak = max(own + sum(each.startup.memory for each in costs), workload.stated_memory)
+    return peak if own > 0 and workload.stated_memory else 0.0
+
+
+def outgrows_memory(workload: Workload, setting: Setting, before: float, after: float, rules: Rules) -> bool:
+    """Whether fewer pods each hold so much more work that the request lacks its margin. In bytes of a whole pod."""
+    holds_work = any(
+        (each.web and each.web.memory_per_request) or (each.worker and each.worker.memory_per_message)
+        for each in workload.demand
+    )
+    return holds_work and after > before and 0 < setting.memory < memory_peak(workload, after) * (1 + rules.margin)
 
 
 def with_memory(workload: Workload, peak: float, rules: Rules) -> Setting:

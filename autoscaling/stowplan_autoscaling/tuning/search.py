@@ -19,7 +19,7 @@ from .changes import Change, change_of
 from .checks import Harm, harms_by_part, worse_outcomes
 from .cluster import Knob, has_autoscaler, knobs_of
 from .figures import Demanded, Figures, read_samples
-from .finalists import WORTHWHILE, Grid, grids_of, is_capped, memory_peak, with_memory
+from .finalists import WORTHWHILE, Grid, grids_of, is_capped, memory_peak, outgrows_memory, with_memory
 from .rules import Budget, Rules
 from .trials import Run, Trial, Trials
 from .workloads import Inventory, Setting
@@ -161,7 +161,7 @@ class Search:
             if is_capped(workload, samples[name]):
                 self.inventory.left_alone[name] = "it is often throttled or at maxReplicas"
                 continue
-            self.peaks[name] = memory_peak(workload, samples[name])
+            self.peaks[name] = memory_peak(workload, samples[name].pod_memory)
             starts.append((workload, with_memory(workload, self.peaks[name], self.rules)))
         grids = grids_of(starts, samples, Demanded(today.loaded), self.trials.split, self.budget.stop())
         for name, grid in (grids or {}).items():
@@ -226,7 +226,13 @@ class Search:
         before, after = today.searched.of(name), run.searched.of(name)
         if setting != self._safe[name] and after.risk > max(before.risk, self.rules.search_risk):
             return "too much of its CPU would be above its requests"
-        return "it would free too little" * (after.price >= (1 - WORTHWHILE) * before.price)
+        is_slight = after.price >= (1 - WORTHWHILE) * before.price
+        return self._lacks_memory(name, setting, today, run) or "it would free too little" * is_slight
+
+    def _lacks_memory(self, name: str, setting: Setting, today: Run, run: Run) -> str:
+        before, after = (each.searched.pod_memory.get(name, 0.0) for each in (today, run))
+        is_short = outgrows_memory(self.inventory.workloads[name], setting, before, after, self.rules)
+        return "its pods would hold more work each, and need more memory than they request" * is_short
 
     # ---- the cluster -------------------------------------------------------------------------------------------------
 
@@ -310,6 +316,8 @@ class Search:
         harms = worse_outcomes(self._plan, todays, runs, self.rules)
         for today, run in zip(todays, runs, strict=True):
             harms += harms_by_part(today, run, self.rules)
+            lacks = ((name, self._lacks_memory(name, each, today, run)) for name, each in advice.settings.items())
+            harms += [Harm(name, text) for name, text in lacks if text]
         if not advice.cluster:
             objections = (
                 (name, self._objection(name, each, todays[0], runs[0])) for name, each in advice.settings.items()

@@ -29,7 +29,7 @@ from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.spec.demand import Demand
 from stowplan_autoscaling.spec.errors import near
 from stowplan_autoscaling.spec.simulation import SimulationSpec
-from stowplan_scheduler.defaulting import default_pod_spec
+from stowplan_scheduler.defaulting import default_pod
 from stowplan_scheduler.objects import Container, LabelSelector, Pod
 from stowplan_scheduler.quantity import milli_value, parse_quantity, value
 from stowplan_scheduler.selectors import SelectorError, label_selector_matches
@@ -38,6 +38,8 @@ from .rules import CPU, HPA, MEMORY, Rules
 
 _KINDS: Final = ("Deployment", "StatefulSet", "DaemonSet")
 _SYSTEM: Final = "kube-system"
+_ROUNDING: Final = 2**20
+"""Less than this is what rounding leaves of a pod's memory where only that of its sidecars is known."""
 
 
 class Setting(NamedTuple):
@@ -56,7 +58,8 @@ class Workload:
 
     hpa: its HPA, if that scales on the pod's CPU utilization alone. free: which of cpu, memory and hpa may change.
     other_cpu, other_memory: requests of the other containers. fewest, most: bounds of its replicas;
-    `most` is 0 without an autoscaler.
+    `most` is 0 without an autoscaler. stated_memory: the largest working set of the main container that its demand
+    states; 0 if it states none.
     """
 
     name: str
@@ -67,6 +70,7 @@ class Workload:
     free: frozenset[str]
     other_cpu: int = 0
     other_memory: int = 0
+    stated_memory: float = 0.0
     hpa: Manifest | None = None
     fewest: int = 0
     most: int = 0
@@ -186,6 +190,7 @@ class Inventory:
                 free=frozenset(free),
                 other_cpu=sum(each[0] for each in others),
                 other_memory=sum(each[1] for each in others),
+                stated_memory=max(map(self._stated_memory, demand)),
                 hpa=hpa,
                 fewest=fewest,
                 most=most,
@@ -193,10 +198,21 @@ class Inventory:
 
     def _admitted(self, running: Manifest) -> Pod:
         """Its pod with the requests and limits that the API server and LimitRanges fill in."""
-        pod = _pod(running)
+        pod = default_pod(_pod(running))
         ranges = (typed_object(each) for each in self._loaded.of("LimitRange") if each.namespace == running.namespace)
-        spec, _ = apply_defaults(default_pod_spec(pod.spec), map(default_limit_range, ranges))
+        spec, _ = apply_defaults(pod.spec, map(default_limit_range, ranges))
         return msgspec.structs.replace(pod, spec=spec)
+
+    def _stated_memory(self, entry: Demand) -> float:
+        """From the series itself, since a run samples it and can miss a short peak."""
+        if entry.costs is None:
+            return 0.0
+        whole = float(entry.costs.memory)
+        if (curve := self._loaded.loads[entry.name].memory) is not None:
+            pieces = curve.pieces(0.0, self._loaded.spec.duration / 1e9)
+            whole = max(each.value + max(each.slope, 0.0) * (each.end - each.start) for each in pieces)
+        own = whole - sum(each.memory for each in entry.costs.sidecars)
+        return max(own if own >= _ROUNDING else 0.0, entry.usage.peak_memory if entry.usage else 0.0)
 
     def _is_plain(self, scaler: Manifest) -> bool:
         if scaler.kind != "HorizontalPodAutoscaler":
