@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from bisect import bisect_left
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import product
@@ -61,8 +62,12 @@ def outgrows_memory(workload: Workload, setting: Setting, before: float, after: 
 def with_memory(workload: Workload, peak: float, rules: Rules) -> Setting:
     """Today's setting, with a smaller memory request if the peak and the margin leave room for one."""
     needed = max(math.ceil(peak * (1 + rules.margin) / _MEMORY_STEP) * _MEMORY_STEP, _LEAST_MEMORY)
-    is_smaller = MEMORY in workload.free and peak > 0 and needed <= (1 - _MEMORY_GAIN) * workload.today.memory
-    return workload.today._replace(memory=needed) if is_smaller else workload.today
+    today = workload.today
+    if MEMORY not in workload.free or peak <= 0:
+        return today
+    sizes = range(needed, int((1 - _MEMORY_GAIN) * today.memory) + 1, _MEMORY_STEP)
+    first = bisect_left(sizes, True, key=lambda size: workload.admits(today._replace(memory=size)))
+    return today._replace(memory=sizes[first]) if first < len(sizes) else today
 
 
 def is_capped(workload: Workload, samples: Samples) -> bool:
@@ -166,7 +171,8 @@ def _requests(workload: Workload, least: int) -> list[int]:
     # It must not live on the requests of its sidecars.
     least = max(least, math.ceil(workload.other_cpu * min((1 - others) / max(others, 0.01), 1)))
     smaller = [each for each in _REQUESTS if least <= each <= 0.9 * workload.today.cpu and CPU in workload.free]
-    return [workload.today.cpu, *reversed(smaller)]
+    admitted = [each for each in smaller if workload.admits(workload.today._replace(cpu=each))]
+    return [workload.today.cpu, *reversed(admitted)]
 
 
 def _settings(workload: Workload, start: Setting) -> list[Setting]:

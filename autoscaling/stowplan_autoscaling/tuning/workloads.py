@@ -9,8 +9,8 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from stowplan_autoscaling.cluster.admission.limit_range import apply_defaults
-from stowplan_autoscaling.cluster.objects.quota import default_limit_range
+from stowplan_autoscaling.cluster.admission.limit_range import apply_defaults, complaint
+from stowplan_autoscaling.cluster.objects.quota import LimitRange, default_limit_range
 from stowplan_autoscaling.contention.containers import main_container, running_containers
 from stowplan_autoscaling.contention.qos import QosClass, has_pod_level_resources, qos_class
 from stowplan_autoscaling.experiment.placeholders import placeholders_of
@@ -59,7 +59,7 @@ class Workload:
     hpa: its HPA, if that scales on the pod's CPU utilization alone. free: which of cpu, memory and hpa may change.
     other_cpu, other_memory: requests of the other containers. fewest, most: bounds of its replicas;
     `most` is 0 without an autoscaler. stated_memory: the largest working set of the main container that its demand
-    states; 0 if it states none.
+    states; 0 if it states none. pod: as admission leaves it. limit_ranges: those of its namespace.
     """
 
     name: str
@@ -68,12 +68,25 @@ class Workload:
     today: Setting
     demand: tuple[Demand, ...]
     free: frozenset[str]
+    pod: Pod
+    limit_ranges: Sequence[LimitRange] = ()
     other_cpu: int = 0
     other_memory: int = 0
     stated_memory: float = 0.0
     hpa: Manifest | None = None
     fewest: int = 0
     most: int = 0
+
+    def admits(self, setting: Setting) -> bool:
+        """Whether the LimitRanges accept it. A run need not show that: refused pods just leave the old ones running."""
+        replace = msgspec.structs.replace
+
+        def sized(container: Container) -> Container:
+            amounts = {**(container.resources.requests or {}), CPU: f"{setting.cpu}m", MEMORY: str(setting.memory)}
+            return replace(container, resources=replace(container.resources, requests=amounts))
+
+        containers = tuple(sized(each) if each.name == self.container else each for each in self.pod.spec.containers)
+        return not any(complaint(replace(self.pod.spec, containers=containers), each) for each in self.limit_ranges)
 
 
 class Inventory:
@@ -93,6 +106,9 @@ class Inventory:
         for entry in written.demand:
             self._demand[str(entry.target)].append(entry)
         self._scalers = {target_of(each): each for each in loaded.of("HorizontalPodAutoscaler", "ScaledObject")}
+        self._limit_ranges: dict[str, list[LimitRange]] = defaultdict(list)
+        for each in loaded.of("LimitRange"):
+            self._limit_ranges[each.namespace].append(default_limit_range(typed_object(each)))
         self._check_names()
         excluded = dict(self._excluded())
         for running in loaded.of(*_KINDS):
@@ -153,6 +169,8 @@ class Inventory:
         reason = "its main container has no requests" * (not free)
         if qos_class(pod) is QosClass.GUARANTEED:
             free, reason = set(), "smaller requests would end its Guaranteed QoS"
+        elif not _rolls_out(own):
+            free, reason = set(), "new requests would not roll out to all of its pods, so they cannot be validated"
         if own.kind == "DaemonSet":
             # The history has only the mean CPU of its pods.
             free.discard(CPU)
@@ -188,6 +206,8 @@ class Inventory:
                 today=today,
                 demand=demand,
                 free=frozenset(free),
+                pod=pod,
+                limit_ranges=self._limit_ranges[running.namespace],
                 other_cpu=sum(each[0] for each in others),
                 other_memory=sum(each[1] for each in others),
                 stated_memory=max(map(self._stated_memory, demand)),
@@ -199,8 +219,7 @@ class Inventory:
     def _admitted(self, running: Manifest) -> Pod:
         """Its pod with the requests and limits that the API server and LimitRanges fill in."""
         pod = default_pod(_pod(running))
-        ranges = (typed_object(each) for each in self._loaded.of("LimitRange") if each.namespace == running.namespace)
-        spec, _ = apply_defaults(pod.spec, map(default_limit_range, ranges))
+        spec, _ = apply_defaults(pod.spec, self._limit_ranges[running.namespace])
         return msgspec.structs.replace(pod, spec=spec)
 
     def _stated_memory(self, entry: Demand) -> float:
@@ -231,6 +250,13 @@ class Inventory:
                 spare = max(100 - int(least[:-1]), 1) if least.endswith("%") else 0
                 fewest = max(fewest, -(-100 // spare) if spare else int(least) + 1)
         return fewest
+
+
+def _rolls_out(workload: Manifest) -> bool:
+    spec, strategy = at(workload.value, "spec"), at(workload.value, "spec", "updateStrategy")
+    return not (
+        spec.get("paused") or strategy.get("type") == "OnDelete" or at(strategy, "rollingUpdate").get("partition")
+    )
 
 
 def _selects(selector: object, pod: Pod) -> bool:

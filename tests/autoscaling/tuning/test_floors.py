@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.recorded_cluster import hpa
+from support.recorded_cluster import Life, RecordedCluster, container, hpa
 from support.tuning import deployment, searched, simulation, usage
 
 pytestmark = pytest.mark.slow
@@ -71,3 +71,19 @@ def test_memory_covers_the_requests_in_flight_of_the_advised_replicas(search):
 def test_a_workload_at_the_maximum_of_any_autoscaler_is_not_shrunk(search):
     assert search.inventory.left_alone.keys() == {"Deployment shop/full", "Deployment shop/keda"}
     assert [setting(search, name).cpu < 2000 for name in ("full", "keda", "roomy")] == [False, False, True]
+
+
+def test_requests_stay_within_a_limit_range(tmp_path):
+    """The running pods of a dump keep serving while admission refuses their replacements, so no outcome shows it."""
+    cluster = RecordedCluster(1800)
+    cluster.node("node-0", cpu=32)
+    app = {**container(), "resources": {"requests": {"cpu": "2", "memory": "2Gi"}, "limits": {"memory": "2Gi"}}}
+    cluster.workload("web", [Life()] * 8, 0.2, containers=[app])
+    cluster.add(hpa("web", minReplicas=8))
+    bounds = {"type": "Container", "min": {"cpu": "800m"}, "maxLimitRequestRatio": {"memory": "4"}}
+    meta = {"name": "all", "namespace": "shop"}
+    cluster.add({"apiVersion": "v1", "kind": "LimitRange", "metadata": meta, "spec": {"limits": [bounds]}})
+    cluster.write(tmp_path)
+    document = simulation([], [usage("web", 0.3)], cluster={"snapshot": "cluster.json"})
+    found = setting(searched(tmp_path, document, trials=0), "web")
+    assert (found.cpu, found.memory, found.minimum) == (800, 512 * MI, 2)

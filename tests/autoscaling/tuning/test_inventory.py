@@ -71,6 +71,23 @@ def test_the_minimum_leaves_room_for_an_eviction(budget, fewest, tmp_path):
     assert inventory(tmp_path, deployment("web"), hpa("web", minReplicas=8), pdb).workloads[WEB].fewest == fewest
 
 
+@pytest.mark.parametrize(
+    ("kind", "spec"),
+    [
+        ("Deployment", {"paused": True}),
+        ("StatefulSet", {"updateStrategy": {"type": "OnDelete"}}),
+        ("StatefulSet", {"updateStrategy": {"rollingUpdate": {"partition": 1}}}),
+    ],
+)
+def test_requests_that_would_not_roll_out_cannot_be_validated(kind, spec, tmp_path):
+    web, demand = deployment("web", kind=kind), usage("web", 1)
+    web["spec"] |= spec
+    demand["target"]["kind"] = kind
+    found = inventory(tmp_path, web, demand=[demand])
+    assert found.workloads == {}
+    assert "roll out" in found.left_alone[f"{kind} shop/web"]
+
+
 def test_the_minimum_of_a_stateful_set_stays(tmp_path):
     target = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "web"}
     demand = usage("web", 1)
