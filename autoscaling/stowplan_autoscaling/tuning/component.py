@@ -40,10 +40,13 @@ def component_of(changes: Sequence[Change], report: TuningReport, objects: Seque
         name = re.sub(r"[^a-z0-9.-]+", "_", manifest.described.lower())[:_LONGEST_NAME]
         path = f"{name}{f'_{number}' * (f'{name}.yaml' in files)}.yaml"
         files[path] = _file(about[manifest.described], _patch(manifest, patch))
-        # Names are regular expressions here. Manifests often get their namespace only in a later overlay.
+        # Names are regular expressions here. Manifests often get their namespace only in a later overlay, and until
+        # then Kustomize takes them to be in `default`.
         target = {"group": manifest.api_version.partition("/")[0], "kind": manifest.kind}
         target["name"] = manifest.name.replace(".", r"\.")
-        target |= {"namespace": manifest.namespace} if names[manifest.kind, manifest.name] > 1 else {}
+        if manifest.namespace:
+            may_be_bare = names[manifest.kind, manifest.name] == 1 and manifest.namespace != "default"
+            target["namespace"] = manifest.namespace + "|default" * may_be_bare
         patches.append({"path": path, "target": target})
     header = [report.summary, *(f"By hand: {each.subject}: {each.manual}" for each in report.changes if each.manual)]
     component = {"apiVersion": "kustomize.config.k8s.io/v1alpha1", "kind": "Component"}

@@ -101,6 +101,11 @@ def test_a_second_search_on_what_kustomize_makes_of_the_patches_changes_nothing(
     assert reported(again, folder / "again")[0].summary.startswith("Nothing worth changing")
 
 
+def test_a_workload_of_the_same_name_in_another_namespace_is_not_patched(done):
+    staging = deployment("web", namespace="staging")
+    assert kustomized(done[0] / "staging", [staging], "../patches") == {("Deployment", "web"): staging}
+
+
 def small(**spec):
     return simulation([deployment("web", replicas=10), hpa("web", 40)], [usage("web", WAVE)], **spec)
 
