@@ -65,4 +65,4 @@ def _stored(simulation: Observed) -> Result:
 def _accepted(ready: Condition) -> Condition:
     if ready.reason == INVALID:
         return replace(ready, type=ACCEPTED)
-    return condition(ACCEPTED, True, "Accepted", f"generation {ready.generation} is good", ready.generation)
+    return condition(ACCEPTED, True, "Accepted", f"generation {ready.generation} is valid", ready.generation)
