@@ -2,17 +2,65 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import TYPE_CHECKING
+import json
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING, Any
 
 from stowplan_autoscaling.inputs.config_maps import SCHEDULER_CONFIGURATION, SNAPSHOT
 from stowplan_autoscaling.spec.simulation import SimulationSpec
-from stowplan_scheduler.config import ConfigurationError, KubeSchedulerConfiguration, load_configuration_text
+from stowplan_scheduler.config import (
+    ConfigurationError,
+    KubeSchedulerConfiguration,
+    KubeSchedulerProfile,
+    load_configuration_text,
+)
+from stowplan_scheduler.gangs import PLUGIN
 
 from .cluster_settings import ClusterSettings
 
 if TYPE_CHECKING:
     from stowplan_scheduler.framework.handle import PluginFactory
+
+
+def sharing_a_queue(profiles: Iterable[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    """Profiles of separate worker groups, for the one queue of a simulation.
+
+    If one sorts with Coscheduling, so do those with the default order. It orders pods outside of gangs the same way.
+    """
+    profiles = list(profiles)
+    sorting = [each for each in profiles if _enabled(each, "queueSort") == {PLUGIN}]
+    if not sorting:
+        return profiles
+    first = max(sorting, key=_has_gangs)
+    args = [each for each in first.get("pluginConfig") or () if each["name"] == PLUGIN]
+    return [
+        each
+        if _has_gangs(each) or _enabled(each, "queueSort") - {PLUGIN, "PrioritySort"}
+        else {
+            **each,
+            "plugins": {**(each.get("plugins") or {}), "queueSort": first["plugins"]["queueSort"]},
+            "pluginConfig": [*(c for c in each.get("pluginConfig") or () if c["name"] != PLUGIN), *args],
+        }
+        for each in profiles
+    ]
+
+
+def _enabled(profile: Mapping[str, Any], point: str) -> set[str]:
+    plugins = (profile.get("plugins") or {}).get(point) or {}
+    return {each["name"] for each in plugins.get("enabled") or ()}
+
+
+def _has_gangs(profile: Mapping[str, Any]) -> bool:
+    return PLUGIN in _enabled(profile, "multiPoint") | _enabled(profile, "permit")
+
+
+def _with_shared_queue(text: str) -> str:
+    """Text of another shape stays as it is: loading it says what is wrong."""
+    try:
+        document = json.loads(text)
+        return json.dumps({**document, "profiles": sharing_a_queue(document["profiles"])})
+    except (ValueError, LookupError, TypeError, AttributeError):
+        return text
 
 
 def with_running_profiles(
@@ -28,11 +76,21 @@ def with_running_profiles(
     if not text:
         return own, []
     try:
-        running = load_configuration_text(text, extra_plugins=plugin_traits(third_party))
+        running = load_configuration_text(_with_shared_queue(text), extra_plugins=plugin_traits(third_party))
     except ConfigurationError as error:
         return own, [f"the snapshot's SchedulerProfiles are left out: {error.errors[0]}"]
     if spec.scheduler_profiles.configuration is None and not spec.scheduler_profiles.file:
         return running, []
     names = {profile.scheduler_name for profile in own.profiles}
     others = [profile for profile in running.profiles if profile.scheduler_name not in names]
+    if others and _queue_of(others[0]) != _queue_of(own.profiles[0]):
+        why = "they sort the queue differently from spec.schedulerProfiles"
+        return own, [f"the snapshot's SchedulerProfiles are left out: {why}"]
     return own.model_copy(update={"profiles": (*own.profiles, *others)}), []
+
+
+def _queue_of(profile: KubeSchedulerProfile) -> object:
+    """The args of Coscheduling if it sorts the profile's queue, else None."""
+    if all(each.name != PLUGIN for each in profile.plugins.queue_sort.enabled):
+        return None
+    return [each.args for each in profile.plugin_config if each.name == PLUGIN]

@@ -15,6 +15,7 @@ from stowplan_autoscaling.inputs.config_maps import NAMES, SCHEDULER_CONFIGURATI
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.scheduler_files import find_configurations, upgraded
 from stowplan_autoscaling.inputs.sources import STDIN, find_files
+from stowplan_autoscaling.loading.running_profiles import sharing_a_queue
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_operator.resources.compile import compile_for_simulation
 from stowplan_operator.resources.documents import configuration_of
@@ -93,7 +94,7 @@ def change_of(
     named = unused or [name for name in profiles if scheduler_for and name != _DEFAULT]
     if scheduler_for and len(named) != 1:
         raise InputError("--scheduler-for", "", "", "needs exactly one profile with a schedulerName of its own in -f")
-    every = list((_running_profiles(cluster) | profiles).values())
+    every = sharing_a_queue((_running_profiles(cluster) | profiles).values())
     return Change(
         files=rest,
         scheduler={**(configuration or configuration_of(())), "profiles": every},

@@ -11,6 +11,7 @@ from stowplan_autoscaling.fitting.directory import SIMULATION_FILE, write_files
 from stowplan_autoscaling.fitting.simulation import CURRENT, PROPOSED
 from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.loading.load import check_simulation, load_simulation, parse_simulation
+from stowplan_autoscaling.loading.running_profiles import sharing_a_queue
 from stowplan_autoscaling.loading.schedulers import users_of
 from stowplan_autoscaling.spec.run import OF_OPERATOR
 from stowplan_autoscaling.spec.simulation import API_VERSION, KIND
@@ -113,4 +114,4 @@ def _with_profiles(configuration: Document | None, profiles: Iterable[Document])
     named = {
         each.get("schedulerName") or DEFAULT_SCHEDULER: each for each in (*(base.get("profiles") or [{}]), *profiles)
     }
-    return {**base, "profiles": [{**each, "schedulerName": name} for name, each in named.items()]}
+    return {**base, "profiles": sharing_a_queue({**each, "schedulerName": name} for name, each in named.items())}

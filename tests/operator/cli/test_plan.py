@@ -12,6 +12,7 @@ from conformance.differential import program_path
 from stowplan_autoscaling.fitting import read_objects
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_operator.cli import cli
+from stowplan_operator.resources.documents import configuration_of
 from support.prometheus import serving
 from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, hpa
 
@@ -192,3 +193,33 @@ def test_another_recording_of_the_real_controllers_is_predicted(tmp_path):
     found = errors(11, 2, tmp_path)
     assert abs(found["current"]) < 0.02
     assert abs(found["proposed"]) < 0.05
+
+
+@pytest.mark.slow
+def test_a_gang_profile_runs_beside_the_other_profiles_of_a_snapshot(tmp_path):
+    """In a cluster it has its own worker group and queue; a simulation has one queue for all."""
+    on = {"enabled": [{"name": "Coscheduling"}]}
+
+    def gangs(seconds):
+        plugins = {"multiPoint": on, "queueSort": {**on, "disabled": [{"name": "*"}]}}
+        config = [{"name": "Coscheduling", "args": {"permitWaitingTimeSeconds": seconds}}]
+        return {"schedulerName": "gangs", "plugins": plugins, "pluginConfig": config}
+
+    running = configuration_of([{"schedulerName": "default-scheduler"}, gangs(60)])
+    metadata = {"name": "stowplan-snapshot", "namespace": "default", "uid": "stowplan-snapshot"}
+    data = {"schedulerConfiguration": json.dumps(running)}
+    cluster = RecordedCluster(900)
+    cluster.node("node-0")
+    cluster.workload("web", [Life()], 1.3)
+    cluster.add({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data})
+    snapshot, _ = cluster.write(tmp_path)
+    change = json.dumps(configuration_of([gangs(30)]))
+    done = invoke("plan", "--snapshot", snapshot, *QUICK, "-f", "-", "--results", "out", input=change)
+    assert "left out" not in done.output
+    for candidate in ("current", "proposed"):
+        profiles = load_simulation("out/simulation.yaml", candidate=candidate).scheduler.profiles
+        assert [each.scheduler_name for each in profiles] == ["default-scheduler", "gangs"]
+    simulation = yaml.safe_load((tmp_path / "out/simulation.yaml").read_text())
+    simulation["spec"]["schedulerProfiles"] = {"configuration": configuration_of([{}])}
+    (tmp_path / "out/own.yaml").write_text(yaml.safe_dump(simulation))
+    assert any("sort the queue differently" in text for text in load_simulation("out/own.yaml").warnings)
