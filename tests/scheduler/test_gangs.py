@@ -206,6 +206,11 @@ def test_a_gang_that_nearly_fits_waits_until_the_timeout(spec, seconds):
     assert cluster.add(node("x")).run(2).sizes == {"a": 10}
 
 
+def test_gangs_that_nearly_fit_do_not_starve_younger_pods():
+    cluster = Cluster(9).add(*gang("a", 10), *gang("b", 10)).run(5).add(*gang("c", 2), pod("single")).run(90)
+    assert (cluster.sizes, cluster.waiting) == ({"c": 2, "single": 1}, [])
+
+
 def test_a_missing_pod_group_is_named_and_its_arrival_starts_the_gang():
     missing, *members = gang("a", 2)
     cluster = Cluster(2).add(*members).run(30)

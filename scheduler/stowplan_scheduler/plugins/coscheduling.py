@@ -174,7 +174,9 @@ class Coscheduling(QueueSortPlugin, FilterPlugin, PostFilterPlugin, ReservePlugi
         gang.misfits.add(pod.uid)
         missing = minimum - len(self._gangs.placed(gang))
         hopeful = sum(uid not in gang.misfits and not _is_gated(member) for uid, member in gang.members.items())
-        if hopeful >= minimum or 100 * missing <= self._args.pod_group_reject_percentage * minimum:
+        nearly_fits = 100 * missing <= self._args.pod_group_reject_percentage * minimum
+        # Only in its first round: gangs that nearly fit would take turns on the nodes, and starve all younger pods.
+        if hopeful >= minimum or (nearly_fits and not gang.failures):
             return _NO_OPINION
         reason = f"PodGroup {gang.key} cannot place its {minimum} members: pod {pod.pod.metadata.name} fits no node"
         self._reject(gang, reason, retry=False)
