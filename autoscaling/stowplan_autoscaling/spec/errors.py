@@ -47,6 +47,8 @@ def _is_emptied(found: ErrorDetails, others: Sequence[ErrorDetails]) -> bool:
 def _field_error(found: ErrorDetails, model: type[BaseModel]) -> FieldError:
     path = found["loc"]
     if found["type"] == "extra_forbidden":
+        if len(path) == 1 and path[0] in _fields(model, ("spec",)):
+            return FieldError(_text(path), "unknown field; it belongs in spec, so indent it")
         return FieldError(_text(path), f"unknown field{near(str(path[-1]), _fields(model, path[:-1]))}")
     return FieldError(_text(path), _message(found))
 

@@ -174,6 +174,9 @@ def _unconfirmed(search: Search) -> str:
 
 
 def _caveats(search: Search, report: TuningReport, comparison: ComparisonReport) -> Iterator[str]:
+    today = next(each for each in comparison.candidates if each.is_baseline)
+    if worst := next((each for each in today.findings if each.cost.unserved), None):
+        yield f"tune lowers cost and does not repair what fails today, such as: {worst.message}. Fix: {worst.fix}."
     length = report.searched + report.held_out
     if length < _WEEK:
         yield f"The advice rests on {seconds(length)} of load; a peak outside it is not accounted for."

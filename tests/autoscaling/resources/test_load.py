@@ -255,3 +255,8 @@ def test_a_run_that_is_cut_short_leaves_out_what_comes_later(tmp_path: Path) -> 
     simulation["spec"]["duration"] = "1m"
     with pytest.raises(InputError, match=r"spikes\[0\]\.at.*must be before the end of the run, 1m"):
         load_simulation(write(tmp_path, simulation))
+
+
+def test_a_field_of_spec_that_is_not_indented_is_named_as_such(tmp_path: Path) -> None:
+    with pytest.raises(InputError, match="candidates: unknown field; it belongs in spec, so indent it"):
+        load_simulation(write(tmp_path, {**small(), "candidates": []}))
