@@ -123,7 +123,7 @@ coverage: venv ## all tests, with a coverage report
 test-gitops: venv ## the Helm, Argo CD and monitoring tests (Linux; needs Go, micromamba, git, prometheus)
 	@tests/conformance/build.sh rig >/dev/null
 	@tests/install-programs.sh >/dev/null
-	@STOWPLAN_REQUIRE_ORACLE=1 STOWPLAN_REQUIRE_NETNS=1 $(PYTEST) tests/gitops $(PYTEST_ARGS)
+	@STOWPLAN_REQUIRE_ORACLE=1 $(PYTEST) tests/gitops $(PYTEST_ARGS)
 
 .PHONY: test-kind
 test-kind: venv ## create a kind cluster, install the chart, run the tests marked any_cluster (needs docker, kind, kubectl, helm)

@@ -15,7 +15,7 @@ from gitops.helm import DEPLOY, REPOSITORY, kustomized, rendered
 from gitops.network_namespace import is_isolated, isolated
 from integration.control_plane import ControlPlane
 from integration.kubectl import Kubectl
-from support.programs import program
+from support.programs import missing, program
 
 ARGOCD = DEPLOY / "argocd"
 RUNS = {"spec": {"run": {}}}
@@ -108,8 +108,7 @@ def test_the_real_controller_syncs_from_git(tmp_path):
     arguments = ["-x", "-v", "--tb=short", "--durations=0", "-p", "no:cacheprovider", f"--basetemp={tmp_path / 'run'}"]
     command = isolated([sys.executable, "-m", "pytest", *arguments, "tests/gitops/argocd_scenarios.py"])
     if command is None:
-        reason = "needs a network namespace: neither `unshare -n` nor `unshare -rn` works on this machine"
-        (pytest.fail if os.environ.get("STOWPLAN_REQUIRE_NETNS") == "1" else pytest.skip)(reason)
+        missing("needs a network namespace: neither `unshare -n` nor `unshare -rn` works on this machine")
     done = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=False)
     sys.stdout.write(done.stdout + done.stderr)
     assert done.returncode == 0
