@@ -68,6 +68,8 @@ def test_what_is_left_out_of_a_profile_is_filled_in(served: KubeApi) -> None:
     assert made["spec"] == {
         "schedulerName": "dense",
         "takeOver": False,
+        "callExtenders": False,
+        "scheduleGangs": False,
         "rollout": {"mode": "Active", "shadowOf": "default-scheduler"},
         "workers": {"group": "default", "replicas": 1},
     }
