@@ -1,6 +1,5 @@
 """The manual agrees with the code."""
 
-import runpy
 import shutil
 import subprocess
 import sys
@@ -9,12 +8,14 @@ from pathlib import Path
 import pytest
 
 DOCS = Path(__file__).parents[1] / "docs"
-GENERATOR = runpy.run_path(str(DOCS / "generate.py"))
 
 
-@pytest.mark.parametrize("name", GENERATOR["PAGES"])
-def test_a_generated_page_is_current(name):
-    assert (DOCS / "reference" / name).read_text(encoding="utf-8") == GENERATOR["page"](name), "run `make reference`"
+def test_the_generated_pages_are_current(tmp_path):
+    """In a new process: click keeps the help option of a command's first use, which other tests may have changed."""
+    (tmp_path / "reference").mkdir()
+    subprocess.run([sys.executable, shutil.copy(DOCS / "generate.py", tmp_path)], check=True)
+    fresh, stored = ({page.name: page.read_bytes() for page in each.glob("reference/*")} for each in (tmp_path, DOCS))
+    assert fresh == stored, "run `make reference`"
 
 
 @pytest.mark.slow

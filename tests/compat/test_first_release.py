@@ -57,6 +57,8 @@ def commands() -> dict[str, dict]:
                     }
             else:
                 arguments.append({"name": each.name, "nargs": each.nargs, "required": each.required})
+        # click keeps the help option of a command's first use, which in a test may have been without its group.
+        options |= dict.fromkeys(command.get_help_option_names(context), options["--help"])
         found[path] = {"options": options, "arguments": arguments}
         if isinstance(command, click.Group):
             for name in command.list_commands(context):
