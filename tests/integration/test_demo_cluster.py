@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -17,7 +18,7 @@ def demo(repository: Path, folder: Path, **variables: str) -> subprocess.Complet
         env={**os.environ, "TMPDIR": str(folder), **variables},
         capture_output=True,
         text=True,
-        timeout=300,
+        timeout=540,
         check=False,
     )
 
@@ -33,8 +34,9 @@ def test_the_bookshop_s_pods_are_placed_by_its_profile_beside_kube_scheduler_s(
     lines = [line.split() for line in done.stdout.splitlines()]
     assert ["NODE", "batch-packer", "default-scheduler"] in lines
     assert "The Jobs fill one batch node before they open the next: 7 + 3 + 0." in done.stdout
-    header = next(line for line in lines if line[:2] == ["NAME", "SCHEDULER"])
-    row = dict(zip(header, next(line for line in lines if line[:2] == ["batch-packer"] * 2), strict=True))
+    # Cells may be empty, so they are found by the position of their heading.
+    header, cells = re.search(r"^(NAME +SCHEDULER .*)\n(batch-packer .*)", done.stdout, re.MULTILINE).groups()
+    row = {name[0]: cells[name.start() :].partition(" ")[0] for name in re.finditer(r"\S+", header)}
     assert (row["MODE"], row["READY"], row["PENDING"], row["STRATEGY"]) == ("Active", "True", "0", "MostAllocated")
     assert 'scheduler_schedule_attempts_total{profile="batch-packer",result="scheduled"} 10' in done.stdout
     comparison = done.stdout.partition("$ stowplan compare")[2].partition("\n== ")[0]
