@@ -11,6 +11,7 @@ from click.testing import CliRunner
 
 from autoscaling.cosim.scenes import play, scene
 from autoscaling.cosim.test_supply import ENGINES, pooled
+from stowplan_autoscaling.results import AttemptRecord
 from stowplan_operator.cli import cli
 from stowplan_scheduler.gangs import LABEL
 from support.simulations import write
@@ -131,3 +132,15 @@ def test_the_html_report_lists_the_gangs_that_waited(tmp_path):
     assert done.exit_code == 0, done.output
     row = re.search("gangs, PodGroup default/a.*?</tr>", (tmp_path / "out/report.html").read_text(), re.DOTALL)
     assert "10.0 min, still waiting" in row[0]
+
+
+def test_a_member_that_waits_in_permit_is_requeued_and_not_deleted_by_preemption(tmp_path):
+    job, group = training("a", 10)
+    group["spec"]["scheduleTimeoutSeconds"] = 600
+    pod = {**job["spec"]["template"]["spec"], "priorityClassName": "system-cluster-critical"}
+    every_minute = {"schedule": "* * * * *", "jobTemplate": {"spec": {"template": {"spec": pod}}}}
+    urgent = {"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "urgent"}, "spec": every_minute}
+    document = scene(job, group, urgent, nodes=9, cpu="4", duration="90s", settle="0s", schedulerProfiles=COSCHEDULING)
+    played = play(tmp_path, running(document))
+    assert any("preempted" in row.message for row in played.rows(AttemptRecord))
+    assert len(played.pods("Job default/a")) == 10
