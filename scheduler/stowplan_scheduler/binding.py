@@ -162,12 +162,16 @@ class Bindings(FailureHandler):
             self._waited(binding, Code.SUCCESS, now)
             self._pre_bind(binding, now)
 
+    def waits_in_permit(self, uid: str) -> bool:
+        """Whether a Permit plugin holds this pod."""
+        binding = self.waiting.get(uid)
+        return binding is not None and bool(binding.waits)
+
     def reject_waiting(self, uid: str, plugin: str, reason: str, now: int, wakes: Wakes | None = None) -> bool:
         """Reject a pod that waits on Permit; False if none does. `wakes`: which pods its freed node may wake."""
-        binding = self.waiting.get(uid)
-        if binding is None or not binding.waits:
+        if not self.waits_in_permit(uid):
             return False
-        status = Status(Code.UNSCHEDULABLE, (reason,), plugin)
+        binding, status = self.waiting[uid], Status(Code.UNSCHEDULABLE, (reason,), plugin)
         self._waited(binding, status.code, now)
         self._binding_failed(binding, refusal(status, "Permit"), now, wakes)
         return True

@@ -137,7 +137,6 @@ class Assembly:
         self.observations = Observations(
             self.world, self.book, self.loads, self.kubelets, self.streams, self.pools, on_sample
         )
-        self.attempts = Attempts(self.world, self.book)
         self.autoscalers = Autoscalers(self.world, self.book, self.loads, self.metrics)
         self.informers = Informers(KINDS, spec.controllers.watch_latency)
         self._start: list[Callable[[], None]] = []
@@ -149,6 +148,7 @@ class Assembly:
             third_party=simulation.third_party,
             metrics=False,
         )
+        self.attempts = Attempts(self.world, self.book, scheduler.attempts.waits_in_permit)
         self.process = SchedulerProcess(
             self.kernel,
             self.server,

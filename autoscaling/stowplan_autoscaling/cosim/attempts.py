@@ -24,9 +24,10 @@ _PREEMPTED: Final = "Preempted"
 class Attempts:
     """Those of a run."""
 
-    def __init__(self, world: World, book: PodBook) -> None:
+    def __init__(self, world: World, book: PodBook, waits_in_permit: Callable[[str], bool]) -> None:
         self._world = world
         self._book = book
+        self._waits_in_permit = waits_in_permit
         self._attempt: Decision | None = None
         self.misfits: Misfits | None = None
         """Set where somebody buys nodes."""
@@ -101,9 +102,12 @@ class Attempts:
         )
 
     def _removed(self, effect: DeleteVictim) -> None:
-        """One of the victims of an attempt; a scheduler that has not heard of its end yet may choose it again."""
+        """One of the victims of an attempt; a scheduler that has not heard of its end yet may choose it again.
+
+        A victim that waits in Permit only goes back to the queue, so it does not count.
+        """
         victim, preemptor = self._book.lives.get(effect.victim.key), self._book.lives.get(effect.preemptor.key)
-        if victim is None or victim.end == _PREEMPTED:
+        if victim is None or victim.end == _PREEMPTED or self._waits_in_permit(victim.uid):
             return
         victim.end = _PREEMPTED
         if preemptor is None or preemptor.preempted_in == preemptor.attempts:

@@ -109,10 +109,35 @@ def test_static_placement_waits_for_a_gang_that_backs_off_after_preemption(tmp_p
     assert placed_of(tmp_path, 7, objects) == (7, True)
 
 
+def test_static_placement_requeues_a_preempted_member_that_waits_in_permit(tmp_path):
+    """The urgent pod needs the cache, which comes last. By then the gang holds all nodes."""
+    spec = training("urgent", 1)[0]["spec"]["template"]["spec"]
+    term = {"labelSelector": {"matchLabels": {"app": "cache"}}, "topologyKey": "zone"}
+    affinity = {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    pods = {
+        "urgent": {**spec, "priorityClassName": "system-node-critical", "affinity": affinity},
+        "cache": {"containers": [{"name": "cache", "image": "cache"}]},
+    }
+    objects = [
+        {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "labels": {"app": name}}, "spec": spec}
+        for name, spec in pods.items()
+    ]
+    job, group = training("a", 10)
+    job["spec"]["template"]["spec"]["priorityClassName"] = "system-cluster-critical"
+    counts = placement_of(tmp_path, 9, [job, group, *objects])["pods"]
+    assert (counts["placed"], counts["pending"], counts["victims"]) == (2, 10, 0)
+
+
 def placed_of(tmp_path, nodes, workloads):
+    result = placement_of(tmp_path, nodes, workloads)
+    return result["pods"]["placed"], result["settled"]
+
+
+def placement_of(tmp_path, nodes, workloads):
     status = {"allocatable": {"cpu": "4", "pods": "110"}}
     objects = [
-        {"apiVersion": "v1", "kind": "Node", "metadata": {"name": f"n{n}"}, "status": status} for n in range(nodes)
+        {"apiVersion": "v1", "kind": "Node", "metadata": {"name": f"n{n}", "labels": {"zone": "a"}}, "status": status}
+        for n in range(nodes)
     ]
     objects += workloads
     (tmp_path / "cluster.yaml").write_text(yaml.safe_dump_all(objects))
@@ -121,7 +146,7 @@ def placed_of(tmp_path, nodes, workloads):
         cli, ["simulate", f"{tmp_path}/cluster.yaml", "-c", f"{tmp_path}/gangs.yaml", "-o", "json"]
     )
     (result,) = json.loads(done.stdout)["configurations"]
-    return result["pods"]["placed"], result["settled"]
+    return result
 
 
 @pytest.mark.slow
@@ -143,4 +168,5 @@ def test_a_member_that_waits_in_permit_is_requeued_and_not_deleted_by_preemption
     document = scene(job, group, urgent, nodes=9, cpu="4", duration="90s", settle="0s", schedulerProfiles=COSCHEDULING)
     played = play(tmp_path, running(document))
     assert any("preempted" in row.message for row in played.rows(AttemptRecord))
-    assert len(played.pods("Job default/a")) == 10
+    assert [row.end for row in played.pods("Job default/a")] == ["Pending"] * 10
+    assert played.report.contention.preempted == 0
