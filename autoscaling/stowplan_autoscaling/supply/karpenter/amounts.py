@@ -21,6 +21,9 @@ Demand = tuple[tuple[int, int], ...]
 NODES: Final = "nodes"
 """The resource of a pool's limits that counts its nodes."""
 
+PLENTY: Final = 2**62
+"""Offers in a column end here, at about 4Pi. Virtual nodes report more."""
+
 _MILLION: Final = 10**6
 
 
@@ -36,7 +39,8 @@ def asked(name: str, nanos: int) -> int:
 
 def offered(name: str, nanos: int) -> int:
     """An offer in the unit of its column."""
-    return nanos if name == "cpu" else nanos // _MILLION
+    amount = nanos if name == "cpu" else nanos // _MILLION
+    return max(-PLENTY, min(amount, PLENTY))
 
 
 class Axis:

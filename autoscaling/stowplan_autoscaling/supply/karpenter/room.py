@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from .amounts import PLENTY
+
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
@@ -15,13 +17,14 @@ if TYPE_CHECKING:
 
 
 class Spare:
-    """How much of something each row has to spare."""
+    """How much of something each row has to spare. A sum that could overflow counts as PLENTY, whichever rows go."""
 
     __slots__ = ("_by_row", "_total")
 
     def __init__(self, by_row: Column) -> None:
-        self._by_row = by_row
-        self._total = int(by_row.sum())
+        is_plenty = by_row.sum(dtype=np.float64) >= PLENTY
+        self._by_row = np.zeros_like(by_row) if is_plenty else by_row
+        self._total = PLENTY if is_plenty else int(by_row.sum())
 
     def without(self, gone: NDArray[np.intp]) -> int:
         """What the other rows have together."""
