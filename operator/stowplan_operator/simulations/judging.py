@@ -16,7 +16,8 @@ from stowplan_autoscaling.fitting.simulation import PROPOSED
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.loading.pool_members import offering_of
-from stowplan_autoscaling.results.records import TABLES, AttemptRecord
+from stowplan_autoscaling.loading.schedulers import users_of
+from stowplan_autoscaling.results.records import TABLES, AttemptRecord, PodRecord
 
 from .messages import COMPLETED, FAILED, INVALID, NO_LIMITS, PASSED, Outcome, RunError, Trial, price_key
 
@@ -48,13 +49,21 @@ def outcome_of(plan: Plan, report: ComparisonReport, trial: Trial | None) -> Out
     )
 
 
-def check_exercised(plan: Plan, results: Path, trial: Trial) -> None:
+def check_exercised(plan: Plan, results: Path, trial: Trial, *, is_live: bool) -> None:
     """Any profile would pass a run in which it gets no pod, whatever other schedulers do. Raises RunError."""
-    profile = (trial.proposed["schedulerName"],)
-    folders = (folder_of(cell, str(results)) for cell in plan.cells if cell.candidate == PROPOSED)
-    if not any(profile in read_rows(folder, TABLES[AttemptRecord], "profile") for folder in folders):
-        advice = "lengthen spec.duration, or add spec.faults that move its pods"
-        raise RunError(INVALID, f"no pod was scheduled by the profile, so the run cannot judge it: {advice}")
+    profile, loaded = trial.proposed["schedulerName"], plan.loaded[PROPOSED]
+    # An inline scenario's pods are placed during spec.settle, where attempts are counted but not listed.
+    own = (
+        set() if is_live else {name for name, user in users_of(loaded.objects, loaded.spec).items() if user == profile}
+    )
+    for folder in (folder_of(cell, str(results)) for cell in plan.cells if cell.candidate == PROPOSED):
+        if (profile,) in read_rows(folder, TABLES[AttemptRecord], "profile"):
+            return
+        pods = read_rows(folder, TABLES[PodRecord], "pod", "workload", "attempts")
+        if any(int(attempts) and (workload or f"Pod {pod}") in own for pod, workload, attempts in pods):
+            return
+    advice = "lengthen spec.duration, or add spec.faults that move its pods"
+    raise RunError(INVALID, f"no pod was scheduled by the profile, so the run cannot judge it: {advice}")
 
 
 def _objection(report: ComparisonReport, trial: Trial, backtest_error: int | None) -> str:

@@ -82,9 +82,8 @@ def run_request(request: Request, folder: Path) -> Outcome:
         raise failure(EXECUTOR_UNAVAILABLE, error) from None
     if not report.is_complete:
         raise RunError(RUN_FAILED, "not all runs were finished")
-    # The profile places an inline scenario's pods during spec.settle, which is not recorded. Live pods have nodes.
-    if request.trial is not None and (request.live is not None or not plan.loaded[PROPOSED].spec.settle):
-        check_exercised(plan, results, request.trial)
+    if request.trial is not None:
+        check_exercised(plan, results, request.trial, is_live=request.live is not None)
     return _with_page(outcome_of(plan, report, request.trial), report, results)
 
 

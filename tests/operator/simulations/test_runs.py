@@ -80,8 +80,13 @@ def test_a_live_run_that_schedules_no_pod_passes_nothing(scenario, tmp_path, mon
         running.run_request(Request(name="x", spec=scenario, seconds=60, memory=0, live=Live(), trial=trial), tmp_path)
 
 
-@pytest.mark.parametrize("live", [None, Live()])
-def test_pods_of_other_schedulers_say_nothing_about_the_profile(scenario, tmp_path, monkeypatch, live):
+def test_the_pods_that_an_inline_scenario_places_while_it_settles_count(run, scenario):
+    assert run({**scenario, "settle": "30s"}, PACK, DEFAULT).verdict == "Failed"
+
+
+@pytest.mark.parametrize(("live", "settle"), [(None, "0s"), (None, "5m"), (Live(), "0s")])
+def test_pods_of_other_schedulers_say_nothing_about_the_profile(scenario, tmp_path, monkeypatch, live, settle):
+    scenario["settle"] = settle
     (idle,) = objects = scenario["workloads"]["objects"]
     objects.append(other := deepcopy(idle))
     idle["spec"]["replicas"], other["metadata"]["name"] = 0, "other"
