@@ -165,13 +165,13 @@ def lint(ctx: click.Context, files: tuple[str, ...], output: str, resolve_urls: 
     A SchedulerProfile gets the same checks as in the API server and the operator: types and ranges, the CRD's
     validation rules, plugins and their args. Profiles are also checked against each other, across files, for a
     duplicate schedulerName or conflicting worker settings in one group. URLs are checked against the --allow-url
-    options, as in the operator.
+    options, as in the operator. A directory stands for the YAML and JSON files in it.
 
     \b
     Examples:
       stowplan profile lint examples/profiles/pack.yaml
       kubectl get sprof -o yaml | stowplan profile lint -
-      stowplan profile lint profiles/*.yaml -o json
+      stowplan profile lint profiles/ -o json
 
     \b
     Exit codes:
@@ -179,11 +179,16 @@ def lint(ctx: click.Context, files: tuple[str, ...], output: str, resolve_urls: 
       1  validation failed
       2  a file cannot be read, or is of another kind
     """  # noqa: D301 - click looks for the character \b
+    from stowplan_autoscaling.inputs.errors import InputError
+    from stowplan_autoscaling.inputs.sources import find_files
     from stowplan_operator.resources.lint import lint as all_findings
 
     from .configurations import third_party_plugins
 
-    documents = [document for file in files for document in _documents(file)]
+    try:
+        documents = [document for file in find_files(files) for document in _documents(file)]
+    except InputError as error:
+        raise BadInput(str(error)) from None
     findings = all_findings(documents, third_party_plugins(), urls)
     if resolve_urls:
         from .profile_urls import unreachable

@@ -8,15 +8,17 @@ from typing import Any
 
 from stowplan_autoscaling.inputs.errors import shown
 from stowplan_operator.net import UrlRules
-from stowplan_scheduler.config import ConfigurationError, load_configuration
+from stowplan_scheduler.config import ConfigurationError, effective_profiles, load_configuration
 from stowplan_scheduler.config.decode import decode_configuration
 from stowplan_scheduler.config.defaults import apply_defaults
 from stowplan_scheduler.config.types import KubeSchedulerConfiguration, Plugins
 from stowplan_scheduler.framework.handle import PluginFactory
+from stowplan_scheduler.framework.scoring import lacking_pre_score
 from stowplan_scheduler.profiles import plugin_traits
 
 from .args_checks import problem_of
 from .compile import NO_PLUGINS
+from .documents import configuration_of, profile_document
 from .examination import examine
 from .plugin_checks import GATED, is_gated
 from .problems import ProfileProblem
@@ -65,6 +67,9 @@ def lint(
                 profiles[profile.name] = profile
             places.setdefault(profile.name, document.place)
         findings.extend(Finding(document.place, problem) for problem in examined.problems)
+        if profile is not None and not examined.problems:
+            config = apply_defaults(decode_configuration(configuration_of([profile_document(profile.spec)])))
+            findings.extend(Finding(document.place, problem) for problem in _unscorable(config, third_party, "spec"))
     for name, found in check_together(profiles.values()).items():
         findings.extend(Finding(places[name], problem) for problem in found)
     return findings
@@ -87,7 +92,18 @@ def _of_configuration(value: Mapping[str, Any], third_party: Mapping[str, Plugin
         for index, profile in enumerate(value.get("profiles") or ()):
             for found in third_party_problems(profile or {}, third_party):
                 yield ProfileProblem(found.field.replace("spec", f"profiles[{index}]", 1), found.message)
+        yield from _unscorable(config, third_party)
     yield from _undecided(config, third_party)
+
+
+def _unscorable(
+    config: KubeSchedulerConfiguration, third_party: Mapping[str, PluginFactory], field: str = ""
+) -> Iterator[ProfileProblem]:
+    """Both kube-scheduler and the operator accept these profiles, which then fail whenever they compare nodes."""
+    for index, profile in enumerate(effective_profiles(config, plugin_traits(third_party))):
+        for name in lacking_pre_score(profile.points):
+            message = f"{shown(name)}: must be enabled here too, or disabled at score: pods fail to schedule otherwise"
+            yield ProfileProblem(f"{field or f'profiles[{index}]'}.plugins.preScore", message)
 
 
 def _undecided(

@@ -74,12 +74,18 @@ _NEED_PRE_SCORE = {
 """Upstream's other plugins compute in Score what their PreScore would have."""
 
 
+def lacking_pre_score(points: Mapping[str, Sequence[str]]) -> list[str]:
+    """The plugins of a profile whose Score fails because their PreScore is disabled."""
+    return [
+        name for name in points.get("score", ()) if name in _NEED_PRE_SCORE and name not in points.get("preScore", ())
+    ]
+
+
 def score_failure(points: Mapping[str, Sequence[str]]) -> str:
     """Upstream's error for a profile that has the Score of such a plugin without its PreScore; "" for any other."""
-    for name in points.get("score", ()):
-        if name in _NEED_PRE_SCORE and name not in points.get("preScore", ()):
-            why = f'{_NEED_PRE_SCORE[name]} "PreScore{name}" from cycleState: not found'
-            return f'running Score plugins: plugin "{name}" failed with: {why}'
+    for name in lacking_pre_score(points):
+        why = f'{_NEED_PRE_SCORE[name]} "PreScore{name}" from cycleState: not found'
+        return f'running Score plugins: plugin "{name}" failed with: {why}'
     return ""
 
 

@@ -256,6 +256,27 @@ def test_a_finding_hides_no_other_one(tmp_path: Path) -> None:
     ]
 
 
+def test_a_score_plugin_without_its_pre_score_is_found_in_both_kinds(tmp_path: Path) -> None:
+    plugins = {"preScore": {"disabled": [{"name": "TaintToleration"}, {"name": "NodeAffinity"}]}}
+    configuration = {**CONFIGURATION, "profiles": [{"plugins": plugins}]}
+    result = run("lint", written(tmp_path / "a.yaml", profile_object("dense", plugins=plugins), configuration))
+    assert result.exit_code == 1
+    assert [line.split(": ")[2:4] for line in result.stdout.splitlines()] == [
+        ["spec.plugins.preScore", '"TaintToleration"'],
+        ["profiles[0].plugins.preScore", '"TaintToleration"'],
+    ]
+
+
+def test_a_directory_stands_for_its_manifests(tmp_path: Path) -> None:
+    written(tmp_path / "a.yaml", profile_object("dense"))
+    written(tmp_path / "b.yml", profile_object("sparse"))
+    (tmp_path / "README.md").write_text("Our profiles.")
+    assert run("lint", tmp_path).stdout == "2 objects: nothing is wrong\n"
+    (tmp_path / "empty").mkdir()
+    result = run("lint", tmp_path / "empty")
+    assert (result.exit_code, "holds no" in result.stderr) == (2, True)
+
+
 def urls_said(path: Path, *options: str) -> list[str]:
     """What lint says about URLs."""
     lines = run("lint", path, *options).stdout.splitlines()
