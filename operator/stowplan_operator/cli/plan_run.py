@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -22,6 +21,7 @@ from stowplan_operator.prometheus import (
     Endpoint,
     PrometheusError,
     SettingsError,
+    latest_end,
     read_history,
 )
 from stowplan_operator.snapshot import SnapshotError, write_snapshot
@@ -37,8 +37,6 @@ from .prometheus_source import NOT_FOUND, PrometheusSource
 if TYPE_CHECKING:
     from stowplan_operator.api.connection import Connection
 
-_INGESTION: Final = 30
-"""Seconds before now at which the history ends: the newest samples may not be in yet."""
 _PRESENT_LOAD: Final = "the run holds the snapshot's present load for an hour, and there is no backtest"
 
 
@@ -120,8 +118,10 @@ def _fitted(arguments: PlanArguments, report: Report) -> tuple[dict[str, bytes],
     asks_cluster = arguments.snapshot is None or any(
         (arguments.kubeconfig, arguments.context, arguments.prometheus_service)
     )
-    connection = connection_of(arguments.kubeconfig, arguments.context) if asks_cluster else None
-    end = arguments.end or int(time.time() - _INGESTION) // 15 * 15
+    connection = None
+    if asks_cluster:
+        connection = connection_of(arguments.kubeconfig, arguments.context, or_snapshot=arguments.snapshot is None)
+    end = arguments.end or latest_end()
     endpoint, absence = _endpoint(arguments, credentials, connection, end)
     objects, warnings = _cluster(arguments.snapshot, connection, report)
     warnings += notes

@@ -131,7 +131,7 @@ def _of_cluster(arguments: TuneArguments) -> dict[str, Any]:
     inputs, source = arguments.inputs, str(Path(arguments.results, SIMULATION_FILE))
     marker = Path(arguments.results, _UNFINISHED)
     is_live = inputs["snapshot"] is None
-    server = connection_of(inputs["kubeconfig"], inputs["context"]).server if is_live else ""
+    server = connection_of(inputs["kubeconfig"], inputs["context"], or_snapshot=True).server if is_live else ""
     local = [Path(path) for path in (inputs[name] for name in ("snapshot", "prices", "catalog")) if path]
     stamps = [path.stat().st_mtime_ns for path in local if path.exists()]
     key = sha256(json.dumps([inputs, server, stamps], sort_keys=True).encode()).hexdigest().encode()

@@ -9,7 +9,7 @@ from __future__ import annotations
 from .client import Client
 from .discovery import find_prometheus, proxy_endpoint
 from .endpoint import Credentials, Endpoint, PrometheusError, QueryError, SettingsError, direct_endpoint
-from .reading import read_history
+from .reading import latest_end, read_history
 
 __all__ = [
     "Client",
@@ -20,6 +20,7 @@ __all__ = [
     "SettingsError",
     "direct_endpoint",
     "find_prometheus",
+    "latest_end",
     "proxy_endpoint",
     "read_history",
 ]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import time
 from collections.abc import Callable, Mapping
 from typing import Final
 
@@ -22,6 +23,11 @@ MOST_POINTS: Final = 2880
 
 _PROBE: Final = 600
 _SPAN: Final = 6 * 3600
+
+
+def latest_end() -> int:
+    """Where a history up to now ends, in Unix seconds: half a minute ago, as the newest samples may not be in yet."""
+    return int(time.time() - 30) // 15 * 15
 
 
 def read_history(

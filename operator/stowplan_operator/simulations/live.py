@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import time
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
@@ -16,14 +15,12 @@ from stowplan_autoscaling.spec.merging import merged
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.values import parse_duration
 from stowplan_operator.api.connection import ConnectionSettingsError, load_connection
-from stowplan_operator.prometheus import Client, Credentials, PrometheusError, direct_endpoint, read_history
+from stowplan_operator.prometheus import Client, Credentials, PrometheusError, direct_endpoint, latest_end, read_history
 from stowplan_operator.snapshot import SnapshotError, write_snapshot
 from stowplan_scheduler.framework.handle import PluginFactory
 
 from .messages import CLUSTER_UNAVAILABLE, INVALID, PROMETHEUS_UNAVAILABLE, Live, Request, RunError
 
-_INGESTION: Final = 30
-"""Seconds before now at which the history ends: the newest samples may not be in yet."""
 _SHORTEST: Final = 300
 _LONGEST: Final = 31 * 86_400
 _FROM_HISTORY: Final = ("start", "recording")
@@ -69,7 +66,7 @@ def fitted(
 def _history(live: Live, seconds: int, folder: Path) -> History:
     ca = folder / "prometheus-ca.pem"
     ca.write_text(live.ca, encoding="utf-8")
-    end = int(time.time() - _INGESTION) // 15 * 15
+    end = latest_end()
     try:
         endpoint = direct_endpoint(live.prometheus_url, Credentials(token=live.token, ca=str(ca) if live.ca else ""))
         with Client(endpoint) as client:

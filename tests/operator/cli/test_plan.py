@@ -223,3 +223,13 @@ def test_a_gang_profile_runs_beside_the_other_profiles_of_a_snapshot(tmp_path):
     simulation["spec"]["schedulerProfiles"] = {"configuration": configuration_of([{}])}
     (tmp_path / "out/own.yaml").write_text(yaml.safe_dump(simulation))
     assert any("sort the queue differently" in text for text in load_simulation("out/own.yaml").warnings)
+
+
+@pytest.mark.parametrize("command", ["plan", "tune"])
+def test_without_a_cluster_it_points_to_snapshots(command, monkeypatch, tmp_path):
+    monkeypatch.delenv("KUBECONFIG")
+    monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
+    monkeypatch.setenv("HOME", str(tmp_path))
+    (line,) = invoke(command, code=2).stderr.splitlines()
+    assert "no cluster" in line
+    assert "--snapshot FILE" in line
