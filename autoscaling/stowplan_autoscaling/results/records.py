@@ -182,7 +182,7 @@ class SupplyRecord(NamedTuple):
 
 
 class AttemptRecord(NamedTuple):
-    """One attempt to place a pod. evaluated (M): nodes whose filters ran. feasible (K): nodes that were scored.
+    """One attempt to place a pod. evaluated: nodes whose filters ran. feasible: nodes that were scored.
 
     score: of the node that was chosen. nominated: the node that preemption makes room on.
     """

@@ -142,7 +142,7 @@ class WorkCounts(ReportPart, frozen=True, kw_only=True):
 class SchedulingReport(ReportPart, frozen=True, kw_only=True):
     """Attempts, and how much work they were.
 
-    `evaluated` (M): nodes whose filters ran. `feasible` (K): nodes that were scored, of attempts that placed their pod.
+    `evaluated`: nodes whose filters ran. `feasible`: nodes that were scored, of attempts that placed their pod.
     """
 
     attempts: int = 0

@@ -323,9 +323,9 @@ _LISTED: Final[tuple[Measure, ...]] = (
     Measure("attempts", "attempts", _WORK, "count", "", "Attempts to place a pod."),
     Measure("unschedulable", "unschedulable", _WORK, "count", LOWER, "Attempts that found no node."),
     Measure("preemptions", "preemptions", _WORK, "count", LOWER, "Attempts that made room by removing pods."),
-    Measure("evaluated.mean", "nodes filtered (M)", _WORK, "nodes", "", "Nodes whose filters ran, per attempt."),
+    Measure("evaluated.mean", "nodes filtered", _WORK, "nodes", "", "Nodes whose filters ran, per attempt."),
     Measure("evaluated.total", "  total", _WORK, "nodes", "", "The same over all attempts."),
-    Measure("scored.mean", "nodes scored (K)", _WORK, "nodes", "", "Nodes that were scored, per pod that was placed."),
+    Measure("scored.mean", "nodes scored", _WORK, "nodes", "", "Nodes that were scored, per pod that was placed."),
     Measure("scored.total", "  total", _WORK, "nodes", "", "The same over all pods."),
 )
 

@@ -295,8 +295,8 @@ def _rows(report: RunReport) -> Iterator[tuple[str, str]]:
     yield (
         "nodes per attempt",
         (
-            f"filtered (M) {scheduling.evaluated.mean:,.1f}, in all {scheduling.evaluated.total:,}; "
-            f"scored (K) {scheduling.feasible.mean:,.1f}, in all {scheduling.feasible.total:,}"
+            f"{scheduling.evaluated.mean:,.1f} filtered ({scheduling.evaluated.total:,} in total), "
+            f"{scheduling.feasible.mean:,.1f} scored ({scheduling.feasible.total:,} in total)"
         ),
     )
     yield (

@@ -61,7 +61,7 @@ def test_a_run_ends_with_tables(tmp_path: Path) -> None:
     assert "shop/web" in result.stdout
     assert "▁" in result.stdout
     assert "40 placed, 0 found no node" in result.stdout
-    assert "filtered (M) 2.0, in all 80; scored (K) 1.0, in all 40" in result.stdout
+    assert "2.0 filtered (80 in total), 1.0 scored (40 in total)" in result.stdout
     assert "\x1b[" not in result.stdout
 
 
@@ -257,7 +257,7 @@ def test_facts_say_what_happened(tmp_path: Path) -> None:
         "time to ready p50 1.0 s, p90 2.0 s, p99 3.0 s, at most 4.0 s; without 5 that were never ready",
         "on average: queue 250 ms, node 40.0 s",
         "scheduling attempts 9: 4 placed, 3 found no node, 2 errors, 1 preemptions",
-        "filtered (M) 2.0, in all 18; scored (K) 1.5, in all 8",
+        "2.0 filtered (18 in total), 1.5 scored (8 in total)",
         "contention 7 core seconds throttled, 6 OOM kills, 5 evictions, 4 preempted",
         "autoscalers 80 syncs, 6 up, 4 down",
         "events Often 1,200, Also 1, Rare 1",
