@@ -36,11 +36,11 @@ def amount_text(value: float, unit: str) -> str:
 
 
 def target_text(target: Target | None) -> str:
-    """As in >= 6x (15x), the moonshot in brackets."""
+    """As in >= 6x (15x), the stretch in brackets."""
     if target is None:
         return NOTHING
     text = f"{'>=' if target.at_least else '<='} {amount_text(target.limit, target.unit)}"
-    return text if target.moonshot is None else f"{text} ({amount_text(target.moonshot, target.unit)})"
+    return text if target.stretch is None else f"{text} ({amount_text(target.stretch, target.unit)})"
 
 
 def grid(title: str, left: Sequence[str], right: Sequence[str]) -> Grid:
@@ -99,7 +99,7 @@ def memory_grid(lines: Sequence[Mapping[str, float]]) -> Grid:
 
 def verdict_grid(found: Sequence[Verdict]) -> Grid:
     """Every target that could be judged."""
-    table = grid("targets", ("figure",), ("measured", "target (moonshot)", "verdict"))
+    table = grid("targets", ("figure",), ("measured", "target (stretch)", "verdict"))
     for verdict in found:
         measured = amount_text(verdict.value, verdict.target.unit)
         table.add_row(verdict.what, measured, target_text(verdict.target), verdict.word)

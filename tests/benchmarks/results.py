@@ -22,7 +22,7 @@ class Target:
 
     limit: float
     unit: str
-    moonshot: float | None = None
+    stretch: float | None = None
     at_least: bool = True
 
     def met(self, value: float) -> bool:
@@ -30,8 +30,8 @@ class Target:
         return value >= self.limit if self.at_least else value <= self.limit
 
 
-SAMPLED = {True: Target(limit=6, moonshot=15, unit="x"), False: Target(limit=5, moonshot=10, unit="x")}
-ALL_SCORED = {True: Target(limit=40, moonshot=100, unit="x"), False: Target(limit=25, moonshot=60, unit="x")}
+SAMPLED = {True: Target(limit=6, stretch=15, unit="x"), False: Target(limit=5, stretch=10, unit="x")}
+ALL_SCORED = {True: Target(limit=40, stretch=100, unit="x"), False: Target(limit=25, stretch=60, unit="x")}
 """Ratio to the real scheduler; the key says whether the workload is `plain`."""
 
 FEATURE = Target(limit=2, unit="x")
@@ -139,10 +139,10 @@ class Verdict:
 
     @property
     def word(self) -> str:
-        """moonshot, reached or missed."""
-        moonshot = self.target.moonshot
-        if moonshot is not None and self.value >= moonshot:
-            return "moonshot"
+        """stretch, reached or missed."""
+        stretch = self.target.stretch
+        if stretch is not None and self.value >= stretch:
+            return "stretch"
         return "reached" if self.target.met(self.value) else "missed"
 
     def as_json(self) -> dict[str, object]:
@@ -152,7 +152,7 @@ class Verdict:
             "value": self.value,
             "unit": self.target.unit,
             "target": self.target.limit,
-            "moonshot": self.target.moonshot,
+            "stretch": self.target.stretch,
             "at_least": self.target.at_least,
             "verdict": self.word,
         }
@@ -194,7 +194,7 @@ def _snapshot(results: Results) -> Iterator[Verdict]:
     costs = {line["nodes"]: line["update_us"] for line in results.snapshot}
     if len(costs) > 1:
         value = ratio(max(costs.values()), min(costs.values())) or 0.0
-        what = f"snapshot update: dearest over cheapest, {min(costs):,} to {max(costs):,} nodes"
+        what = f"snapshot update: slowest over fastest, {min(costs):,} to {max(costs):,} nodes"
         yield Verdict(what=what, value=value, target=SNAPSHOT_GROWTH)
     for line in results.snapshot:
         if "deep_copy_ms" in line:

@@ -75,16 +75,16 @@ def test_a_share_of_the_core_is_made_up_for() -> None:
     [
         ("plain", 0, 5.9, "missed"),
         ("plain", 0, 6.0, "reached"),
-        ("plain", 0, 15.0, "moonshot"),
+        ("plain", 0, 15.0, "stretch"),
         ("anti", 0, 4.99, "missed"),
         ("anti", 0, 5.0, "reached"),
-        ("anti", 0, 10.0, "moonshot"),
+        ("anti", 0, 10.0, "stretch"),
         ("plain", 100, 39.9, "missed"),
         ("plain", 100, 40.0, "reached"),
-        ("plain", 100, 100.0, "moonshot"),
+        ("plain", 100, 100.0, "stretch"),
         ("spread", 100, 24.9, "missed"),
         ("spread", 100, 25.0, "reached"),
-        ("spread", 100, 60.0, "moonshot"),
+        ("spread", 100, 60.0, "stretch"),
     ],
 )
 def test_the_ratio_to_the_real_scheduler_is_judged(workload: str, percent: int, measured: float, word: str) -> None:

@@ -76,7 +76,7 @@ class Turn:
         """One line."""
         return (
             f"{self.scheduler:15} {self.rate:6.0f} pods/s  {self.seconds:6.1f} s  "
-            f"{1000 * self.cpu_seconds / self.pods:5.2f} ms of processor per pod, {self.memory:4.0f} MB; "
+            f"{1000 * self.cpu_seconds / self.pods:5.2f} ms of CPU per pod, {self.memory:4.0f} MB; "
             f"API server {1000 * self.api_cpu_seconds / self.pods:5.2f} ms per pod"
         )
 
