@@ -128,6 +128,12 @@ def test_it_holds_the_packages_of_its_list_compiled_and_no_installer(
     assert found["stale"] == []
 
 
+def test_it_can_be_a_dask_worker(security: dict[str, Any]) -> None:
+    done = run(security, "worker", "--help", options=("--entrypoint", "dask"))
+    assert (done.returncode, done.stderr) == (0, "")
+    assert "--nthreads" in done.stdout
+
+
 def test_it_is_not_large() -> None:
     """Beyond its base."""
     done = subprocess.run(podman("history", "--format", "json", IMAGE), capture_output=True, text=True, check=True)
