@@ -125,6 +125,12 @@ test-gitops: venv ## the Helm, Argo CD and monitoring tests (Linux; needs Go, mi
 	@tests/install-programs.sh >/dev/null
 	@STOWPLAN_REQUIRE_ORACLE=1 $(PYTEST) tests/gitops $(PYTEST_ARGS)
 
+.PHONY: test-cluster-api
+test-cluster-api: venv ## node pools beside Cluster API's own controllers (needs Go and openssl; not part of CI)
+	@tests/conformance/build.sh rig >/dev/null
+	@tests/live/build.sh --missing kwok cluster-api >/dev/null
+	@STOWPLAN_REQUIRE_ORACLE=1 $(BIN)/python -m pytest tests/live/cluster_api_checks.py $(PYTEST_ARGS)
+
 .PHONY: test-kind
 test-kind: venv ## create a kind cluster, install the chart, run the tests marked any_cluster (needs docker, kind, kubectl, helm)
 	@deploy/kind/up.sh test
@@ -204,7 +210,7 @@ bench: venv ## the tables of speeds, beside the real kube-scheduler and controll
 	@$(BIN)/python tests/benchmarks/run_rate.py $(RUN_ARGS)
 
 .PHONY: bench-worker
-bench-worker: venv ## pods per second of kube-scheduler and a worker in turn, on a real control plane: five to ten minutes (needs Go)
+bench-worker: venv ## pods per second of kube-scheduler and a worker in turn, on a real control plane: about three minutes (needs Go)
 	@tests/conformance/build.sh rig >/dev/null
 	@$(BIN)/python tests/benchmarks/worker_rate.py $(ARGS)
 

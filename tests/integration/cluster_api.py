@@ -1,7 +1,7 @@
 """What a pool in mode Scale needs of Cluster API, on a real API server: two CRDs, and a MachineSet controller's rules.
 
 Names and the order of deletion were checked against kubernetes-sigs/cluster-api (api/core/v1beta2 and
-machineset_deletion_order.go). Cluster API's own controllers do not run here.
+machineset_deletion_order.go). Cluster API's own controllers run in live/cluster_api_checks.py.
 """
 
 from __future__ import annotations

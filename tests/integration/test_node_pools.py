@@ -54,7 +54,8 @@ def pods(bench, name):
 
 
 def cordoned(bench, name):
-    return [each["metadata"]["name"] for each in bench.pools.nodes(name) if each["spec"].get("unschedulable")]
+    found = sure(bench.api.request("GET", f"/api/v1/nodes?labelSelector=team={name}"))["items"]
+    return [each["metadata"]["name"] for each in found if each["spec"].get("unschedulable")]
 
 
 def target(name):

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Builds the peers of the live checks from the Go module proxy: Karpenter with its kwok provider, and kube-state-metrics.
+# Builds the peers of the live checks from the Go module proxy: Karpenter with its kwok provider, kube-state-metrics, Cluster API.
 # kwok and metrics-server are left to ../conformance/build.sh, as is the control plane that they live beside (rig).
 #
-#   tests/live/build.sh [--missing] [kwok|metrics-server|karpenter|kube-state-metrics]...   (default: the first three)
+#   tests/live/build.sh [--missing] [kwok|metrics-server|karpenter|kube-state-metrics|cluster-api]...   (default: the first three)
 #
 # Each is a module of its own with versions of its own, so that each is installed alone. Programs go to
 # $STOWPLAN_BUILD/bin, by default to the user's cache folder; --missing leaves out those that are there. The paths are
@@ -23,15 +23,27 @@ target_of() {
         kwok | metrics-server) ;;
         karpenter) echo "sigs.k8s.io/karpenter/kwok v1.15.0" ;;
         kube-state-metrics) echo "k8s.io/kube-state-metrics/v2 v2.20.0" ;;
-        *) echo "build.sh: unknown program '$1': one of kwok, metrics-server, karpenter, kube-state-metrics" >&2; return 2 ;;
+        cluster-api) echo "sigs.k8s.io/cluster-api v1.13.6" ;;
+        *) echo "build.sh: unknown program '$1': one of kwok, metrics-server, karpenter, kube-state-metrics, cluster-api" >&2; return 2 ;;
     esac
 }
 
-# Karpenter's custom resource definitions are files of its module.
+module_directory() {
+    go mod download -json "$1" | sed -n 's/^[[:space:]]*"Dir": "\(.*\)",$/\1/p'
+}
+
+# Cluster API's CRDs and webhook configurations are files of its module.
+copy_config() {
+    rm -rf "$file.config"
+    cp -R "$(module_directory "$package@$version")/config" "$file.config"
+    chmod -R u+w "$file.config"
+}
+
+# So are Karpenter's CRDs.
 copy_definitions() {
     local folder module
     folder=$out/karpenter-$1.crds
-    module=$(go mod download -json "sigs.k8s.io/karpenter@$1" | sed -n 's/^[[:space:]]*"Dir": "\(.*\)",$/\1/p')
+    module=$(module_directory "sigs.k8s.io/karpenter@$1")
     rm -rf "$folder"
     mkdir "$folder"
     cp "$module"/pkg/apis/crds/*.yaml "$module"/kwok/apis/crds/*.yaml "$folder"
@@ -56,6 +68,7 @@ for name in "$@"; do
             exit 3
         fi
         [ "$name" != karpenter ] || copy_definitions "$version"
+        [ "$name" != cluster-api ] || copy_config
         echo "build.sh: building $name $version (minutes the first time)" >&2
         GOBIN=$scratch/bin go install -trimpath -ldflags "-s -w" "$package@$version" || exit 1
         # It is the only program there. A rename keeps one that runs right now whole.

@@ -29,6 +29,10 @@ spec:
         reason: KubeletReady
         lastHeartbeatTime: {{ Now | Quote }}
         lastTransitionTime: {{ Now | Quote }}
+      # Cluster API counts a Machine as available only if its node has these.
+      - {type: MemoryPressure, status: "False", lastTransitionTime: {{ Now | Quote }}}
+      - {type: DiskPressure, status: "False", lastTransitionTime: {{ Now | Quote }}}
+      - {type: PIDPressure, status: "False", lastTransitionTime: {{ Now | Quote }}}
       addresses:
       - {type: InternalIP, address: {{ NodeIP | Quote }}}
       - {type: Hostname, address: {{ .metadata.name | Quote }}}

@@ -36,6 +36,7 @@ KWOK: Final = "kwok-v0.8.0"
 METRICS_SERVER: Final = "metrics-server-v0.8.1"
 KARPENTER: Final = "karpenter-v1.15.0"
 KUBE_STATE_METRICS: Final = "kube-state-metrics-v2.20.0"
+CLUSTER_API: Final = "cluster-api-v1.13.6"
 
 METRICS_SERVICE: Final = "metrics-server.kube-system.svc"
 """The name that the aggregation layer expects in the certificate of metrics-server."""
@@ -124,7 +125,7 @@ class Peers:
         for process in self._running.values():
             process.wait()
 
-    # ---- the three ---------------------------------------------------------------------------
+    # ---- the programs ------------------------------------------------------------------------
 
     def start_kwok(self) -> None:
         """Nodes with the annotation kwok.x-k8s.io/node=fake and their pods live from now on."""
@@ -216,6 +217,21 @@ class Peers:
             *("--resources", "deployments,horizontalpodautoscalers,nodes,pods,replicasets"),
         )
         self._wait(KUBE_STATE_METRICS, lambda: _is_well(port, "/healthz"))
+
+    def start_cluster_api(self, webhook_port: int, serving: Certificate) -> Path:
+        """Define its resources and start its core controllers. Returns the directory of its manifests."""
+        files = self._programs / f"{CLUSTER_API}.config"
+        self._plane.kubectl("create", "--filename", str(files / "crd/bases")).check_returncode()
+        self._plane.kubectl("wait", "crd", "--all", "--for=condition=Established").check_returncode()
+        (health,) = free_ports(1)
+        self._run(
+            CLUSTER_API,
+            *("--kubeconfig", self._kubeconfig, "--health-addr", f"{HOST}:{health}", "--diagnostics-address", "0"),
+            *("--webhook-port", str(webhook_port), "--webhook-cert-dir", str(serving.certificate.parent)),
+            *("--webhook-cert-name", serving.certificate.name, "--webhook-key-name", serving.key.name),
+        )
+        self._wait(CLUSTER_API, lambda: _is_well(health, "/readyz"))
+        return files
 
     # ---- inside ------------------------------------------------------------------------------
 
