@@ -23,6 +23,10 @@ def add_service(api, name, labels, *, has_pod=True):
     meta = {"name": name, "namespace": "default"}
     spec = {"ports": [{"name": "http-web", "port": 9090}]}
     sure(api.create({"apiVersion": "v1", "kind": "Service", "metadata": {**meta, "labels": labels}, "spec": spec}))
+    # Older API servers proxy by Endpoints, newer ones by EndpointSlices.
+    legacy = {"apiVersion": "v1", "kind": "Endpoints", "metadata": meta}
+    subset = {"addresses": [{"ip": _ADDRESS, "targetRef": {"kind": "Pod", **meta}}], **spec}
+    sure(api.request("POST", "/api/v1/namespaces/default/endpoints", {**legacy, "subsets": [subset] * has_pod}))
     if not has_pod:
         return
     spec = {"schedulerName": "nobody", "containers": [{"name": "server", "image": "server"}]}

@@ -16,10 +16,16 @@ from stowplan_autoscaling.results import PodRecord
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
 
+def stateful_set(name, replicas):
+    """Kubernetes 1.32 requires the serviceName."""
+    made = deployment(name, replicas)
+    return {**made, "kind": "StatefulSet", "spec": {**made["spec"], "serviceName": name}}
+
+
 def test_nothing_of_a_dump_starts_again_and_its_autoscaler_goes_on(rig: Path, kwok: Path, tmp_path: Path) -> None:
     """Two pods each of three workloads; then two cores of work at half a core per pod ask for two more."""
     namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}}
-    objects = [namespace, deployment(replicas=2), {**deployment("db", 2), "kind": "StatefulSet"}, daemon_set(), hpa()]
+    objects = [namespace, deployment(replicas=2), stateful_set("db", 2), daemon_set(), hpa()]
     with (
         ControlPlane(rig, tmp_path, components=(CONTROLLER_MANAGER, SCHEDULER)) as plane,
         Peers(plane, kwok.parent) as peers,

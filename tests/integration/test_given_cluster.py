@@ -19,12 +19,14 @@ from integration.control_plane import API_SERVER, ControlPlane
 from integration.given_cluster import Access, GivenCluster, KubeconfigError
 from integration.kube_api import sure
 from integration.pod_cluster import pod_cluster
+from integration.versions import IS_REFERENCE, reference_only
 from support.programs import program
 
 REASON = "STOWPLAN_KUBECONFIG names somebody else's"
 
 
 @pytest.mark.rig
+@reference_only
 def test_the_suite_runs_against_the_cluster_of_a_kubeconfig_and_says_what_it_skips(
     control_plane: ControlPlane, repository: Path
 ) -> None:
@@ -83,7 +85,7 @@ def test_all_that_runs_on_any_cluster_passes_on_one_with_stowplan_in_it(
     assert done.returncode == 0, f"{done.stdout}\n{logs}"
     last = done.stdout.splitlines()[-1]
     assert " passed, " in last
-    assert "skipped" not in last
+    assert "skipped" not in last or not IS_REFERENCE
 
 
 @pytest.mark.rig

@@ -14,9 +14,14 @@ from integration.control_plane import SCHEDULER, ControlPlane
 from integration.kube_api import sure
 from integration.operator_bench import operator_bench, until
 from integration.scheduling_load import make_ready, node, pod
+from integration.versions import IS_REFERENCE
 from stowplan_operator.resources.convert import Naming, to_profiles
 
-pytestmark = [pytest.mark.rig, pytest.mark.slow]
+pytestmark = [
+    pytest.mark.rig,
+    pytest.mark.slow,
+    pytest.mark.skipif(not IS_REFERENCE, reason="the example's MutatingAdmissionPolicy needs Kubernetes 1.36"),
+]
 
 CARDS = {"gpu-1": "16000,16000", "gpu-2": "24000", "cpu-1": ""}
 SIZES = (6000, 12000, 9000, 20000, 3500, 17000, 4000, 1000)

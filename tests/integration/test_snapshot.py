@@ -12,7 +12,9 @@ from autoscaling.cosim.scenes import daemon_set, deployment, hpa, play
 from integration.accounts import kubeconfig_of
 from integration.control_plane import CONTROLLER_MANAGER, SCHEDULER, ControlPlane, free_ports
 from integration.kubectl import Kubectl
+from integration.operator_bench import until
 from integration.scheduling_load import create_all, node
+from integration.test_dump import stateful_set
 from live.peers import Peers
 from stowplan_operator.cli import cli
 from stowplan_operator.snapshot import listing
@@ -31,7 +33,7 @@ def plane(rig, kwok, shared_data, tmp_path_factory):
         {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}},
         {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "login"}, "stringData": {"password": SECRET}},
         deployment("storefront", 3, env=[{"name": "PASSWORD", "value": SECRET}]),
-        {**deployment("ledger", 2), "kind": "StatefulSet"},
+        stateful_set("ledger", 2),
         daemon_set(),
         hpa("storefront"),
     ]
@@ -49,14 +51,7 @@ def plane(rig, kwok, shared_data, tmp_path_factory):
         kubectl("set", "env", "-n", "shop", "deployment/storefront", "VERSION=2")
         for name in ("deployment/storefront", "statefulset/ledger", "daemonset/agent"):
             kubectl("rollout", "status", "-n", "shop", "--timeout=55s", name)
-        kubectl(
-            "wait",
-            "-n",
-            "shop",
-            "--timeout=55s",
-            "deployment/storefront",
-            "--for=jsonpath={.status.terminatingReplicas}=0",
-        )
+        until(lambda: len(kubectl.get("pods", "-n", "shop", "-l", "app=storefront")["items"]) == 3, "old pods are gone")
         yield plane
 
 

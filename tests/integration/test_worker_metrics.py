@@ -18,7 +18,7 @@ import pytest
 from integration.control_plane import API_SERVER, SCHEDULER, ControlPlane
 from integration.kube_api import KubeApi, Manifest, sure
 from integration.scheduling_load import HOSTNAME, create_all, node, pod, pods_of, unbound
-from integration.versions import reference_only
+from integration.versions import IS_REFERENCE, reference_only
 from integration.worker_process import PATIENCE, WorkerProcess, worker_configuration
 from stowplan_operator.worker.metric_table import KUBE_SCHEDULER
 from support.metric_page import reasons
@@ -30,7 +30,8 @@ THEIRS: Final = "default-scheduler"
 SCHEDULER_FLAGS: Final = (
     # It tells its metrics only to those who may see them, and asks the API server who may.
     *("--authentication-kubeconfig", "kubeconfig", "--authorization-kubeconfig", "kubeconfig"),
-    *("--leader-elect=true", "--feature-gates", "SchedulerAsyncAPICalls=true"),
+    "--leader-elect=true",
+    *(("--feature-gates", "SchedulerAsyncAPICalls=true") if IS_REFERENCE else ()),
 )
 
 
