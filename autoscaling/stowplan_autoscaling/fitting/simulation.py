@@ -29,7 +29,7 @@ from .prices import price_specs
 from .rewind import pinned_nodes, rewound
 from .snapshot import Key, Object, Owners, dig, key_of
 from .startups import kubelet_spec, provider_spec
-from .trust import check_history, trimmed
+from .trust import check_history, check_version, trimmed
 from .usage import usage_entries
 from .workloads import Workload, workloads_of
 
@@ -101,6 +101,7 @@ def fit(
     out = Output()
     for warning in (*settings.warnings, *(history.warnings if history else ())):
         out.warn(warning)
+    check_version(objects, out)
     running = {dig(each, "metadata", "labels", INSTANCE_TYPE_LABEL) for each in objects if each["kind"] == "Node"}
     spec: dict[str, Any] = {
         "duration": duration(PRESENT_LOAD_SECONDS),

@@ -1,7 +1,8 @@
-"""Where the history cannot be trusted: each doubt is one warning that names its workloads."""
+"""Where the snapshot or the history cannot be trusted: each doubt is one warning."""
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 from dataclasses import replace
@@ -13,7 +14,7 @@ from stowplan_autoscaling.inputs.errors import InputError
 
 from .history import History, Series, Signal, held, on_grid
 from .output import Output, duration, timestamp
-from .snapshot import Key, Owners, amount_of, containers_of, dig
+from .snapshot import Key, Object, Owners, amount_of, containers_of, dig
 from .workloads import Workload
 
 SHORTEST: Final = 300
@@ -23,6 +24,21 @@ _THROTTLED: Final = 0.25
 _AT_LIMIT: Final = 0.95
 _OFTEN: Final = 0.05
 """Share of the window from which a state is worth a warning."""
+
+
+_MINOR_VERSION: Final = re.compile(r"v1\.([0-9]{1,3})\.")
+_SAME_SCORES_FROM: Final = 36
+
+
+def check_version(objects: Sequence[Object], out: Output) -> None:
+    """A snapshot does not have the control plane's version, so the newest kubelet stands for it."""
+    versions = (str(dig(each, "status", "nodeInfo", "kubeletVersion")) for each in objects if each["kind"] == "Node")
+    newest = max((int(found[1]) for found in map(_MINOR_VERSION.match, versions) if found), default=_SAME_SCORES_FROM)
+    if newest < _SAME_SCORES_FROM:
+        out.warn(
+            f"the nodes run Kubernetes 1.{newest} and the simulated scheduler is 1.37: pods can land on other nodes, "
+            f"as NodeResourcesBalancedAllocation scored differently before 1.{_SAME_SCORES_FROM}"
+        )
 
 
 def trimmed(history: History, out: Output) -> History:

@@ -2,6 +2,7 @@
 
 import gzip
 import json
+import re
 
 import pytest
 import yaml
@@ -233,3 +234,16 @@ def test_without_a_cluster_it_points_to_snapshots(command, monkeypatch, tmp_path
     (line,) = invoke(command, code=2).stderr.splitlines()
     assert "no cluster" in line
     assert "--snapshot FILE" in line
+
+
+@pytest.mark.parametrize(
+    ("versions", "said"),
+    [(["v1.32.9-eks-113cf36", "v1.33.5-gke.1080000"], "1.33"), (["v1.35.1", "v1.36.0+k3s1"], ""), (["fake", 7], "")],
+)
+def test_it_says_when_the_cluster_has_an_older_scheduler(versions, said, tmp_path):
+    cluster = RecordedCluster(900)
+    for number, version in enumerate(versions):
+        cluster.node(f"node-{number}")
+        cluster.objects[-1]["status"]["nodeInfo"] = {"kubeletVersion": version}
+    done = invoke("plan", "--snapshot", cluster.write(tmp_path)[0], *QUICK)
+    assert re.findall(r"nodes run Kubernetes ([0-9.]+)", " ".join(done.stdout.split())) == [said] * bool(said)
