@@ -59,7 +59,7 @@ venv: $(VENV)/.installed ## the virtual environment .venv with pinned versions
 IMAGE_LOCK := --constraint constraints.txt --universal --python-version 3.11 --fork-strategy fewest --generate-hashes \
   --no-header --no-annotate --no-emit-index-url --quiet
 .PHONY: lock
-lock: ## write constraints.txt anew from pyproject.toml (needs uv)
+lock: ## regenerate constraints.txt from pyproject.toml (needs uv)
 	uv pip compile pyproject.toml --all-extras --universal --python-version 3.11 --fork-strategy fewest --generate-hashes \
 	  --no-header --no-annotate --no-emit-index-url --quiet --output-file constraints.txt $(ARGS)
 	sed -i.old '1i # Written by "make lock" from pyproject.toml; used with pip install --no-deps --require-hashes.' constraints.txt && rm constraints.txt.old
@@ -164,7 +164,7 @@ format: venv ## let ruff format and fix what it can
 # ---- what is generated ----------------------------------------------------------------------------------------------------------
 
 .PHONY: crds
-crds: venv ## write crds/ anew from the models in operator/ and autoscaling/, and the table of the API's fields
+crds: venv ## regenerate crds/ from the models in operator/ and autoscaling/, and the table of the API's fields
 	@$(BIN)/python -m stowplan_operator.resources crds crds
 	@$(BIN)/python tests/conformance/api_fields.py
 

@@ -243,9 +243,9 @@ def compare(predictions: Sequence[Story], observed: Story) -> list[Row]:
 
     return [
         compare_time("first round of provisioning", times("first_round"), observed.first_round, FIRST_ROUND),
-        compare_value("machines of the first round", [s.first_types for s in predictions], observed.first_types),
+        compare_value("instances of the first round", [s.first_types for s in predictions], observed.first_types),
         compare_time("all 200 pods run", times("running"), observed.running, RUNNING),
         compare_value("nodes when all run", [s.nodes_running for s in predictions], observed.nodes_running),
-        compare_time("first node emptied after the scale-in", times("emptied"), observed.emptied, EMPTIED),
+        compare_time("first node emptied after the scale-down", times("emptied"), observed.emptied, EMPTIED),
         compare_value(f"nodes after {DURATION:.0f} s", [s.nodes_end for s in predictions], observed.nodes_end),
     ]

@@ -94,7 +94,7 @@ class NodeFaults:
     def _with_machine(self, name: str) -> Node:
         node: Node = self._server.get("Node", name)
         if name in self._gone:
-            raise NotFoundError(f'nodes "{name}" has no machine any more')
+            raise NotFoundError(f'nodes "{name}" has no instance any more')
         return node
 
     def cordon(self, name: str) -> None:

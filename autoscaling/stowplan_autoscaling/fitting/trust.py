@@ -62,7 +62,7 @@ def trimmed(history: History, out: Output) -> History:
     holes = np.diff(there) - history.step
     if holes.any():
         out.warn(
-            f"history: nothing was recorded for {duration(holes.sum())} in all, longest after "
+            f"history: nothing was recorded for {duration(holes.sum())} in total, longest after "
             f"{timestamp(there[holes.argmax()])}: usage there is interpolated"
         )
     return replace(history, start=start, end=end)

@@ -124,7 +124,7 @@ def _choose(series: Sequence[RunSeries]) -> Choices:
     notes = [
         f"Of {len(found):,} {what} the {limit} largest can be chosen ({how})."
         for found, limit, what, how in (
-            (services, SERVICES, "entries of demand", "by what is offered in all"),
+            (services, SERVICES, "entries of demand", "by total offered load"),
             (workloads, WORKLOADS, "workloads", "by replicas at their peak"),
             (pools, POOLS, "node pools", f"by node-hours; the rest are “{OTHER}”"),
         )

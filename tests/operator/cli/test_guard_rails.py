@@ -93,7 +93,7 @@ def workloads(objects):
 @pytest.mark.parametrize(
     ("spec", "message"),
     [
-        ({"cluster": groups(50, 100_000)}, "5,000,000 nodes in all: at most 100,000"),
+        ({"cluster": groups(50, 100_000)}, "5,000,000 nodes in total: at most 100,000"),
         (workloads([deployment(f"d{number}", 600_000) for number in range(2)]), "1,200,000 pods in all"),
         (
             {**workloads([deployment(f"d{n}") for n in range(60)]), "duration": "2500h", "sampling": {"period": "1s"}},

@@ -23,7 +23,7 @@ def check_nodes(spec: SimulationSpec) -> None:
     """Before any node is made. Raises FieldError."""
     if (count := _nodes(spec)) > MAX_NODES:
         field = "spec.cluster.nodeGroups" if spec.cluster.node_groups else "spec.nodePools"
-        raise FieldError(field, f"node groups and pools start with {count:,} nodes in all: at most {MAX_NODES:,}")
+        raise FieldError(field, f"node groups and pools start with {count:,} nodes in total: at most {MAX_NODES:,}")
 
 
 def check_workloads(spec: SimulationSpec, objects: Sequence[Manifest]) -> None:
@@ -51,7 +51,7 @@ def check_workloads(spec: SimulationSpec, objects: Sequence[Manifest]) -> None:
     # A lower bound is for stopping a run early, with its results so far.
     most = max(spec.bounds.pods, Bounds.model_fields["pods"].default)
     if (pods := sum(counts.values())) > most:
-        raise FieldError("spec.workloads", f"{pods:,} pods in all: at most {most:,}; spec.bounds.pods changes that")
+        raise FieldError("spec.workloads", f"{pods:,} pods in total: at most {most:,}; spec.bounds.pods changes that")
     if (rows := spec.duration // spec.sampling.period * len(counts)) > MAX_ROWS:
         message = f"{rows:,} rows for {len(counts):,} workloads: at most {MAX_ROWS:,}; choose a longer period"
         raise FieldError("spec.sampling.period", message)
@@ -66,7 +66,7 @@ def loads_of(spec: SimulationSpec, clock: Clock) -> dict[str, Load]:
         points += _points(() if load.curve is None else [load.curve])
         points += 0 if load.arrivals is None else len(load.arrivals.times)
         if points > MAX_POINTS:
-            message = f"with this entry the demand has {points:,} points and arrivals: at most {MAX_POINTS:,} in all"
+            message = f"with this entry the demand has {points:,} points and arrivals: at most {MAX_POINTS:,} in total"
             raise FieldError(f"spec.demand[{index}]", message)
     return loads
 

@@ -228,7 +228,7 @@ CODES: Final[Mapping[str, Code]] = {
     ),
     # ---- HPAs --------------------------------------------------------------------------------
     "hpa-at-max": Code(
-        when="A metric asked for more than maxReplicas (KEDA: maxReplicaCount) for five minutes or more in all.",
+        when="A metric asked for more than maxReplicas (KEDA: maxReplicaCount) for five minutes or more in total.",
         message="{metric} ({value}{unit} against a target of {target}{unit}) held {object} at maxReplicas "
         "({replicas}) for {seconds:duration}: {cause}",
         causes={
