@@ -94,7 +94,7 @@ def workloads(objects):
     ("spec", "message"),
     [
         ({"cluster": groups(50, 100_000)}, "5,000,000 nodes in total: at most 100,000"),
-        (workloads([deployment(f"d{number}", 600_000) for number in range(2)]), "1,200,000 pods in all"),
+        (workloads([deployment(f"d{number}", 600_000) for number in range(2)]), "1,200,000 pods in total"),
         (
             {**workloads([deployment(f"d{n}") for n in range(60)]), "duration": "2500h", "sampling": {"period": "1s"}},
             "540,000,000 rows for 60 workloads",
