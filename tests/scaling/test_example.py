@@ -31,7 +31,7 @@ def leader_metrics(plane):
         if address.startswith("127."):
             return requests.get(f"http://{address}:8080/metrics", timeout=30).text
         path = f"/api/v1/namespaces/{NAMESPACE}/pods/{pod['metadata']['name']}:8080/proxy/metrics"
-        return api.request("GET", path, accept=ANYTHING).message
+        return api.request("GET", path, accept=ANYTHING).body.get("message", "")
 
     def answer(_):
         with closing(plane.api) as api:
