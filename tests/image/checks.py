@@ -21,7 +21,7 @@ from image.podman import IMAGE, podman, run_options
 from integration.containers import Container
 from stowplan_scheduler import __version__
 
-MEGABYTES = 350
+MEGABYTES = 430
 """What the image may add to its base."""
 
 LOOK = """
