@@ -24,7 +24,7 @@ _PREEMPTED: Final = "Preempted"
 class Attempts:
     """Those of a run."""
 
-    def __init__(self, world: World, book: PodBook, waits_in_permit: Callable[[str], bool]) -> None:
+    def __init__(self, world: World, book: PodBook, waits_in_permit: Callable[[str], bool] = lambda _: False) -> None:
         self._world = world
         self._book = book
         self._waits_in_permit = waits_in_permit

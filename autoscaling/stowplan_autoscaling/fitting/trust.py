@@ -25,7 +25,6 @@ _AT_LIMIT: Final = 0.95
 _OFTEN: Final = 0.05
 """Share of the window from which a state is worth a warning."""
 
-
 _MINOR_VERSION: Final = re.compile(r"v1\.([0-9]{1,3})\.")
 _SAME_SCORES_FROM: Final = 36
 
