@@ -186,9 +186,10 @@ def test_a_worker_uses_every_right_of_its_role_and_asks_for_no_other(
         until(lambda: collide(api, f"raced-{next(numbers)}") and seen(audit, "get", "pods"), "two bind one pod")
         assert worker.stop() == 0
     # The API server checks resourceclaims/binding within a write of the status, so no request names it.
-    # PodGroups are not served here; test_worker_gangs.py reads them with this role.
+    # PodGroups are not served here, so a worker lists them only if it runs for ten seconds. test_worker_gangs.py reads
+    # them with this role.
     left = {grant[2] for grant in unused(granted, audit.used(WORKER_ACCOUNT))}
-    assert left == {"resourceclaims/binding", "podgroups"}
+    assert left - {"podgroups"} == {"resourceclaims/binding"}
 
 
 def test_an_operator_uses_every_right_of_its_roles_and_asks_for_no_other(
