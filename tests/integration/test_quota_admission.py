@@ -88,6 +88,8 @@ def test_a_quota_counts_what_is_given_back_alike(both: Both) -> None:
     ended = both.counted("a pod that has ended")["quota"]["used"]
     assert ended == {"cpu": "2", "memory": "2Gi", "pods": "2", "count/pods": "3"}
     both.create(simple_pod("p4", {"cpu": "1", "memory": "1Gi"}))
+    # Upstream's controller can miss a deletion that comes before it has seen what admission has just counted.
+    both.counted("a new pod")
     both.each(lambda side: side.delete("Pod", "p1"))
     assert both.counted("a pod that is gone")["quota"]["used"]["count/pods"] == "3"
 

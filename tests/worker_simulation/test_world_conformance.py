@@ -185,7 +185,8 @@ async def gates_and_deletions(side: Side) -> list[Any]:
     said += [await side.delete("f", "nobody"), await seen(side, "f")]
     said += [await side.delete("f", free), await seen(side, "f"), await side.delete("f", free)]
     bound = await side.create("b")
-    said += [await side.bind("b", bound, "n1"), await side.delete("b", bound), await seen(side, "b")]
+    # A node name of its own: pod GC removes the pods of a node that has been missing for 40 seconds.
+    said += [await side.bind("b", bound, "unseen"), await side.delete("b", bound), await seen(side, "b")]
     if isinstance(side, Real):
         # The namespace can only go when the pod can.
         await side.hold("h", None)
