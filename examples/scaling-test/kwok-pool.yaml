@@ -49,4 +49,5 @@ spec:
     - name: all nodes are gone
       query: max(stowplan_pool_nodes{pool="scaling-test"})
       equals: 0
-      within: 3m
+      # Usually seconds. A node whose pods could not be moved a moment ago is checked again after five minutes.
+      within: 6m
