@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from operator import attrgetter
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -87,6 +88,7 @@ class TopologyCounter:
         "eligible",
         "layout",
         "number",
+        "selected",
         "source",
         "subject",
         "table",
@@ -103,11 +105,12 @@ class TopologyCounter:
         *,
         wanted: Labels = (),
         subject: Mapping[str, str] | None = None,
+        selected: Labels = (),
     ) -> None:
         """Count the pods that are there. Channels of `keys` exist from the start, others as pods bring them.
 
         Which pods need not be asked: with `wanted`, those that lack one of these labels; with `subject`, those none of
-        whose own affinity terms can mean a pod with these labels.
+        whose own affinity terms can mean a pod with these labels, unless they have one of the labels `selected`.
         """
         self.table = table
         self.source = source
@@ -122,6 +125,7 @@ class TopologyCounter:
         self._node_version = -1
         self.wanted = wanted
         self.subject = subject
+        self.selected = selected
         self.channels = {key: Channel(key, table.size) for key in keys}
         self._count()
 
@@ -130,9 +134,7 @@ class TopologyCounter:
         staying: dict[PodShape, Contribution] = {}
         terminating: dict[PodShape, Contribution] = {}
         source, wanted = self.source, self.wanted[-1] if self.wanted else None
-        for row, info in enumerate(self.table.infos):
-            if not info.pods:
-                continue
+        for info in self._nodes():
             for pod in source(info):
                 shape, contributions = pod.shape, terminating if pod.terminating else staying
                 found = contributions.get(shape)
@@ -142,17 +144,31 @@ class TopologyCounter:
                     found = contributions[shape] = self.contribution(pod) if may else ()
                 if found:
                     for key, weight in found:
-                        self._channel(key).per_row[row] += weight
+                        self._channel(key).per_row[info.row] += weight
+
+    def _nodes(self) -> Iterable[NodeInfo]:
+        """Return the nodes that may hold a contributing pod, in the order of their rows."""
+        if self.subject is not None:
+            locations = self.table.locations
+            found: set[NodeInfo] = set().union(
+                *(locations.directed.get(label, ()) for label in (None, *self.subject.items())),
+                *(locations.labelled.get(label, ()) for label in self.selected),
+            )
+        elif self.wanted:
+            found = min((self.table.locations.labelled.get(label, set()) for label in self.wanted), key=len)
+        else:
+            return self.table.infos
+        return sorted([info for info in found if info.row >= 0], key=attrgetter("row"))
 
     def may_concern(self, pod: PodInfo) -> bool:
         """Whether a pod may contribute, judged by one label per term."""
         subject = self.subject
         if subject is None:
             return True
-        for label in pod.shape.directed:  # noqa: SIM110 - a third of the time of any()
+        for label in pod.shape.directed:
             if label is None or subject.get(label[0]) == label[1]:
                 return True
-        return False
+        return not pod.shape.labels.items().isdisjoint(self.selected)
 
     def _channel(self, key: str) -> Channel:
         channel = self.channels.get(key)
@@ -253,6 +269,8 @@ class CounterIndex:
             self._directed.append(counter)
             for label in counter.subject.items():
                 self._subjects.setdefault(label, []).append(counter)
+            for label in counter.selected:
+                self._wanted.setdefault(label, []).append(counter)
         elif counter.wanted:
             # Under the rarest label: the name of an app, say, not that of the tool that installed it.
             rarest = min(counter.wanted, key=lambda label: len(self._wanted.get(label, ())))
@@ -266,11 +284,9 @@ class CounterIndex:
         found = _newer(self._others, seen)
         for label in shape.labels.items():
             found += _newer(self._wanted.get(label, []), seen)
-        directed: dict[int, TopologyCounter] = {}
         for named in shape.directed:
-            meant = self._directed if named is None else self._subjects.get(named, [])
-            directed.update((counter.number, counter) for counter in _newer(meant, seen))
-        return [*found, *directed.values()]
+            found += _newer(self._directed if named is None else self._subjects.get(named, []), seen)
+        return list(dict.fromkeys(found))
 
 
 def _newer(counters: list[TopologyCounter], seen: int) -> list[TopologyCounter]:

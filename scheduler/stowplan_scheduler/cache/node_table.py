@@ -25,6 +25,7 @@ from stowplan_scheduler.objects import Taint
 from .counters import CounterRegistry
 from .flags import all_true
 from .node_info import NodeInfo
+from .pod_locations import PodLocations
 from .snapshot import RowChange, Snapshot, SnapshotDelta
 
 Int64s = NDArray[np.int64]
@@ -140,6 +141,7 @@ class NodeTable:
     __slots__ = (
         "_all_have",
         "_labels",
+        "_locations",
         "_row_of",
         "allocatable_base",
         "allowed_pods",
@@ -178,6 +180,7 @@ class NodeTable:
         self._labels: dict[str, LabelColumn] = {}
         self._all_have: dict[str, tuple[int, bool]] = {}
         self.counters = CounterRegistry()
+        self._locations: PodLocations | None = None
         self.taint_sets: Interned[tuple[Taint, ...]] = Interned(((),))
         self.image_sets: Interned[tuple[tuple[str, int, int], ...]] = Interned(((),))
         self.feature_sets: Interned[frozenset[str]] = Interned((frozenset(),))
@@ -218,7 +221,18 @@ class NodeTable:
             self.rows.entries.append(row)
             if change.pods:
                 self.counters.note(row, change.pods)
+                if self._locations is not None:
+                    self._locations.note(change.info, change.pods)
+        if self._locations is not None and self._locations.is_outdated:
+            self._locations = None
         self.rows.trim()
+
+    @property
+    def locations(self) -> PodLocations:
+        """Return the index of pods by label. It is built on first use."""
+        if self._locations is None:
+            self._locations = PodLocations(self.infos)
+        return self._locations
 
     def _relayout(self, snapshot: Snapshot, delta: SnapshotDelta) -> frozenset[int]:
         """Lay the rows out anew: old rows move, new ones are read. Returns the new ones."""
@@ -240,6 +254,8 @@ class NodeTable:
             info = self.infos[row]
             self._load_usage(row, info)
             self._load_node_columns(row, info)
+            if self._locations is not None:
+                self._locations.note(info, [(pod, 1) for pod in info.pods])
             for column in self._labels.values():
                 column.codes[row] = column.code_of(info)
         for column in self._labels.values():

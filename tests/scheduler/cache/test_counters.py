@@ -240,6 +240,29 @@ def test_a_pod_is_not_asked_about_counters_of_other_labels() -> None:
     assert totals == {"web": 0, "db": 1, "cache": 0}
 
 
+def test_a_new_counter_reads_only_the_nodes_with_its_label() -> None:
+    """Otherwise the first pod of each app reads every pod of the cluster."""
+    world = three_nodes()
+    table = world.cluster.table
+    read = []
+
+    def source(info):
+        read.append(info.name)
+        return info.pods
+
+    for number in range(3000):
+        # So many arrivals also outdate the index, which is then built again.
+        added = world.info(pod(f"db-{number}").labels(app=f"db-{number}").on("abc"[number % 3]).build())
+        world.cache.add_pod(added)
+        world.refresh()
+        read.clear()
+        counter = TopologyCounter(table, (), lambda _: ((ZONE, 1),), source, wanted=(("app", f"db-{number}"),))
+        assert read == ["abc"[number % 3]]
+        assert counter.channels[ZONE].per_row.sum() == 1
+        world.cache.remove_pod(added)
+    assert len(table.locations.labelled) < 1100
+
+
 @given(st.lists(st.tuples(st.integers(0, 4), st.booleans()), max_size=12), st.sampled_from([1, 2, 64]))
 @settings(max_examples=60)
 def test_a_counter_that_is_not_asked_for_a_while_catches_up(moves: list[tuple[int, bool]], most: int) -> None:

@@ -6,6 +6,7 @@ Follows pkg/scheduler/framework/plugins/interpodaffinity/scoring.go of Kubernete
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from operator import attrgetter
 
 import numpy as np
 
@@ -39,19 +40,10 @@ class PreferredTerms:
         namespace = None if namespace_labels is None else tuple(sorted(namespace_labels.items()))
         key = ("preferred-affinity", shape.namespace, labels, namespace, affinity, anti_affinity, hard_weight)
         weights = _weights(pod, affinity, anti_affinity, namespace_labels, hard_weight)
-        self._weights = CounterHandle(key, self._maker(weights, shape.labels))
-        hits = self._maker(lambda other: tuple((k, 1) for k, _ in weights(other)), shape.labels)
+        terms = affinity + anti_affinity
+        self._weights = CounterHandle(key, _maker(weights, shape.labels, terms))
+        hits = _maker(lambda other: tuple((k, 1) for k, _ in weights(other)), shape.labels, terms)
         self._hits = CounterHandle((*key, "hits"), hits)
-
-    def _maker(
-        self, contribution: Callable[[PodInfo], Contribution], labels: Mapping[str, str]
-    ) -> Callable[[NodeTable], TopologyCounter]:
-        """Pods without affinity contribute only if the pod has preferences of its own."""
-        if self.has_own:
-            return lambda table: TopologyCounter(table, (), contribution, lambda info: info.pods)
-        return lambda table: TopologyCounter(
-            table, (), contribution, lambda info: info.pods_with_affinity, subject=labels
-        )
 
     def counter(self, cluster: Cluster) -> TopologyCounter | None:
         """The summed weights per domain; None if no pod contributes anything (upstream Skip)."""
@@ -65,6 +57,18 @@ class PreferredTerms:
             return counter
         # Weights may cancel out, which upstream does not take for silence.
         return None if self._hits.get(table).is_empty else counter
+
+
+def _maker(
+    contribution: Callable[[PodInfo], Contribution], labels: Mapping[str, str], terms: tuple[AffinityTerm, ...]
+) -> Callable[[NodeTable], TopologyCounter]:
+    """Return what makes a counter of the pods that the terms select, and of those whose terms select the labels."""
+    wanted = [term.query.wanted for term in terms]
+    source = attrgetter("pods" if terms else "pods_with_affinity")
+    if not all(wanted):
+        return lambda table: TopologyCounter(table, (), contribution, source)
+    selected = tuple(each[-1] for each in wanted)
+    return lambda table: TopologyCounter(table, (), contribution, source, subject=labels, selected=selected)
 
 
 def _weights(
