@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from operator import is_
 from typing import Final, NamedTuple
+from weakref import WeakKeyDictionary
 
 from stowplan_autoscaling.cluster.objects.conditions import condition_of
 from stowplan_scheduler.objects import PodDisruptionBudget
@@ -21,6 +22,8 @@ from .shapes import Shape
 from .state_nodes import KnownPod
 
 _ALWAYS_ALLOW: Final = "AlwaysAllow"
+_SEVERAL: Final = -1
+"""This number stands for two or more budgets of one pod, which always block it."""
 
 
 class _Rule(NamedTuple):
@@ -32,19 +35,6 @@ class _Rule(NamedTuple):
     query: LabelQuery
     blocks_fully: bool
     lets_unhealthy_go: bool
-
-
-class _Suspicion(dict[Shape, bool]):
-    """Whether pods of a shape may be blocked, worked out when it is first asked."""
-
-    def __init__(self, limits: BudgetLimits, *, fully: bool) -> None:
-        super().__init__()
-        self._limits = limits
-        self._fully = fully
-
-    def __missing__(self, shape: Shape) -> bool:
-        found = self[shape] = self._limits.may_block(shape, fully=self._fully)
-        return found
 
 
 class BudgetLimits:
@@ -62,16 +52,28 @@ class BudgetLimits:
         self.are_any = bool(self.rules)
         """Whether there is a budget at all."""
         self.matching = {}
+        self._of_shapes: WeakKeyDictionary[frozenset[Shape], frozenset[int]] = WeakKeyDictionary()
         if before is not None and len(before.rules) == len(self.rules) and all(map(is_, before.rules, self.rules)):
-            self.matching = before.matching
-        self._allowed = [budget.status.disruptions_allowed for budget in budgets]
-        self._suspects = _Suspicion(self, fully=False)
-        self._full_suspects = _Suspicion(self, fully=True)
+            self.matching, self._of_shapes = before.matching, before._of_shapes  # noqa: SLF001 - one of its own
+        self._used_up = {
+            False: {_SEVERAL, *(at for at, budget in enumerate(budgets) if budget.status.disruptions_allowed == 0)},
+            True: {_SEVERAL, *(at for at, rule in enumerate(self.rules) if rule.blocks_fully)},
+        }
 
     def may_block(self, shape: Shape, *, fully: bool) -> bool:
-        """Whether a pod of the shape may be kept from being evicted: now, or with `fully` for good."""
+        """Return whether a pod of the shape may be kept from being evicted: now, or with `fully` for good."""
         matching = self._matching(shape)
-        return len(matching) > 1 or any(self._is_used_up(number, fully=fully) for number in matching)
+        return len(matching) > 1 or not self._used_up[fully].isdisjoint(matching)
+
+    def may_block_any(self, shapes: frozenset[Shape], *, fully: bool) -> bool:
+        """Return whether `may_block` holds for one of the shapes. Their budgets are kept as long as the set lives."""
+        numbers = self._of_shapes.get(shapes)
+        if numbers is None:
+            matching = filter(None, map(self._matching, shapes))
+            numbers = self._of_shapes[shapes] = frozenset(
+                [each[0] if len(each) == 1 else _SEVERAL for each in matching]
+            )
+        return not numbers.isdisjoint(self._used_up[fully])
 
     def _matching(self, shape: Shape) -> tuple[int, ...]:
         known = self.matching.get(shape)
@@ -83,16 +85,12 @@ class BudgetLimits:
             )
         return known
 
-    def _is_used_up(self, number: int, *, fully: bool) -> bool:
-        return self.rules[number].blocks_fully if fully else self._allowed[number] == 0
-
     def blocking(self, known: KnownPod, now: int, *, fully: bool) -> tuple[str, ...]:
         """The names of the budgets that keep the pod from being evicted: now, or with `fully` for good.
 
         More than one matching budget blocks in any case: the API server then refuses evictions.
         """
-        suspects = self._full_suspects if fully else self._suspects
-        if not self.rules or not suspects[known.shape] or not is_evictable(known.pod, now):
+        if not self.rules or not self.may_block(known.shape, fully=fully) or not is_evictable(known.pod, now):
             return ()
         matching = self._matching(known.shape)
         if len(matching) == 1 and self.rules[matching[0]].lets_unhealthy_go:
@@ -103,17 +101,11 @@ class BudgetLimits:
 
     def can_evict(self, pods: Iterable[KnownPod], now: int) -> bool:
         """Whether each of the pods could be evicted, perhaps not all at once."""
-        if not self.rules:
-            return True
-        suspects = [known for known in pods if self._suspects[known.shape]]
-        return not any(self.blocking(known, now, fully=False) for known in suspects)
+        return not any(self.blocking(known, now, fully=False) for known in pods)
 
     def all_can_go(self, pods: Iterable[KnownPod], now: int) -> bool:
         """Whether no budget keeps one of the pods for good."""
-        if not self.rules:
-            return True
-        suspects = [known for known in pods if self._full_suspects[known.shape]]
-        return not any(self.blocking(known, now, fully=True) for known in suspects)
+        return not any(self.blocking(known, now, fully=True) for known in pods)
 
     def is_currently_reschedulable(self, known: KnownPod, now: int) -> bool:
         """Whether capacity is to be found for a pod whose node goes: not if nothing would make it leave."""

@@ -65,6 +65,9 @@ def test_a_budget_blocks_that_is_used_up_and_two_always_do(
     assert limits.blocking(pod, NOW, fully=True) == for_good
     assert limits.can_evict([known("b", namespace="other"), pod], NOW) == (not now)
     assert limits.all_can_go([known("b", namespace="other"), pod], NOW) == (not for_good)
+    for fully in (False, True):
+        shapes = frozenset([known("b", namespace="other").shape, pod.shape])
+        assert limits.may_block_any(shapes, fully=fully) == limits.may_block(pod.shape, fully=fully)
     assert limits.is_currently_reschedulable(pod, NOW) == (not for_good)
 
 

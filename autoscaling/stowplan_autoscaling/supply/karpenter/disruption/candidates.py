@@ -19,6 +19,7 @@ from stowplan_autoscaling.supply.karpenter.node_claims import NodeClaim
 from stowplan_autoscaling.supply.karpenter.node_pools import BALANCED, NodePool
 from stowplan_autoscaling.supply.karpenter.pods import is_disruptable
 from stowplan_autoscaling.supply.karpenter.scheduler import Catalogue
+from stowplan_autoscaling.supply.karpenter.shapes import Shape
 from stowplan_autoscaling.supply.karpenter.snapshot import Snapshot
 from stowplan_autoscaling.supply.karpenter.state_nodes import KnownPod, StateNode
 
@@ -46,6 +47,8 @@ class Candidate:
     load: PodLoad
     is_guarded: bool
     turn: tuple[float, str]
+    shapes: frozenset[Shape] = frozenset()
+    """These are the shapes of all pods on the node."""
 
     @property
     def name(self) -> str:
@@ -244,7 +247,7 @@ class CandidateFinder:
         pods = candidate.node.bound.values()
         if candidate.is_guarded and not all(is_disruptable(bound.pod, now) for bound in pods):
             return False
-        return limits.can_evict(pods, now)
+        return not limits.may_block_any(candidate.shapes, fully=False) or limits.can_evict(pods, now)
 
     @staticmethod
     def _totals(
@@ -299,9 +302,8 @@ def _candidate(node: StateNode, catalogue: Catalogue) -> Candidate | None:
     item = None if row is None else table.types[row]
     pods = tuple([bound for bound in node.bound.values() if bound.is_reschedulable])
     price, cost = node_price(node.labels, item), disruption_cost([bound.pod for bound in pods])
-    return Candidate(
-        node, claim, pool, item, pods, price, cost, load_of(pods), bool(node.guards), (-price / cost, node.name)
-    )
+    turn, shapes = (-price / cost, node.name), frozenset([bound.shape for bound in node.bound.values()])
+    return Candidate(node, claim, pool, item, pods, price, cost, load_of(pods), bool(node.guards), turn, shapes)
 
 
 def by_ratio(candidates: Iterable[Candidate]) -> list[Candidate]:

@@ -163,4 +163,6 @@ def _stays_spot(template: Template, *, may_avoid_spot: bool) -> bool:
 
 def _all_move(candidate: Candidate, limits: BudgetLimits, now: int) -> bool:
     """Return whether all pods of the candidate that need another node will leave."""
-    return not candidate.is_guarded and (not limits.are_any or limits.all_can_go(candidate.pods, now))
+    if candidate.is_guarded:
+        return False
+    return not limits.may_block_any(candidate.shapes, fully=True) or limits.all_can_go(candidate.pods, now)
