@@ -12,6 +12,8 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from stowplan_scheduler.cache.flags import any_true
+
 from .fleet_capacity import FleetCapacity
 from .fleet_rows import Ints, Part
 from .fluid import CATCH_UP, flow
@@ -64,6 +66,8 @@ class FleetResponse(FleetCapacity):
 
         A response time is at worst inverse to the rate that a pod has to spare (`latency.py`, one server).
         """
+        if not any_true(self.has_requests):
+            return self.watched[numbers]
         shown, portion = self._shown[numbers], self._portion[numbers]
         each = load * portion
         found: Booleans = np.abs(each - shown) > _ALIKE * (self.easy[numbers] * portion - each)

@@ -27,7 +27,7 @@ Ints = NDArray[np.int64]
 _LEAST_ROWS: Final = 4
 _FLAGS: Final = {
     "calm": True, "_fresh": False, "_alike": True, "_ample": True, "_flown": False, "_owed": False,
-    "_still": False, "_keeps": False, "watched": False,
+    "_still": False, "_keeps": False, "watched": False, "has_requests": True,
 }  # fmt: skip
 """Columns of truth values, one entry per service, and what they hold for a new one."""
 _COUNTERS: Final = (
@@ -221,6 +221,8 @@ class FleetRows:
         """By service: whether nothing waits."""
         self.watched: Booleans = np.zeros(0, np.bool_)
         """By service: whether all of its requests are timed, also while none waits."""
+        self.has_requests: Booleans = np.zeros(0, np.bool_)
+        """This is false for services that replay recorded usage, which has no response times."""
         self._fresh: Booleans = np.zeros(0, np.bool_)
         """By service: whether what its pods can do is known."""
         self._alike: Booleans = np.zeros(0, np.bool_)

@@ -76,6 +76,8 @@ def run_simulation(arguments: RunArguments) -> int:
     from .output.run_progress import run_progress
     from .stopping import stop_on_signals
 
+    # Loading makes many objects and few cycles.
+    relax_collector()
     loaded = _load(arguments)
     if arguments.extenders:
         from .options.extender_functions import check_real_extenders

@@ -123,6 +123,7 @@ class LoadEngine:
         """This maps a workload's number to the service that is its only demand, or to -1."""
         for number, group in enumerate(self._of_fleet):
             self._service_of[group.workload] = number
+            self.fleet.has_requests[number] = group.entries[0].demand.usage is None
         for group in groups:
             self._dirty(group)
         self._start_up = [group for group in groups if group.startup_cpu]
@@ -428,16 +429,22 @@ class LoadEngine:
             group.look_at()
 
     def _spare(self, part: Part, plan: Plan) -> float | Floats:
-        """Return the cores that every pod of these services may use beyond its demand; 0 unless the plan is simple."""
-        if not plan.is_simple:
+        """Return cores that every pod of these services may use beyond its demand, or 0 where that is not known.
+
+        A service with spare cores is far from contention and from its limits, and needs no update of its capacity.
+        """
+        if not plan.all_work or not part.starts.size:
             return 0.0
-        least = plan.least_idle
-        if least >= _ENOUGH or not part.starts.size:
+        if not plan.has_limits and (least := plan.least_idle) >= _ENOUGH:
             return least
         place = self.fleet.place[part.rows]
+        spare = plan.idle[self.roster.division.node[place]]
+        if plan.has_limits:
+            spare = np.minimum(spare, self.roster.quota[place] - plan.wanted[place])
         # Rows beyond the last pod are on no node.
-        idle = np.where(place > 0, plan.idle[self.roster.division.node[place]], np.inf)
-        return np.minimum.reduceat(idle, part.starts) / NANO
+        found: Floats = np.minimum.reduceat(np.where(place > 0, spare, np.inf), part.starts) / NANO
+        # Response times under a limit are judged against the exact capacity.
+        return np.where(self.fleet.has_requests[part.numbers], 0.0, found) if plan.has_limits else found
 
     def _account(self, seconds: float) -> None:
         """Accumulate the usage since the last load update."""

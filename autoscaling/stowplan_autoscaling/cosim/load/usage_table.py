@@ -6,6 +6,7 @@ belongs to no pod, so values without a pod may be written there.
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
@@ -45,6 +46,11 @@ class _Known(NamedTuple):
     resources: PodResources
     weight: int
     quota: float
+
+
+@lru_cache(maxsize=4096)
+def _weight_and_quota(request: int, limit: int, qos: int) -> tuple[int, float]:
+    return int(pod_weight(np.array(request), np.array(qos))), float(cpu_quota(np.array(limit)))
 
 
 class NodeColumns:
@@ -227,9 +233,8 @@ class Roster:
         found = self._resources.get(key)
         if found is None or found.resources.priority != pod.priority:
             resources = pod_resources(pod, memory_capacity=max(memory, 1))
-            weight = pod_weight(np.array(resources.cpu_request), np.array(resources.qos))
-            quota = cpu_quota(np.array(resources.cpu_limit))
-            found = self._resources[key] = _Known(spec.containers, resources, int(weight), float(quota))
+            weight, quota = _weight_and_quota(resources.cpu_request, resources.cpu_limit, resources.qos)
+            found = self._resources[key] = _Known(spec.containers, resources, weight, quota)
         return found
 
     def _grow(self) -> None:

@@ -62,7 +62,7 @@ class Crowding:
         usable = table.initialized
         if table.settled is not None and all(known.has_begun for known in moving):
             usable = usable & (table.settled <= self._now)
-        shapes = own | self._leaving
+        shapes = {**own, **self._leaving}
         for shape in shapes:
             hosts = self._hosts_of(shape) if shape.has_terms else None
             if hosts is None:
@@ -100,7 +100,7 @@ class Crowding:
         relied_on = {each.identity: each for each in (term, *spreads)}
         for other in (*shapes, *(known.shape for known in self._snapshot.pending)):
             # The first term with an identity stands for all of them, and they can differ.
-            if any(relied_on.get(each.identity, each) != each for each in self._terms(other).own):
+            if other.has_terms and any(relied_on.get(each.identity, each) != each for each in self._terms(other).own):
                 return False
             # Another shape might put a counted pod into a domain that no pool or node has named.
             if other is not shape and any(_selects(each, other) for each in spreads):
