@@ -95,6 +95,11 @@ class WriteRecord:
         if version > versions.get(kind, 0):
             versions[kind] = version
 
+    def is_seen(self, key: str) -> bool:
+        """Return whether the informers have seen all writes of the owner."""
+        versions = self._written.get(key)
+        return versions is None or all(version <= self._seen[kind] for kind, version in versions.items())
+
     def check(self, key: str) -> None:
         """Raises StaleReadError while a write of the owner is not seen."""
         versions = self._written.get(key)

@@ -94,9 +94,9 @@ class ReplicaSetController:
                 self.queue.add_after(key, owner.spec.min_ready_seconds * SECOND)
 
     def _needs_nothing(self, key: str) -> bool:
-        """Whether a sync would find all as it should be: after each write of a status, and when a pod only moves on.
+        """Return whether a sync would find nothing to do, as after a status write or when a pod is only bound.
 
-        What a sync has written is then seen: other counts change the status, and with it the version.
+        A sync that has not seen its own writes fails and is retried, so it must not be skipped.
         """
         settled = self._settled.get(key)
         if settled is None:
@@ -106,7 +106,8 @@ class ReplicaSetController:
         if replica_set is None or replica_set.version != version:
             return False
         pods = self._informers.group(replica_set.metadata.uid)
-        return pods.active == active and pods.ready == ready and pods.terminating == terminating
+        is_same = pods.active == active and pods.ready == ready and pods.terminating == terminating
+        return is_same and self._written.is_seen(key)
 
     # ---- one sync ----------------------------------------------------------------------------
 

@@ -126,6 +126,7 @@ def compare(latency: int, limit: tuple[float, int] | None, steps: Sequence[Step]
 @settings(max_examples=60)
 @given(STEPS)
 @example([("roll out", 6, 1.0), ("bind", 8, 1.0), ("strategy", 3, 1.0), ("remove", 4, 1.0)])
+@example([("quota", 4, 1.0), ("fail", 0, 0.0), ("scale", 8, 1.0)])
 def test_without_latency_nothing_differs(steps: list[Step]) -> None:
     """As in comparisons with the real controllers: what is written is seen at once."""
     compare(0, None, steps)
