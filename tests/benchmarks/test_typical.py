@@ -10,12 +10,15 @@ import yaml
 from benchmarks.typical_cluster import TypicalCluster
 from benchmarks.typical_history import write_simulation
 from benchmarks.typical_plan import main
+from stowplan_autoscaling.cosim.autoscalers.readers import Readers
+from stowplan_autoscaling.cosim.load.engine import LoadEngine
 from stowplan_autoscaling.experiment.cell import run_cell
 from stowplan_autoscaling.experiment.measuring import read_measures
 from stowplan_autoscaling.fitting.output import Output
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.report.curves import read_series
 from stowplan_autoscaling.results import ServiceSample, WorkloadSample, read_summary
+from stowplan_autoscaling.supply.karpenter.budget_limits import BudgetLimits
 from stowplan_autoscaling.supply.karpenter.disruption.simulation import Scene
 from support.prometheus import program
 
@@ -45,6 +48,9 @@ def test_pods_nodes_and_events_are_the_same_with_and_without_shortcuts(seed, tmp
     del document["spec"]["sampling"]
     monkeypatch.setattr(Scene, "are_hopeless", lambda _, lots, now: [False] * len(lots))
     monkeypatch.setattr(Scene, "lacks_hosts", lambda *_: False)
+    monkeypatch.setattr(BudgetLimits, "may_block_any", lambda *_, fully: True)
+    monkeypatch.setattr(Readers, "may_read", lambda *_: True)
+    monkeypatch.setattr(LoadEngine, "_spare", lambda *_: 0.0)
     monkeypatch.setattr(Scene, "replacements", lambda scene, *_: scene.catalogue.templates)
     assert run_cell(load_simulation(source, document=document), str(plain)).state == "complete"
 
