@@ -101,7 +101,7 @@ def finished(folder: str, loaded: LoadedSimulation) -> Measures | None:
             found = measure(folder, report, loaded)
             write_measures(folder, found)
     except (OSError, ValueError):
-        # Somebody wrote into its tables: it runs again.
+        # Its tables were edited, so it runs again.
         return None
     return found
 

@@ -119,7 +119,7 @@ def replica_flapping(folder: str, end: float) -> float | None:
 
 
 class NodeLife(NamedTuple):
-    """What of a node's life counts for flapping; `going`: when somebody began to empty it, or it ended."""
+    """What of a node's life counts for flapping; `going`: when its drain began, or it ended."""
 
     pool: str
     requested: float

@@ -103,7 +103,7 @@ class Files:
             return data, opened.format
 
     def note(self, path: str) -> None:
-        """Takes a file into the digest that somebody else reads. Raises InputError."""
+        """Add a file that another reader parses to the digest. Raises InputError."""
         try:
             with Path(path).open("rb") as file:
                 self.digests.append(file_digest(file, sha256).hexdigest())

@@ -1,7 +1,7 @@
 """The objects of a simulation in the types of the virtual cluster, so that a run meets none it cannot read.
 
 `typed_object` is what the run begins with. The status of an object other than a node or a pod is dropped: controllers
-write it anew, but for what they cannot find out again of a dump.
+write it again, but for what they cannot find out again of a dump.
 """
 
 from __future__ import annotations

@@ -153,7 +153,7 @@ def _share(these: Series, name: str, resource: str, part: str) -> Floats:
 
 
 def _scatter(runs: Sequence[CandidateRuns], pools: Sequence[str], documents: Documents) -> Child:
-    """A dot for each node: the means of its requests, as large as it is dear."""
+    """A dot for each node: the means of its requests, sized by its price."""
     x_range, y_range = Range1d(start=0, end=1.03), Range1d(start=0, end=1.03)
     dots = {one.name: _dots(one) for one in runs if one.shown is not None}
     dearest = max((dot.price for these in dots.values() for dot in these), default=0.0)

@@ -25,7 +25,7 @@ class Machine:
     """One machine; `node` is the name of its Node.
 
     Times in nanoseconds of the virtual clock, None for what has not come: launched (from here on it is paid for),
-    registered (its Node exists), ready (it takes pods), disrupted (somebody began to empty it), deleting (the provider
+    registered (its Node exists), ready (it takes pods), disrupted (its drain has begun), deleting (the provider
     was asked to take it back), ended. `end` says why it went. `first_age`: how old a node of a dump is in it.
     """
 

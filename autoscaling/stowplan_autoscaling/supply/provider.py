@@ -225,7 +225,7 @@ class Provider:
                 self._clear_up(new, node.metadata.name)
             return
         if new is None:
-            # A Node that somebody else has removed leaves a machine behind that is of no use.
+            # A Node that another controller has removed leaves a machine behind that is of no use.
             if machine.ended is None:
                 self.terminate(machine.node, LOST)
         elif machine.ready is None and machine.registered is not None and _takes_pods(node):

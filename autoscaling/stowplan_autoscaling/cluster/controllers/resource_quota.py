@@ -1,6 +1,6 @@
 """The quota controller: puts what is enforced and what is in use into the status of every ResourceQuota.
 
-Admission charges what is created; this controller gives back what has ended, and counts everything anew every 5 min.
+Admission charges what is created; this controller gives back what has ended, and recounts everything every 5 min.
 Pods are held as counts per kind of usage, so counting a namespace costs as much as it has templates; where there was
 never a quota they are not counted at all. Follows
 pkg/controller/resourcequota/{resource_quota_controller,resource_quota_monitor}.go,

@@ -33,7 +33,7 @@ def check_fields(kind: str, value: Mapping[str, Any]) -> None:
 
 
 def _check(types: Mapping[str, Mapping[str, str]], name: str, value: Any, path: str) -> None:
-    """What is of another form than its type is somebody else's finding."""
+    """What is of another form than its type is reported by another check."""
     if isinstance(value, list):
         for index, entry in enumerate(value):
             _check(types, name, entry, field_path(path, index))

@@ -33,7 +33,7 @@ def check_pod(spec: Mapping[str, Any], field: str) -> None:
 
 
 def _entries(spec: Mapping[str, Any], field: str, *lists: str) -> Iterator[tuple[str, Mapping[str, Any]]]:
-    """The entries of some lists with their paths; what has another form is somebody else's finding."""
+    """The entries of some lists with their paths; what has another form is reported by another check."""
     for name in lists:
         entries = spec.get(name)
         for index, entry in enumerate(entries if isinstance(entries, list) else ()):

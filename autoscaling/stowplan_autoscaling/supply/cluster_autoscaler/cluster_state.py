@@ -201,7 +201,7 @@ class ClusterStateRegistry:
         self.per_group, self.total = per_group, total
 
     def recalculate(self, targets: Mapping[str, int] | None = None) -> None:
-        """Work out anew how many nodes each group may have; after target sizes or requests changed."""
+        """Recompute how many nodes each group may have, after target sizes or requests changed."""
         ranges: dict[str, AcceptableRange] = {}
         for group_id in self._table.groups:
             target = self._table.target(group_id) if targets is None else targets[group_id]

@@ -91,7 +91,7 @@ def all_are_new(observation: Observation, pods: Iterable[PodInfo], now: int) -> 
 
 
 def without_node(interner: PodInterner, pod: PodInfo) -> PodInfo:
-    """The pod as if it were to be placed anew."""
+    """Return the pod as if it had to be scheduled again."""
     if not pod.pod.spec.node_name:
         return pod
     return PodInfo(replace(pod.pod, spec=replace(pod.pod.spec, node_name="")), pod.shape)

@@ -7,7 +7,7 @@ changed.
 Nodes stand in order of name; upstream has them in the order of a Go map. A search for any node begins behind the node
 of the last match, whichever pod or purpose that was for, as upstream's does.
 
-Laying the rows of the table out anew is what costs most. So a node that goes in a fork leaves a blank behind: a row
+Rebuilding the rows of the table is what costs most. So a node that goes in a fork leaves a blank behind: a row
 without labels, pods and room, which no rule can tell from no row at all. Blanks can also be reserved for nodes to come.
 
 Follows pkg/simulator/clustersnapshot of kubernetes-sigs/cluster-autoscaler.

@@ -94,7 +94,7 @@ class _Cached:
 
 
 class TemplateProvider:
-    """The templates of all groups, made anew where something changed (upstream MixedTemplateNodeInfoProvider)."""
+    """The templates of all groups, rebuilt where something changed (upstream MixedTemplateNodeInfoProvider)."""
 
     def __init__(self, options: AutoscalingOptions, taints: TaintConfig) -> None:
         self._options = options
@@ -151,7 +151,7 @@ class TemplateProvider:
         return self._last
 
     def forget_findings(self) -> None:
-        """Make the next templates anew."""
+        """Rebuild the templates on their next use."""
         self._last_version = -1
         self._made.clear()
 

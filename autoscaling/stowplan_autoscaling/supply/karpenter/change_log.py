@@ -1,4 +1,4 @@
-"""Which nodes have changed since somebody looked last."""
+"""This module records which nodes have changed since a reader last asked."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """The claims that a scheduling round has opened: machines that are still to be made.
 
 A claim keeps every type that would still do. Pods are offered to the claims with the fewest pods first; as upstream
-sorts them anew before each pod with an algorithm that does not keep equals in order, so does `claim_order`.
+sorts them again before each pod with an algorithm that does not keep equals in order, so does `claim_order`.
 
 Follows pkg/controllers/provisioning/scheduling/nodeclaim.go of Karpenter core v1.15.0.
 """

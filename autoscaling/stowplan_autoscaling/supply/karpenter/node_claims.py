@@ -18,7 +18,7 @@ class NodeClaim(msgspec.Struct, frozen=True, kw_only=True):
 
     `labels` must name pool, zone, capacity type and instance type. `consolidatable`, `drifted` and `initialized` are
     the moments since when the condition holds. `deleting`: the claim has a deletion time stamp; `terminating`: its
-    machine is being taken back already. A struct, for it is made anew when a pod comes to its node.
+    machine is being taken back already. It is a struct because it is recreated when a pod comes to its node.
     """
 
     name: str

@@ -68,7 +68,7 @@ NO_RULES: Final = ShapeRules((), (), (), ())
 class Topology:
     """The groups of a round.
 
-    `gone`: the rows of nodes that are taken away. `moving`: the pods on nodes that are to be placed anew, which do not
+    `gone`: the rows of nodes that are taken away. `moving`: the pods on nodes that are to be placed again, which do not
     count where they are now. Claims get the rows of hosts after those of the nodes, see `add_host`.
     """
 

@@ -95,7 +95,7 @@ def node_pool_of(pool: Pool, *, names_types: bool = False) -> NodePool:
 
 
 class Shelf:
-    """What can be had, as far as is known: the catalogue is made anew when that changes."""
+    """What can be had, as far as is known: the catalogue is rebuilt when that changes."""
 
     def __init__(self, engine: Engine, pools: Sequence[Pool], node_pools: Mapping[str, NodePool]) -> None:
         self._engine = engine

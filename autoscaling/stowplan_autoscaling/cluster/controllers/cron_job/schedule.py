@@ -162,7 +162,7 @@ class _Search:
     """The clock as it moves on, field by field, from the largest to the smallest.
 
     A field that is moved past its end carries over into larger ones: its method then returns False, and the search
-    begins anew with the month. The first move sets all smaller fields to their beginning. Where the clock jumps, this
+    starts again with the month. The first move sets all smaller fields to their beginning. Where the clock jumps, this
     is more than a matter of taste: what is due on such a day depends on the order of these steps.
     """
 

@@ -29,7 +29,7 @@ class FailureBackoff:
         return entry is not None and now - entry[1] < entry[0]
 
     def advance(self, key: str, now: int) -> None:
-        """Double the delay; begin anew after twice the longest one without failure."""
+        """Double the delay; start over after twice the longest one without failure."""
         delay, since = self._entries.get(key, (0, 0))
         if delay == 0 or now - since > 2 * MAX_DELAY:
             delay = FIRST_DELAY

@@ -98,7 +98,7 @@ class DaemonSetController:
             self.node_queue.add(name)
 
     def _node_sync(self, name: str) -> None:
-        """Wake the sets that have to make or delete a pod there, or to count it anew."""
+        """Wake the sets that have to make or delete a pod there, or to recount it."""
         node: Node | None = self._informers.get("Node", name)
         if node is None:
             return

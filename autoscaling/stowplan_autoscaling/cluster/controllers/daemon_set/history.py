@@ -32,7 +32,7 @@ class History(NamedTuple):
 def construct(
     client: Client, daemon_set: DaemonSet, held: Iterable[ControllerRevision]
 ) -> Generator[int, None, History]:
-    """The history; the revision of the present template is made, or numbered anew, if need be."""
+    """The history; the revision of the present template is made, or renumbered, if need be."""
     template = daemon_set.spec.template
     same: list[ControllerRevision] = []
     old: list[ControllerRevision] = []

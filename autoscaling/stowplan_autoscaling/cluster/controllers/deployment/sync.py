@@ -51,7 +51,7 @@ class DeploymentSync:
         self.settled: Settled | None = None
         """Set if a sync of what is stored now would find nothing to do."""
         self.steady: Steady | None = None
-        """Set if nothing but statuses can change until somebody writes a spec."""
+        """Set if nothing but statuses can change until a spec is written."""
         self._wrote = False
         """A ReplicaSet was written in this sync: until it is seen, another sync would try that again."""
         self._refreshed = False

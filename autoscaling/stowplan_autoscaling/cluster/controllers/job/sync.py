@@ -56,7 +56,7 @@ def _is_complete(state: SyncState) -> bool:
 
 
 def _note_suspension(state: SyncState) -> bool:
-    """The condition Suspended, its event, and the start time that begins anew; returns whether anything changed."""
+    """The condition Suspended, its event, and the start time that is reset; returns whether anything changed."""
     suspended = state.job.spec.is_suspended
     old = condition_of(state.status.conditions, SUSPENDED)
     if (old is None and not suspended) or (old is not None and (old.status == "True") == suspended):

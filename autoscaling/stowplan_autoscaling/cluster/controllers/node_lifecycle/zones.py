@@ -2,7 +2,7 @@
 
 Follows ComputeZoneState and setLimiterInZone of pkg/controller/nodelifecycle/node_lifecycle_controller.go, and
 pkg/controller/nodelifecycle/scheduler/rate_limited_queue.go of Kubernetes v1.37.2. Upstream marks the nodes of a zone
-anew at each pass, in no certain order, so that of those that wait any may come first; here it is the one that has
+again at each pass, in no certain order, so that of those that wait any may come first; here it is the one that has
 waited longest, and of several the first by name.
 """
 

@@ -37,7 +37,7 @@ class Revisions(NamedTuple):
 def find_revisions(
     client: Client, stateful_set: StatefulSet, held: Iterable[ControllerRevision]
 ) -> Generator[int, None, Revisions]:
-    """The two revisions; the second is made, or numbered anew, if the template has changed."""
+    """The two revisions; the second is made, or renumbered, if the template has changed."""
     ordered = in_order(held)
     collisions = stateful_set.status.collision_count
     template = stateful_set.spec.template

@@ -52,7 +52,7 @@ class Candidates:
         return found
 
     def forget_findings(self) -> None:
-        """Rank all nodes anew."""
+        """Rank all nodes again."""
         self._ranks = {}
         self._sorted = ([], [], [])
 

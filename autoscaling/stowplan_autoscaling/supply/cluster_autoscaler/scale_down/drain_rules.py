@@ -11,7 +11,7 @@ Rules are asked in upstream's order; the first that has an opinion decides:
 | safe to evict | annotated "true" | may go |
 | terminal | finished | may go |
 | on completion | annotated "on-completion" | wait |
-| replicated | without a controller that makes them anew | block |
+| replicated | without a controller that recreates them | block |
 | system (--skip-nodes-with-system-pods) | in kube-system and in no budget | block, for an hour |
 | not safe to evict | annotated "false" | block |
 | local storage (--skip-nodes-with-local-storage) | with volumes on the node's disk | block |
@@ -157,7 +157,7 @@ class DrainRules:
         return _MOVE
 
     def _owner_trouble(self, pod: PodInfo, owners: Mapping[OwnerKey, int | None]) -> str:
-        """Why the pod's controller would not make it anew."""
+        """Return why the pod's controller would not recreate it."""
         owner = pod.shape.owner
         if owner is None:
             return ""

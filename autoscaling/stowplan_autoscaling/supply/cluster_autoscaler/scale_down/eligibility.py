@@ -96,7 +96,7 @@ class EligibilityChecker:
         return eligible, utilization, ineligible
 
     def forget_findings(self) -> None:
-        """Judge all nodes anew."""
+        """Evaluate all nodes again."""
         self._known = {}
 
     def _judge(self, seen: ObservedNode, info: NodeInfo, now: int) -> tuple[str, float | None]:

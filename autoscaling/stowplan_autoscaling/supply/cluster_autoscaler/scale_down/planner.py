@@ -81,7 +81,7 @@ class Planner:
         self.is_settled = same and not self._failed and self._eligibility.is_lasting
 
     def forget_findings(self) -> None:
-        """Judge all nodes anew."""
+        """Evaluate all nodes again."""
         self._eligibility.forget_findings()
 
     def recheck(self, name: str) -> None:

@@ -72,7 +72,7 @@ class Candidate:
 
     @property
     def is_empty(self) -> bool:
-        """Whether no pod makes the node dearer to take away than an empty one."""
+        """Return whether the node costs no more to disrupt than an empty one."""
         return self.cost <= NODE_COST
 
 
@@ -114,7 +114,7 @@ class CandidateFinder:
         self._known: dict[StateNode, Candidate | None] = {}
         """What nodes would be if nothing that runs out with time speaks against that.
 
-        Only where somebody may want them, unless a pool is Balanced: then all count for its totals.
+        Only where a method may want them, unless a pool is Balanced: then all count for its totals.
         """
         self._wanted: dict[Condition, dict[StateNode, Candidate]] = {}
         self._guarded: set[StateNode] = set()
@@ -203,7 +203,7 @@ class CandidateFinder:
         self._seen = changes.moment
 
     def _read(self, node: StateNode, catalogue: Catalogue) -> Candidate | None:
-        """What the node would be, if somebody may want it: not while it has to settle first."""
+        """Return the node as a candidate if a method may want it, which none does before it has settled."""
         claim = node.claim
         (self._guarded.add if node.guards else self._guarded.discard)(node)
         if claim is None or (claim.consolidatable is None and claim.drifted is None and not catalogue.is_any_balanced):

@@ -129,7 +129,7 @@ def _spot_to_spot(scene: Scene, candidates: Sequence[Candidate], results: Result
         types = claim.types
         if len(types) < MIN_TYPES_FOR_SPOT_TO_SPOT:
             return None
-        # Fewer choices now, so that the machine that comes is not at once replaced by one of those that were dearer.
+        # Fewer choices now, so that the machine that comes is not replaced at once by a more expensive one.
         kept = max(MIN_TYPES_FOR_SPOT_TO_SPOT, types_needed(types, claim.requirements))
         claim.mask = claim.template.table.mask_of(types[:kept])
     return Command(UNDERUTILIZED, candidates, [claim], results)
