@@ -114,10 +114,10 @@ def control_plane(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempP
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """With a cluster of somebody else's, run what runs on any cluster."""
+    """On an external cluster, only the tests marked any_cluster run."""
     if not os.environ.get("STOWPLAN_KUBECONFIG"):
         return
-    reason = "needs a control plane of its own, and STOWPLAN_KUBECONFIG names somebody else's"
+    reason = "needs a control plane of its own, and STOWPLAN_KUBECONFIG names an external cluster"
     for item in items:
         if item.get_closest_marker("rig") and not item.get_closest_marker("any_cluster"):
             item.add_marker(pytest.mark.skip(reason=reason))

@@ -90,7 +90,7 @@ spec:
         resources:
           requests: {cpu: 250m, memory: 512Mi}
 ---
-# Held back by a gate until somebody removes it.
+# Held back by a gate until the gate is removed.
 apiVersion: v1
 kind: Pod
 metadata:

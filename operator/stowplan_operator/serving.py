@@ -25,7 +25,7 @@ _UNSPECIFIED: Final = ("0.0.0.0", "::")  # noqa: S104 - only compared with what 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Pages:
-    """Where the answers come from; each is asked anew for every request.
+    """Holds the sources of the answers. Every request calls its source again.
 
     `live` and `ready`: checks by name. `configz` and `status` are documents. `resources`: the page /metrics/resources,
     None without one. `worker_metrics`: a page of metrics, by its path, of the worker of a group; None if there is none

@@ -24,7 +24,7 @@ def tether_to(parent: int) -> None:
         ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGTERM)
     else:
         threading.Thread(target=_watch, args=(parent,), name="tether", daemon=True).start()
-    # It may have ended before it could be asked about; somebody else is the parent then.
+    # It may have ended before the watch began; this process then has another parent.
     if os.getppid() != parent:
         os.kill(os.getpid(), signal.SIGTERM)
 

@@ -100,7 +100,7 @@ class Attempts(Bindings):
         """All calls of the open cycle are answered."""
         newest = self._s.pods.of_uid(cycle.pod.uid)
         if newest is None or newest.spec.node_name:
-            # Deleted, or bound by somebody else, during the call.
+            # Deleted, or bound by another client, during the call.
             self.open_cycle = None
             self._s.queue.done(cycle.pod.uid)
             return

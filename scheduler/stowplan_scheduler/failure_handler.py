@@ -61,7 +61,7 @@ class FailureHandler:
             scheduler.queue.done(pod.uid)
             return
         elif newest.uid != pod.uid:
-            # Made anew in the meantime: the new pod has its own life.
+            # The pod was recreated in the meantime, and the new one is scheduled separately.
             scheduler.queue.done(pod.uid)
             return
         else:

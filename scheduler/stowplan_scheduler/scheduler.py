@@ -89,7 +89,7 @@ class Scheduler:
         Unreserve, PreBind, Bind, PostBind): the pod goes on its way as after an error that the plugin returns. Without
         it the call raises that once everything is in order; the next call hands out the effects.
 
-        `memo=False` computes everything anew in each cycle; decisions are the same.
+        `memo=False` recomputes everything in each cycle; decisions are the same.
         """
         self.rng = LazyRng(rng)
         self.tie_break = tie_break

@@ -149,7 +149,7 @@ pods = st.tuples(
 @given(st.lists(pods, min_size=1, max_size=25), st.floats(0.1, 16))
 @settings(max_examples=150)
 def test_water_filling_keeps_its_promises(rows: list[tuple[int, float, int, int, QosClass]], capacity: float) -> None:
-    """No more than there is, than is wanted, than the limit; nothing idle that somebody wants."""
+    """No more than there is, than is wanted, than the limit; nothing idle that a pod wants."""
     got = share(*[row[1:] for row in rows], capacity=capacity, nodes=[row[0] for row in rows])
     node = np.asarray([row[0] for row in rows])
     asked = np.asarray([min(row[1], max(row[3], 10) / 1000 if row[3] != UNLIMITED else 1e9) for row in rows])
@@ -221,9 +221,9 @@ def test_a_tree_divides_one_demand_after_the_other() -> None:
     }
     tree = CpuTree(**pods)
     for demand in ([1.0, 2.0, 0.5, 0.5], [9.0, 9.0, 9.0, 9.0], [1.0, 2.0, 0.5, 0.5]):
-        got, anew = tree.share(np.asarray(demand)), share_cpu(demand=np.asarray(demand), **pods)
+        got, rebuilt = tree.share(np.asarray(demand)), share_cpu(demand=np.asarray(demand), **pods)
         for name in ("granted", "available", "alone", "throttled"):
-            assert getattr(got, name).tolist() == getattr(anew, name).tolist()
+            assert getattr(got, name).tolist() == getattr(rebuilt, name).tolist()
     assert tree.share(np.asarray([1.0, 2.0, 0.5, 0.5])).granted.tolist() == [1.0, 2.0, 0.5, 0.5]
 
 
@@ -232,15 +232,15 @@ def test_weights_that_are_kept_are_those_of_the_pods_that_are_there(pods: list[t
     """Pods as (node, request, class); the first half of them leaves. Nobody is entitled to more than the most."""
     node, request, qos = np.asarray(pods, dtype=np.int64).reshape(-1, 3).T
     weight, whole = pod_weight(request, qos), np.asarray([2e9, 4e9, 16e9])
-    kept, anew, gone = Weights(2).copy(3), Weights(3), len(pods) // 2
+    kept, rebuilt, gone = Weights(2).copy(3), Weights(3), len(pods) // 2
     moves = np.stack([node, request, weight, qos], axis=1).tolist()
     for sign, some in ((1, moves), (-1, moves[:gone])):
         for move in some:
             kept.move(sign, *move)
     rest = slice(gone, None)
-    anew.add(node[rest], request[rest], weight[rest], qos[rest])
-    assert kept.by_class.tolist() == anew.by_class.tolist()
-    assert kept.requested.tolist() == anew.requested.tolist()
+    rebuilt.add(node[rest], request[rest], weight[rest], qos[rest])
+    assert kept.by_class.tolist() == rebuilt.by_class.tolist()
+    assert kept.requested.tolist() == rebuilt.requested.tolist()
     entitled = kept.entitled(whole, node[rest], weight[rest], qos[rest])
     assert (entitled <= kept.most_entitled(whole, np.arange(3))[node[rest]]).all()
     together = np.bincount(node[rest], weights=entitled, minlength=3)

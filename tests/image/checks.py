@@ -114,7 +114,7 @@ def test_nothing_in_it_is_its_user_s_to_change(security: dict[str, Any]) -> None
 def test_it_holds_the_packages_of_its_list_compiled_and_no_installer(
     security: dict[str, Any], repository: Path
 ) -> None:
-    """Bytecode that does not fit its source would be made anew at every start: it cannot be kept."""
+    """Bytecode that does not fit its source would be recompiled at every start: it cannot be kept."""
     found = look(security)
     text = (repository / "deploy/image/requirements.txt").read_text(encoding="utf-8")
     # Of some packages another version is for another Python.

@@ -1,4 +1,4 @@
-"""A cluster that somebody else runs, in the place of a control plane of our own: STOWPLAN_KUBECONFIG names it.
+"""An external cluster, in the place of a control plane of our own: STOWPLAN_KUBECONFIG names it.
 
 Tests marked `any_cluster` run there too, for instance on kind (deploy/kind). What such a cluster cannot do for a test,
 to lose a component at a chosen moment, skips the test with a reason.
@@ -144,4 +144,4 @@ class GivenCluster(ControlPlane):
 
 
 def _skip(what: str) -> NoReturn:
-    pytest.skip(f"{what}, which needs a control plane of its own: {VARIABLE} names somebody else's")
+    pytest.skip(f"{what}, which needs a control plane of its own: {VARIABLE} names an external cluster")

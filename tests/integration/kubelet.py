@@ -155,7 +155,7 @@ class Kubelet:
                 self._pods[uid] = self._new(manifest)
             pod = self._pods[uid]
             if manifest["status"].get("phase") == "Failed" and not is_ending:
-                # Somebody, or this kubelet for want of memory, put an end to it.
+                # Another process killed it, or this kubelet did for exceeding its memory limit.
                 self._forget(uid)
             elif is_ending:
                 self._end(api, uid, manifest)

@@ -34,7 +34,7 @@ class PodVolumes:
         return self._folder / name
 
     def write(self, api: KubeApi) -> None:
-        """Make all volumes, and write anew what has changed. Raises RefusedError, OSError."""
+        """Make all volumes, and rewrite what has changed. Raises RefusedError, OSError."""
         for volume in self._pod["spec"].get("volumes", ()):
             folder = self.folder(volume["name"])
             folder.mkdir(parents=True, exist_ok=True)

@@ -99,7 +99,7 @@ def test_an_account_has_each_right_of_the_table_and_is_refused_each_that_is_not_
                 attributes = {field: value for field, value in fields.items() if value}
                 expected = json.dumps(attributes, sort_keys=True) in held
                 assert is_allowed(api, attributes) is expected, attributes
-                # Not in a namespace of somebody else's either, except for what is held in all of them.
+                # Not in another namespace either, except for what is held in all of them.
                 elsewhere = {**attributes, "namespace": "kube-system"}
                 assert is_allowed(api, elsewhere) is expected, elsewhere
 
@@ -155,7 +155,7 @@ def test_applying_an_object_that_is_not_there_needs_the_right_to_create_it(plane
 def test_a_worker_uses_every_right_of_its_role_and_asks_for_no_other(
     plane: ControlPlane, audit: RightsAudit, roles: list[Manifest], tmp_path: Path
 ) -> None:
-    """Pods are bound, wait, push others out, and are asked for again when somebody else has bound them."""
+    """Pods are bound, wait, push others out, and are asked for again when another client has bound them."""
     granted = grants(roles, WORKER_ACCOUNT)
     configuration = worker_configuration("dense", name=GROUP, lease={**FAST_LEASE, "namespace": OWN_NAMESPACE})
     kubeconfig = kubeconfig_of(plane, WORKER_ACCOUNT, OWN_NAMESPACE, tmp_path)

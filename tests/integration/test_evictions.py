@@ -62,7 +62,7 @@ def test_evictions_are_allowed_charged_and_refused_alike(both: Both) -> None:
     both.settled(budgets, "five ready pods")
     assert both.evict(0, dryRun=["All"]).code == 200
     assert both.settled(budgets, "a dry run")["guard"]["disruptionsAllowed"] == 2
-    # Before the controller has counted anew the first charge alone has made it less.
+    # Before the controller has recounted, the first charge alone has made it less.
     assert both.evict(0).code == 200
     both.settled(budgets, "one eviction")
     assert both.evict(1).code == 200

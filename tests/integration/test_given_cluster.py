@@ -1,4 +1,4 @@
-"""STOWPLAN_KUBECONFIG: the suite on a cluster that somebody else runs."""
+"""STOWPLAN_KUBECONFIG: the suite on an external cluster."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from integration.pod_cluster import pod_cluster
 from integration.versions import IS_REFERENCE, reference_only
 from support.programs import program
 
-REASON = "STOWPLAN_KUBECONFIG names somebody else's"
+REASON = "STOWPLAN_KUBECONFIG names an external cluster"
 
 
 @pytest.mark.rig

@@ -137,7 +137,7 @@ def test_an_api_server_that_is_gone_for_seconds_ends_nothing(bench: OperatorBenc
 def test_an_api_server_that_is_gone_for_longer_than_the_leases_is_waited_for(
     bench: OperatorBench, tmp_path: Path
 ) -> None:
-    """Operator and worker stop acting when they cannot renew, and begin anew when they can."""
+    """Operator and worker stop acting when they cannot renew, and resume when they can."""
     bench.profiles.create("dense", **PACK)
     with bench.operator(tmp_path) as operator:
         bench.wait(operator, "dense", Ready="True")

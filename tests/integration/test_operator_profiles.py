@@ -99,14 +99,14 @@ def test_a_memory_that_somebody_deletes_or_edits_is_put_right_though_nothing_els
         found = [each for each in listed if each["metadata"]["name"] == "stowplan-accepted"]
         return bool(found) and found[0]["data"] == before["data"]
 
-    operator.until(is_back, "it is made anew")
+    operator.until(is_back, "it is recreated")
     bench.kubectl("patch", *where, "--type=merge", "--patch", '{"data": {"dense": "{}"}}')
     operator.until(is_back, "it is put right")
     assert bench.kubectl.get(*where)["metadata"]["uid"] != before["metadata"]["uid"]
 
 
 def test_a_group_that_goes_takes_its_lease_along(bench: OperatorBench, operator: OperatorProcess) -> None:
-    """One that was left by others goes with it, unless somebody still holds it."""
+    """One that was left by others goes with it, unless it is still held."""
 
     def leases() -> set[str]:
         listed = bench.kubectl.get("leases", "--namespace", NAMESPACE)["items"]

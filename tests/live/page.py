@@ -1,4 +1,4 @@
-"""The tables of docs/live-check.md: what stands between two marks is written anew, the rest stays as it is."""
+"""The tables of docs/live-check.md: what stands between two marks is rewritten, the rest stays as it is."""
 
 from __future__ import annotations
 

@@ -3,7 +3,7 @@
     python tests/live/run.py [hpa-step] [karpenter] [--seeds N] [--results DIR] [--page FILE]
 
 All predictions are written before anything is observed. Results (simulations, observations as CSV, logs) go to DIR, by
-default build/live, which git ignores. The tables of FILE, by default docs/live-check.md, are written anew.
+default build/live, which git ignores. The tables of FILE, by default docs/live-check.md, are rewritten.
 
 Exit codes: 0 as predicted, 1 not, 2 bad use, 3 something that it needs is not there.
 """

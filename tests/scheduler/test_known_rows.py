@@ -80,7 +80,7 @@ def test_answers_recalled_by_amounts_are_those_that_would_be_computed(
 
 
 def test_pods_that_fail_alike_share_the_verdicts_until_a_row_changes() -> None:
-    """Templates differ in labels that no rule reads here; the text counts the nodes anew after a change."""
+    """Templates differ in labels that no rule reads here; the text recounts the nodes after a change."""
     world = World(*(node(f"n{at}").capacity(cpu="1").build() for at in range(3)))
     first = world.fail(pod("a").labels(app="a").req(cpu="2").build())
     second = world.fail(pod("b").labels(app="b").req(cpu="2").build())

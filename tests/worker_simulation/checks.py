@@ -207,7 +207,7 @@ class Checks:
                 continue
             other = self._landed.get(uid)
             if other is None:
-                unknown.append(f"{pod.key}, bound by somebody else")
+                unknown.append(f"{pod.key}, bound by another client")
             elif other.process == decided.process and other.epoch == decided.epoch:
                 if other.number > decided.number or other.given_up:
                     unknown.append(f"{pod.key}, decided later or given up")
@@ -253,7 +253,7 @@ class Checks:
             decided.given_up = True
         landed = self._landed.get(record.uid)
         if landed is None or landed.process != process.name:
-            # Somebody else may have bound it, and even to this node: what has not left may be given up nonetheless.
+            # Another client may have bound it, and even to this node: what has not left may be given up nonetheless.
             return
         held = self._sim.world.pods.get(record.pod)
         if held is None or held.metadata.uid != record.uid or held.spec.node_name != record.node:

@@ -38,7 +38,7 @@ class Fault(StrEnum):
     SLOW = "an answer takes seconds"  # F9
     OUTAGE = "the API server is gone for seconds, then answers 403 for one"  # F26
     POD_DELETED = "a waiting pod is deleted"  # F10
-    POD_MADE_ANEW = "a pod is deleted and made anew under its name"  # F10
+    POD_MADE_ANEW = "a pod is deleted and recreated under its name"  # F10
     POD_GATED = "a pod comes with a gate that is lifted later"
     FINALIZER = "a pod that is deleted stays, terminating"  # F10
     NODE_DELETED = "a node is deleted with its pods and may come back"  # F11
@@ -47,7 +47,7 @@ class Fault(StrEnum):
     LEASE_LOST = "a leader's renewals are lost"  # F12
     CLOCK_SKEW = "clocks differ by half a minute"  # F12
     SECOND_SCHEDULER = "another scheduler binds its pods to the same nodes"  # F13
-    THIEF = "somebody else binds our pods"  # F13
+    THIEF = "another client binds our pods"  # F13
     KUBELET_REJECTS = "a kubelet refuses a pod that does not fit"  # F14
     SLOW_END = "pods terminate slowly"  # F14
     PLUGIN_BREAKS = "a plugin raises, or returns nonsense"  # F16

@@ -194,7 +194,7 @@ async def gates_and_deletions(side: Side) -> list[Any]:
 
 
 async def names_again(side: Side) -> list[Any]:
-    """A pod that was made anew under its name takes nothing that was meant for the one before."""
+    """A pod that was recreated under its name takes nothing that was meant for the one before."""
     first = await side.create("p")
     await side.delete("p", first)
     await side.create("p")

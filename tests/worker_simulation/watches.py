@@ -56,7 +56,7 @@ class Watch:
     # ---- list --------------------------------------------------------------------------------
 
     def relist(self) -> None:
-        """List anew, from the state of now or later."""
+        """List again, from the state of now or later."""
         self._attempt += 1
         self._is_open = self._is_due = False
         attempt = self._attempt

@@ -4,7 +4,7 @@
     faults.fail_node("n7")
 
 A kubelet renews its lease every 10 s and posts the status of its node every 10 s if that has changed, each at a phase
-of its own. Nobody plans an event for that: when a lease was renewed last is worked out when somebody asks, so nodes
+of its own. No event is scheduled for that: the time of a lease's last renewal is computed on demand, so nodes
 that work cost nothing. Periods: pkg/kubelet/kubelet.go (nodeLeaseRenewIntervalFraction of 40 s) and
 pkg/kubelet/apis/config/v1beta1/defaults.go (nodeStatusUpdateFrequency) of Kubernetes v1.37.2; the jitter of 4 % on
 lease renewals is left out.
@@ -62,7 +62,7 @@ class NodeFaults:
         self._listeners: list[Listener] = []
 
     def listen(self, listener: Listener) -> None:
-        """Have somebody told when a node falls silent or is heard again."""
+        """Registers a callback for when a node stops or resumes its heartbeats."""
         self._listeners.append(listener)
 
     # ---- what goes wrong ---------------------------------------------------------------------

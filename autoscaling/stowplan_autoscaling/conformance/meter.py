@@ -25,7 +25,7 @@ _FIRST_CAPACITY: Final = 256
 
 
 class Measurement:
-    """Samples of `pods`, in milli units; `time` in nanoseconds. Memory is worked out if somebody asks for it."""
+    """Samples of `pods`, in milli units; `time` in nanoseconds. Memory is computed on demand."""
 
     __slots__ = ("_memory", "cpu", "pods", "time")
 

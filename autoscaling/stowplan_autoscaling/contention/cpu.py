@@ -8,7 +8,7 @@ one for all BestEffort pods (pkg/kubelet/cm/qos_container_manager_linux.go). Eac
 
 of the pod's request, of the sum of the requests for the Burstable group, and of 2 shares for BestEffort. The kernel
 divides the CPU among those who want it in proportion to weight, first among the children of `kubepods`, then within
-each group; nobody gets more than he wants, and nothing is left idle that somebody wants: water-filling. A pod's limit
+each group; no pod gets more than its demand, and no CPU is idle while demand is unmet: water-filling. A pod's limit
 is a quota per 100 ms (MilliCPUToQuota, at least 1 ms of it, so at least 10 milli cores); what it wants beyond is
 throttled, whether the node is busy or not.
 

@@ -51,7 +51,7 @@ class Ledger:
         self._free.append(place)
 
     def clear(self, place: int) -> None:
-        """Nobody is in this place, or somebody new."""
+        """Resets a place that is now empty or has a new pod."""
         self.seconds[place], self.kind[place] = 0.0, NOBODY
 
     def grow(self, size: int) -> None:

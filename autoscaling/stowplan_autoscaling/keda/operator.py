@@ -6,7 +6,7 @@
     MetricsApis(resources=..., externals=keda)
 
 A ScaledObject is polled right after it was added and every pollingInterval from then on, whatever a poll took. The HPA
-reads a trigger's source anew with each question, unless the trigger uses cached metrics.
+reads a trigger's source on every query, unless the trigger uses cached metrics.
 
 Follows pkg/scaling/scale_handler.go, pkg/provider/provider.go and controllers/keda/scaledobject_controller.go of
 KEDA 2.21.
@@ -90,7 +90,7 @@ class Keda:
     # ---- objects
 
     def add(self, scaled_object: ScaledObject, now: int) -> HorizontalPodAutoscaler | None:
-        """A ScaledObject appears, or its spec changed: the loop starts anew. Returns the HPA that belongs to it now.
+        """Restarts the loop of a ScaledObject that is new or whose spec changed. Returns its current HPA.
 
         None: it is paused and has none. Raises FieldError.
         """

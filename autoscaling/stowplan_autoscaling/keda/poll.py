@@ -203,7 +203,7 @@ def _sleep(state: PollState, now: int) -> _Verdict:
     if scaled_object.flag(PAUSE_SCALE_IN):
         return _stay(status)
     if status.last_active is None:
-        # Never active, or scaled by somebody else: the cool-down does not count.
+        # Never active, or scaled by another client: the cool-down does not count.
         rested = status.created + scaled_object.initial_cooldown_period * SECOND < now
     else:
         rested = status.last_active + scaled_object.cooldown_period * SECOND < now

@@ -1,6 +1,6 @@
 """prometheus-adapter: custom and external metrics as queries to Prometheus, for the series that the last relist found.
 
-A rule turns a series into a metric. Values are queried when somebody asks, so they are as old as Prometheus' samples;
+A rule turns a series into a metric. Values are queried on demand, so they are as old as Prometheus' samples;
 but whether a series exists the adapter learns only every `relist_interval`: a new name stays unknown until then.
 
 The APIs hide the age of a sample: custom metrics are stamped with the time of the question, and so are instant queries.

@@ -2,7 +2,7 @@
 
 cAdvisor runs one loop per container. It looks at once when the container appears, then waits `interval` plus a random
 part of up to `jitter` times `interval`, and so on: with the kubelet's 10 s and cAdvisor's factor 1.0, every 10 to 20 s.
-Nothing happens at such a moment here; the moments are computed when somebody reads the kubelet, for all containers at
+Nothing happens at such a moment here; the moments are computed when the kubelet is scraped, for all containers at
 once. The waits of a container come from its own stream, whatever other containers do.
 
 Follows manager/container.go of cAdvisor v0.60.5 (`jitter`, `housekeeping`) with the interval of

@@ -130,7 +130,7 @@ class MetricsServer:
         self._slots = np.zeros(0, np.int64)
         self._windows = np.zeros(0, np.int64)
         self._amounts: dict[str, Ints] = {}
-        """What these use, by resource, as far as somebody has asked; the same by slot."""
+        """Holds their usage for each resource that was requested so far, and the same by slot."""
         self._values: dict[str, Ints] = {}
 
     @property
@@ -237,7 +237,7 @@ class MetricsServer:
         table = self._table
         rows = true_at(table.alive)
         node = np.minimum(table.node.take(rows), len(done.read_at) - 1)
-        # cAdvisor goes on counting whether somebody reads the kubelet or not.
+        # cAdvisor keeps counting whether or not the kubelet is scraped.
         seen, moment = table.measure(rows, done.read_at.take(node))
         answered = true_at(seen & done.answers.take(node))
         rows = rows.take(answered)

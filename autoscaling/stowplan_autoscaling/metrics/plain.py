@@ -26,7 +26,7 @@ class PlainConfig:
     """Times in nanoseconds."""
 
     interval: int = 15 * SECOND
-    """Between measurements; 0: measured whenever somebody asks."""
+    """The interval separates measurements. With 0, every request measures."""
     phase: int = 0
     """Of the first measurement, after the start."""
     delay: int = 0

@@ -1,6 +1,6 @@
 """What the metrics path measures: the use of pods, as a model of demand knows it.
 
-A measurement is taken at a moment that lies in the past when somebody reads it, so a source must be able to look back
+A measurement is taken at a moment that lies in the past when it is read, so a source must be able to look back
 by `MetricsServer.history`: the oldest moment that is still asked for.
 """
 

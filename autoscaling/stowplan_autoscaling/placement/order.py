@@ -30,7 +30,7 @@ def without_node(pod: Pod) -> Pod:
 
 
 def keeps_its_node(pod: Pod, profiles: Container[str]) -> bool:
-    """Whether a pod that has a node stays there even if all pods are placed anew.
+    """Whether a pod that has a node stays there even if all pods are rescheduled.
 
     It does if it belongs to the node, if it is being deleted, and if no profile here would place it.
     """

@@ -21,7 +21,7 @@ def rounded(value: float) -> float:
 
 
 class Held:
-    """A number that holds until it is set anew; the mean is weighted by the time for which it held.
+    """A number that holds until it is set again. Its mean is weighted by time.
 
     Of several values at one moment only the last one ever held.
     """
@@ -101,7 +101,7 @@ class Share:
     def __init__(self) -> None:
         self._part, self._whole, self._share = Held(), Held(), Held()
         self.integrals: tuple[float, float] | None = None
-        """Of the part and the whole, where somebody knows what happened between the values that were set."""
+        """A caller that knows what happened between the values sets the integrals of the part and the whole."""
 
     def set(self, seconds: float, part: float, whole: float) -> None:
         """From now on they are these."""

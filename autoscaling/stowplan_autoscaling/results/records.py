@@ -141,7 +141,7 @@ class NodeRecord(NamedTuple):
     """The life of one node of a pool; written when it is gone, or at the end of the run.
 
     price: per hour. requested: the decision. launched: the machine runs, from here on it is paid for. registered: the
-    Node exists. ready: it takes pods. disrupted: somebody began to empty it. ended: the machine is gone. began, end:
+    Node exists. ready: it takes pods. disrupted: its drain began. ended: the machine is gone. began, end:
     why: for which loop it was made ("Initial", "ScaleUp", "Provisioning", "Replacement") and what ended it ("Running",
     "Unneeded", "Empty", "Underutilized", "Drifted", "Expired", "Interrupted", "Failed", "OutOfStock").
     """

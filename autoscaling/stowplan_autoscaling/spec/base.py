@@ -33,7 +33,7 @@ NAME_PATTERN: Final = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
 class Part(BaseModel):
     """A mapping of the kind. Fields that it does not have are an error; values are not converted."""
 
-    # Built where somebody reads one: every command loads all of them, and reads few.
+    # Validators are built on first use: every command imports all models, and uses few.
     model_config = ConfigDict(
         defer_build=True,
         extra="forbid",

@@ -163,7 +163,7 @@ class PodCosts(GrownPart):
 
 
 class WebService(PodCosts):
-    """Requests that somebody waits for. They are spread evenly over the ready pods, whatever each can do."""
+    """Requests that a client waits for. They are spread evenly over the ready pods, whatever each can do."""
 
     cpu_per_request: PositiveNumber = needed('CPU time per request, in core-seconds: "12m" is 12 ms of one core.')
     wait_per_request: Duration = option("0s", "Time per request spent waiting, such as for I/O, without using CPU.")
@@ -316,7 +316,7 @@ class ConnectionPool(Part):
 
 
 class CallQuota(Part):
-    """Calls per time that somebody else's API allows."""
+    """The rate limit of an external API."""
 
     limit: PositiveNumber = needed("Calls.")
     per: PositiveDuration = option("1s", "The period of the rate limit.")

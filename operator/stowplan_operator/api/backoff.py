@@ -1,7 +1,7 @@
 """How long to wait after a failure: doubling, with jitter, reset after a quiet time.
 
 Follows client-go's reflector (tools/cache/reflector.go of v0.37.2): 0.8 s, factor 2, at most 30 s, and as much again by
-chance, so that clients of one server do not come back together; two minutes without a failure start it anew.
+chance, so that clients of one server do not come back together; two minutes without a failure reset it.
 """
 
 from __future__ import annotations
@@ -43,5 +43,5 @@ class Backoff:
         return min(delay * (1 + self._rng.random()), self._most)
 
     def reset(self) -> None:
-        """Begin anew: it works again."""
+        """Resets the backoff after a success."""
         self._delay, self._last = self._first, None

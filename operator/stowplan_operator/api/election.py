@@ -253,7 +253,7 @@ class Elector:
             self._valid_until = self._asked_at + int(self._settings.renew_deadline_seconds * SECOND)
 
     def _refused(self, request: LeaseRequest) -> None:
-        """Somebody else wrote first, or took the lease away: from now on anybody may lead."""
+        """Another client wrote first or took the lease, so any candidate may lead from now on."""
         if self._valid_until > self._asked_at or self._releasing:
             self._next_at = self._asked_at
         self._valid_until = 0

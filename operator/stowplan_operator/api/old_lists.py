@@ -2,7 +2,7 @@
 
 An API server that is asked for the newest state waits until its cache has it. A list from before what this client was
 told comes from something in between, or from a server that breaks this promise: whoever took it would go back in time,
-see pods unbound again and give their room away. So it is asked for anew. Only where the answer stays the same is the
+see pods unbound again and give their room away. So it is requested again. Only where the answer stays the same is the
 storage itself older now: it was restored from a backup, and the past is the truth.
 
 client-go gets the same by the resourceVersion of its lists (relistResourceVersion in tools/cache/reflector.go of
@@ -27,7 +27,7 @@ class OldLists:
         """When the first of the lists in a row came that were not believed."""
 
     def refuses(self, version: int, known: int, now: float) -> bool:
-        """Whether a list as of `version` must be asked for anew. `known`: everything up to there was told."""
+        """Whether a list as of `version` must be requested again. `known`: everything up to there was told."""
         if version >= known:
             self._since = None
             return False

@@ -62,7 +62,7 @@ def mode_of(spec: Mapping[str, Any]) -> str:
 
 
 Memory = Mapping[str, Accepted]
-"""By UID: a profile that was deleted and made anew under its name has no past."""
+"""The keys are UIDs, so a profile that was recreated under its name has no history."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,7 +114,7 @@ def _text(entry: Accepted) -> str:
 
 
 def decode_memory(stored: Stored) -> dict[str, Accepted]:
-    """What the ConfigMap remembers. An entry that somebody spoilt is as good as none."""
+    """Returns the entries that the ConfigMap stores. A damaged entry is ignored."""
     found: dict[str, Accepted] = {}
     for name, content in (*stored.data.items(), *((name, _unpacked(value)) for name, value in stored.binary.items())):
         try:

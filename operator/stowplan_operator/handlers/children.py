@@ -38,7 +38,7 @@ POLL_SECONDS: Final = 1.0
 """Between two looks at a worker's /status."""
 
 FIRST_POLL_SECONDS: Final = 0.2
-"""The same until the first answer, which somebody may be waiting for."""
+"""This interval applies until the first answer, which a user may be waiting for."""
 
 ANSWER_SECONDS: Final = 3.0
 """Longest time for an answer on the same machine; a worker that lists a large cluster is busy for a second or two."""

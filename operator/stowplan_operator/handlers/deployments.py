@@ -2,7 +2,7 @@
 
 Each group has three objects in the operator's namespace, written by server-side apply: a ConfigMap with the
 configuration, a Deployment that mounts it, and, with more than one replica, a PodDisruptionBudget. A change of profiles
-changes the ConfigMap alone, so no pod is started anew for it; the kubelet brings it into the pods within a minute or
+changes the ConfigMap alone, so no pod restarts for it; the kubelet brings it into the pods within a minute or
 so. Objects of groups that are gone are deleted; their pods get the time they need to give back what they hold.
 
 The pods go on when the operator leaves.
@@ -40,7 +40,7 @@ PORT: Final = 8080
 POLL_SECONDS: Final = 2.0
 ANSWER_SECONDS: Final = 3.0
 APPLY_AGAIN_SECONDS: Final = 300.0
-"""What somebody else changed in our objects is put right after so long."""
+"""Changes that other clients made to our objects are reverted after this time."""
 
 POD_SECONDS: Final = 5.0
 """So long a group may be without a pod before that counts as wrong, ..."""

@@ -2,7 +2,7 @@
 
 A Lease that its holder gave back goes at once. One that still names a holder, as after a crash, goes when it has not
 changed for several times as long as any contender would wait. A deletion names the version that was looked at, so a
-Lease that somebody takes at that moment stays.
+Lease that a worker acquires at that moment stays.
 """
 
 from __future__ import annotations

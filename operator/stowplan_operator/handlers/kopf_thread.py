@@ -177,7 +177,7 @@ def _registry(connection: Connection, seen: Callable[[Sighting], None]) -> kopf.
 
 
 async def _session(connection: Connection) -> kopf.AiohttpSession:
-    """A session of our own, so that kopf is let in as all else is. kopf closes it, and asks anew when it expires."""
+    """Returns a session with our own credentials. kopf closes it, and asks for a new one when it expires."""
     credential = await asyncio.to_thread(connection.renew, False)
     credential.load_into(connection.ssl_context)
 

@@ -33,7 +33,7 @@ _WATCHED: Final = msgspec.structs.replace(CONFIG_MAPS, field_selector=f"metadata
 
 
 class MemoryStore:
-    """`changed` is told when somebody else has changed the ConfigMap: `save` then puts it right.
+    """`changed` is called when another client has changed the ConfigMap. `save` then restores it.
 
     `clock`: seconds, monotonic.
     """
@@ -74,7 +74,7 @@ class MemoryStore:
             self._tell(stored.left_out)
         if stored != self._there:
             if stored == self._written:
-                # Somebody else wrote it, perhaps another operator, which would do the same.
+                # Another client wrote it, perhaps another operator, which would do the same.
                 wait = self._budget.spend(MEMORY, self._clock())
                 if wait:
                     return wait
@@ -116,7 +116,7 @@ class MemoryStore:
             self._gone(number_of(version))
 
     def changed(self, kind: str, type: str, object: Any, version: str) -> None:
-        """Somebody wrote it; we, perhaps."""
+        """Handles a write to the ConfigMap, which may be our own."""
         if type == DELETED:
             self._gone(number_of(version))
         else:

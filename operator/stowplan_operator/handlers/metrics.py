@@ -53,7 +53,7 @@ class OperatorMetrics:
 
 
 class _Conditions(Collector):
-    """Reads the objects when somebody scrapes."""
+    """Reads the objects on every scrape."""
 
     def __init__(self, objects: Objects) -> None:
         self._objects = objects

@@ -27,7 +27,7 @@ class Objects:
         return [observed(value) for _, value in sorted(self._found[kind].items())]
 
     def seen(self, kind: str, value: Mapping[str, Any]) -> bool:
-        """An object as somebody saw it; whether that is news."""
+        """Records an observed object, and returns whether it has changed."""
         name = _field(value, "name")
         known = self._found[kind].get(name)
         if known is not None and _version(value) <= _version(known):

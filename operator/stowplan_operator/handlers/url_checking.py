@@ -23,7 +23,7 @@ GOOD_SECONDS: Final = 300.0
 """After so long a name that was good is looked up again."""
 
 BAD_SECONDS: Final = 30.0
-"""The same for one that was not: somebody may be about to put that right."""
+"""A failed check is repeated after this time, because a user may be about to fix the cause."""
 
 
 class UrlChecking:

@@ -1,6 +1,6 @@
 """Which IP addresses are not asked on behalf of a custom resource, however they are written.
 
-An IPv6 address can carry an IPv4 one: mapped, translated, tunnelled. What it carries is checked too, since somebody on
+An IPv6 address can carry an IPv4 one: mapped, translated, tunnelled. What it carries is checked too, since a gateway on
 the way will take it out. Private networks are not refused: the services of a cluster live there.
 """
 

@@ -45,7 +45,7 @@ class GuardedReply(NamedTuple):
 
 
 class GuardedClient:
-    """Requests to URLs that somebody else wrote. An async context manager.
+    """Requests to URLs that users wrote. An async context manager.
 
     `context`: whom to trust; by default what the machine trusts. `resolver` is for tests; its answers are checked all
     the same. Proxies of the environment, cookies and .netrc are not used.
@@ -66,7 +66,7 @@ class GuardedClient:
     async def __aenter__(self) -> Self:
         connector = aiohttp.TCPConnector(
             resolver=GuardedResolver(self._rules, self._resolver),
-            use_dns_cache=False,  # what was allowed for one request is asked anew for the next
+            use_dns_cache=False,  # every request resolves and checks the name again
             ssl=self._context if self._context is not None else True,
             socket_factory=self._socket,
         )

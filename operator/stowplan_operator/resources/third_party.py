@@ -41,7 +41,7 @@ def third_party_problems(
             continue
         try:
             factories[name](profile.args.get(name), handle).events()
-        except Exception as error:  # noqa: BLE001 - it is somebody else's code, and it may raise anything
+        except Exception as error:  # noqa: BLE001 - third-party code may raise anything
             where = f"spec.pluginConfig[{names.index(name)}].args" if name in names else "spec.pluginConfig"
             kind = f"{type(error).__name__}: " if name in third_party else ""
             yield ProfileProblem(where, f"plugin {name}: {kind}{error}")

@@ -69,7 +69,7 @@ class Cluster:
         asyncio.run(with_client())
 
     async def _apply(self, client: ApiClient, item: Object) -> None:
-        """Without force: fields that somebody else manages are not taken over."""
+        """Applies without force, so the fields of other managers are not taken over."""
         call = Call("PATCH", await self._path(client, item), _WRITE, encode(item), APPLY_PATCH)
         reply = _sure(await repeated(client, call), "apply", item)
         if reply.status == 201:

@@ -101,7 +101,7 @@ class Informers:
                 group.create_task(self._watch(self._kinds[kind], reflector), name=f"reflector of {kind}")
 
     def refresh(self, version: int) -> None:
-        """Read anew what a leader before us may have changed up to `version`, unless that is known already.
+        """Rereads what an earlier leader may have changed up to `version`, unless that is known already.
 
         A list that is under way begins again: it may show an older state.
         """

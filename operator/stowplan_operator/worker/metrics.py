@@ -1,7 +1,7 @@
 """Metrics of one worker, in a registry of their own.
 
 Counts and durations come in as they happen: from the core's Observe effects and from the shell's requests. What is a
-state (queue lengths, cache sizes, the age of a watch) is read when somebody scrapes.
+state (queue lengths, cache sizes, the age of a watch) is read on every scrape.
 """
 
 from __future__ import annotations
@@ -32,11 +32,11 @@ _READ_AT_SCRAPE: Final = frozenset(
         "stowplan_events_dropped_total",
     }
 )
-"""Counters that somebody else keeps."""
+"""Other components keep these counters."""
 
 
 class StateSource(Protocol):
-    """What can be asked when somebody scrapes: samples of one metric, as label values and a number."""
+    """A scrape reads these for the samples of one metric, as label values and a number."""
 
     def samples(self) -> Iterable[tuple[str, Sequence[Sample]]]:
         """(name of the metric, its samples); the names are those of the tables."""

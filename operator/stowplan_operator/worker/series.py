@@ -94,7 +94,7 @@ class SeriesOf:
 
 
 def state_family(metric: Metric, samples: Iterable[tuple[LabelValues, float]]) -> Family:
-    """A gauge, or a counter that somebody else keeps, as it is exposed."""
+    """Renders a gauge, or a counter that another component keeps, for a scrape."""
     order = sorted(range(len(metric.labels)), key=lambda place: metric.labels[place])
     names = [metric.labels[place] for place in order]
     ordered = sorted((tuple([labels[place] for place in order]), value) for labels, value in samples)

@@ -229,7 +229,7 @@ class Cache:
         self._touch(name, info)
 
     def update_node(self, node: Node) -> None:
-        """A node changed. Its generation moves whatever changed, and so the counts of its images are looked up anew."""
+        """Updates a node. Every change advances its generation, so its image counts are looked up again."""
         self.add_node(node)
 
     def remove_node(self, node: Node) -> None:

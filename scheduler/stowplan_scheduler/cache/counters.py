@@ -42,7 +42,7 @@ MAX_REMEMBERED = 250_000
 
 MAX_COUNTER_BYTES = 256 << 20
 MAX_COUNTERS = 8192
-"""Beyond either bound an eighth of the counters is dropped, the longest unused first, and made anew when asked for.
+"""Beyond either bound an eighth of the counters is dropped, the longest unused first, and rebuilt on demand.
 
 The number counts too, because every pod that comes is told to all counters that it concerns, used or not.
 """
@@ -382,7 +382,7 @@ class CounterRegistry:
         return interested
 
     def move_rows(self, previous: Int64s) -> None:
-        """The table was laid out anew."""
+        """The table was rearranged."""
         self._moves.append(previous)
         self._joined.clear()
         self._layout += 1

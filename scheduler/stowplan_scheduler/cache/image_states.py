@@ -48,7 +48,7 @@ class ImageSet:
 
 
 class _Record:
-    """One image name in the register; `state` is made when somebody looks."""
+    """One image name in the register; `state` is built on demand."""
 
     __slots__ = ("num_nodes", "size", "state")
 

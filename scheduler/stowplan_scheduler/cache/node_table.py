@@ -7,7 +7,7 @@ compute again from
 * `rows`: a log of the rows whose pods or node changed;
 * `counters`: topology counters, which are told every pod that came or went;
 * `node_version` moves when something of a node itself changed (`node_stamp[row]` says when), `topology_version` when a
-  label of a node did or the rows were laid out anew, `layout` when rows have other positions than before.
+  label of a node did or the rows were rearranged, `layout` when rows have other positions than before.
 
 Numbers are int64 in Kubernetes' units: millicores, bytes, counts.
 """
@@ -235,7 +235,7 @@ class NodeTable:
         return self._locations
 
     def _relayout(self, snapshot: Snapshot, delta: SnapshotDelta) -> frozenset[int]:
-        """Lay the rows out anew: old rows move, new ones are read. Returns the new ones."""
+        """Rebuilds the row layout: old rows move, new ones are read. Returns the new ones."""
         size = len(snapshot.node_info_list)
         previous = np.full(size, -1, np.int64)
         if delta.previous_rows is not None:
@@ -333,7 +333,7 @@ class NodeTable:
         self.images[row] = self.image_sets.code(key)
 
     def _forget_unused(self) -> None:
-        """Number the values anew when most of them are no longer on any node: images and features come and go."""
+        """Renumbers the values when most of them are no longer on any node: images and features come and go."""
         limit = 2 * self.size + _SPARE_VALUES
         if len(self.taint_sets.values) > limit:
             self.taint_sets, self.taints = _renumbered(self.taint_sets, self.taints)

@@ -98,7 +98,7 @@ class Snapshot:
         return self.used_pvc_ref_counts.get(key, 0) > 0
 
     def lay_out(self, names: Iterable[str], delta: SnapshotDelta) -> None:
-        """Make all lists anew, in the order of `names`, and tell `delta`. For the cache."""
+        """Rebuilds all lists in the order of `names`, and records that in `delta`. The cache calls it."""
         infos = self.node_info_map
         before, after = self.node_info_list, [infos[name] for name in names if name in infos]
         previous = [info.row for info in after]

@@ -16,7 +16,7 @@ from pydantic.alias_generators import to_camel
 class ConfigModel(BaseModel):
     """Frozen, closed, with camelCase aliases; both spellings are accepted."""
 
-    # Built where somebody reads one: every command loads all of them, and reads few.
+    # Validators are built on first use: every command imports all models, and uses few.
     model_config = ConfigDict(
         defer_build=True,
         alias_generator=to_camel,

@@ -49,7 +49,7 @@ class Evaluations:
 
     def add(self, profile: str, point: str, plugins: Names, times: int = 1) -> None:
         """Each of the plugins was asked so many times more."""
-        # Few different groups of plugins are asked: one sum for each of them, taken apart when somebody reads.
+        # Few different groups of plugins are asked: one sum for each of them, split up when it is read.
         key = (profile, point, plugins)
         self._counts[key] = self._counts.get(key, 0) + times
 

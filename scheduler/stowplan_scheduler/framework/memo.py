@@ -36,7 +36,7 @@ _FEW_ROWS = 8
 """Of so many rows the answers are recalled one by one; for more, one computation for all is the shorter way."""
 
 _MOST_KNOWN = 96
-"""Amounts of which a bundle remembers the answer; beyond that it starts anew. Some 50 kB, which the memo does
+"""Amounts of which a bundle remembers the answer; beyond that it is cleared. Some 50 kB, which the memo does
 not count: only bundles that are used again and again come to it.
 """
 

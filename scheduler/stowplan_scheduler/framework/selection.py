@@ -36,7 +36,7 @@ class Rng(Protocol):
 
 
 class LazyRng:
-    """Draws what nobody looks at only when somebody asks for the next number: the numbers are those of drawing at once.
+    """Defers unused draws until the next number is needed. The numbers equal those of drawing at once.
 
     Preemption draws with every pod that fits nowhere, and a cluster that waits for nodes has thousands of those. From
     then on nobody else may use the generator.

@@ -98,7 +98,7 @@ def _adding_or_removing(state: object, pod: object, added: Sequence[object], *_:
 def _timed(
     function: Callable[..., Any], plugin: str, named: Callable[..., str], hooks: Hooks, *, but: str = ""
 ) -> Callable[..., Any]:
-    """`function`, measured while `hooks.sampled`. `but`: a status that somebody else tells the hooks of."""
+    """`function`, measured while `hooks.sampled`. `but`: a status that the caller reports to the hooks."""
 
     def measured(*args: Any) -> Any:
         if not hooks.sampled:

@@ -39,7 +39,7 @@ class LowestPriorities:
 
     def _refresh(self, table: NodeTable) -> None:
         log = table.rows
-        # Where rows were laid out anew the log has no memory either, and everything is read again.
+        # Where rows were rearranged the log has no memory either, and everything is read again.
         stale = log.since(self._position) if table is self._table else None
         if stale is None:
             self._lowest = np.array([_lowest(info) for info in table.infos], np.int64)

@@ -171,7 +171,7 @@ class SchedulingQueue(QueueParts):
                 return
 
     def delete(self, pod: Pod, now: int) -> None:
-        """A pod is gone, or bound by somebody else. One in flight stays in flight until it is done."""
+        """A pod is gone, or bound by another client. One in flight stays in flight until it is done."""
         key = pod.key
         self._nominator.delete(pod.metadata.uid or key)
         if self._active.remove(key) is None and self._backoff.remove(key) is None:
@@ -211,7 +211,7 @@ class SchedulingQueue(QueueParts):
     ) -> None:
         """Other profiles decide from now on; arguments are those of the constructor.
 
-        Pods of profiles that are gone leave. Those of the profiles named in `changed` meet the gates anew, and where
+        Pods of profiles that are gone leave. Those of the profiles named in `changed` pass the gates again, and where
         plugins of before had rejected them they are tried again, after their back-off. All others stay where they are,
         in the order in which they are. `sort_key`: None keeps the one there is.
         """

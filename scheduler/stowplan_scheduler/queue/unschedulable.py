@@ -57,7 +57,7 @@ class UnschedulablePods:
         return self.pods.get(key)
 
     def park(self, pod: QueuedPodInfo) -> bool:
-        """Add a pod, or enter it anew after its rejectors or its gate changed. Whether it is new here."""
+        """Add a pod, or index it again after its rejectors or its gate changed. Whether it is new here."""
         is_new = self.remove(pod.key) is None
         name = pod.scheduler_name
         filed = (_rejectors(name, pod.rejectors), pod.gating_plugin != "")

@@ -420,7 +420,7 @@ def test_quotas_count_objects_of_other_kinds() -> None:
 
 
 def test_pods_of_one_template_are_looked_into_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Nothing is worked out anew for a pod of a known spec, not even when it has been bound in the meantime."""
+    """Nothing is recomputed for a pod of a known spec, not even when it has been bound in the meantime."""
     looked = []
 
     def counted(where: object, name: str) -> None:

@@ -405,4 +405,4 @@ def test_a_key_that_comes_due_together_with_one_that_repeats_itself_takes_its_to
     assert plain.moments("a") == quick.moments("a")
     assert len(quick.moments("a")) > 1
     assert quick.queue.syncs == plain.queue.syncs
-    assert quick.moments("z") == [together / MILLISECOND], "only then is there somebody to wait for"
+    assert quick.moments("z") == [together / MILLISECOND], "only then is there a worker to wait for"

@@ -1,4 +1,4 @@
-"""Columns of pods and samples that follow the informers equal columns that are made anew."""
+"""Columns of pods and samples that follow the informers equal rebuilt columns."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def used(columns: WorkloadColumns, app: str = "web") -> tuple[int, int, int]:
     ids=lambda fields: next(iter(fields)),
 )
 def test_each_change_that_counts_is_written_down(fields: dict[str, Any]) -> None:
-    """Against columns that are made anew from the changed pod."""
+    """Against rebuilt columns from the changed pod."""
     world = World()
     columns = columns_in(world)
     world.server.create("Pod", ready("a"))
@@ -80,10 +80,10 @@ def test_each_change_that_counts_is_written_down(fields: dict[str, Any]) -> None
     assert used(columns) == (0, 0, 1)
     changed = world.change("a", **fields)
     world.run(2)
-    kept, anew = columns.columns, PodColumns("cpu")
-    row, fresh = kept.rows["default/a"], anew.put(changed, 0)
+    kept, rebuilt = columns.columns, PodColumns("cpu")
+    row, fresh = kept.rows["default/a"], rebuilt.put(changed, 0)
     for name in ("state", "ready", "started", "ready_since", "request"):
-        assert getattr(kept, name)[row] == getattr(anew, name)[fresh], name
+        assert getattr(kept, name)[row] == getattr(rebuilt, name)[fresh], name
 
 
 def test_samples_come_and_go() -> None:

@@ -69,7 +69,7 @@ def test_a_pod_is_measured_when_it_has_run_for_the_warm_up() -> None:
 
 
 def test_a_pod_of_a_lost_node_is_counted_but_not_measured() -> None:
-    """It stays ready until somebody says otherwise, so the others get their old share; being deleted does not bring its
+    """It stays ready until it is marked unready, so the others get their old share; being deleted does not bring its
     samples back.
     """
     meter = Meter(USAGE)

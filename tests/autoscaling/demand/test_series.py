@@ -86,7 +86,7 @@ def test_noise_is_the_same_for_the_same_name_and_a_longer_day_begins_like_a_shor
 
     def day(length: float, key: str = "shop") -> Piecewise:
         streams = Streams(7)
-        streams.generator("demand-noise", key).standard_normal(3)  # somebody was there before
+        streams.generator("demand-noise", key).standard_normal(3)  # an earlier caller drew from the stream
         return diurnal(low=10, high=20, peak=0, length=length, noise=0.2, streams=streams, key=key)
 
     short, long, other = day(3600), day(7200), day(3600, "cart")

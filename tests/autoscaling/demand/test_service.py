@@ -221,7 +221,7 @@ def test_time_does_not_go_back() -> None:
 )
 @settings(max_examples=60)
 def test_nothing_is_lost_and_reading_changes_nothing(levels: list[int], cores: list[float], reads: list[float]) -> None:
-    """What arrived was served, was dropped, or waits; however often somebody looked in between."""
+    """What arrived was served, was dropped, or waits; however often it was updated in between."""
 
     def run(moments: list[float]) -> Service:
         load = ramp([(15.0 * i, float(v)) for i, v in enumerate(levels)])

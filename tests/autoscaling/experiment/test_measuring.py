@@ -205,7 +205,7 @@ def test_rows_of_a_table_are_read_by_the_names_of_its_columns(tmp_path: Path) ->
     ],
 )
 def test_a_damaged_table_is_named_with_what_is_wrong(tmp_path: Path, text: str, message: str) -> None:
-    """Whatever somebody wrote into it."""
+    """That holds whatever was written into it."""
     (tmp_path / "t.csv").write_bytes(text.encode("utf-8", "surrogateescape"))
     with pytest.raises(DamagedTableError, match=re.escape(message)):
         list(read_rows(str(tmp_path), "t.csv", "a"))

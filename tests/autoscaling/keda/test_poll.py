@@ -151,7 +151,7 @@ def test_a_slow_scale_down_policy_does_not_slow_the_last_step() -> None:
 
 
 def test_without_activity_only_the_initial_cool_down_counts() -> None:
-    """A target that somebody else scaled up is put to sleep at the first poll, unless the object is new."""
+    """A target that another client scaled up is put to sleep at the first poll, unless the object is new."""
     assert decide(make(), 3, 0, now=1).scale_to == 0
     fresh = make(initial_cooldown_period=120)
     found = decide(fresh, 3, 0, now=120)

@@ -15,7 +15,7 @@ ROW = np.zeros(1, np.int64)
 
 
 def moments(seed: int, start: int, until: int, rule: Housekeeping, reads: int) -> list[int]:
-    """The moments that somebody sees who reads `reads` times between start and until."""
+    """The moments that a client sees if it reads `reads` times between start and until."""
     rhythm = Rhythm.of_size(1)
     rhythm.start(0, seed, start)
     seen: list[int] = []

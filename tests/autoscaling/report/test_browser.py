@@ -216,7 +216,7 @@ def test_a_choice_of_workload_holds_for_all_candidates(browser: Browser, shop: W
 
 @pytest.mark.slow
 def test_a_thousand_nodes_are_turned_by_pages(browser: Browser, shop: Written) -> None:
-    """Forty at a time; a filter starts anew."""
+    """Forty at a time; a filter restarts the list."""
     factors = """() => Array.from(stowplan.drawn.values()).flatMap(figures => figures.roots())
       .filter(plot => plot.y_range.name === 'nodes').map(plot => plot.y_range.factors)
       .find(names => names.some(name => name.startsWith('short')))"""

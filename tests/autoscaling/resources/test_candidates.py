@@ -259,7 +259,7 @@ def test_a_field_that_is_not_set_can_be_removed(tmp_path: Path) -> None:
 
 
 def test_candidates_that_are_alike_are_a_warning(tmp_path: Path) -> None:
-    """Each alone is none: somebody has to be what the others are compared to."""
+    """Each alone is none: one candidate has to be the baseline."""
     same = {"cluster": {"nodeGroups": {"plain": {"count": 2}}}}
     patch = {"target": WEB, "patch": {"kind": "Deployment"}}
     candidates = (

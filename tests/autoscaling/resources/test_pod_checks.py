@@ -69,7 +69,7 @@ def test_one_success_is_enough_to_live_and_to_start(name: str) -> None:
 
 
 def test_what_is_right_passes() -> None:
-    """What has another form is somebody else's finding."""
+    """What has another form is reported by another check."""
     check_pod(
         {
             "containers": [container("a", livenessProbe=HTTP, startupProbe=None), container("a-1")],

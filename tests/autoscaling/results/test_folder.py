@@ -1,4 +1,4 @@
-"""The results folder: the same bytes for the same seed, readable at any moment, never somebody else's."""
+"""The results folder: the same bytes for the same seed, readable at any moment, never a foreign folder."""
 
 from __future__ import annotations
 
@@ -158,7 +158,7 @@ def test_a_damaged_summary_is_in_nobodys_way(tmp_path: Path) -> None:
 
 
 def test_a_folder_with_other_things_is_refused(tmp_path: Path) -> None:
-    """A slip of the finger must not overwrite somebody's work."""
+    """A slip of the finger must not overwrite a user's files."""
     (tmp_path / "notes.txt").write_text("mine")
     with pytest.raises(InputError) as failure:
         FolderSink(str(tmp_path))

@@ -17,7 +17,7 @@ from stowplan_scheduler.objects import Pod
 
 
 def pod(name: str = "web-1", owner: str = "rs", *, version: int = 1, node: str = "", **changes: Any) -> Pod:
-    """A pod as the server sends it, decoded anew each time; every pod has a token volume of its own name."""
+    """A pod as the server sends it, decoded again each time; every pod has a token volume of its own name."""
     reference = {
         "apiVersion": "apps/v1",
         "kind": "ReplicaSet",

@@ -193,9 +193,9 @@ def test_everything_can_be_placed_anew(folder: Path) -> None:
     bound = "apiVersion: v1\nkind: Pod\nmetadata: {name: old}\nspec: {nodeName: n1, containers: [{name: c}]}\n"
     (folder / "bound.yaml").write_text(f"{NODES}---\n{bound}")
     assert json_of(folder, "{}/bound.yaml")["configurations"][0]["pods"]["kept"] == 1
-    anew = json_of(folder, "{}/bound.yaml", "--reschedule-all")
-    assert anew["rescheduleAll"] is True
-    assert anew["configurations"][0]["pods"]["placed"] == 1
+    moved = json_of(folder, "{}/bound.yaml", "--reschedule-all")
+    assert moved["rescheduleAll"] is True
+    assert moved["configurations"][0]["pods"]["placed"] == 1
 
 
 def test_room_for_a_given_shape(folder: Path) -> None:

@@ -120,7 +120,7 @@ class Server(ApiClient):
 
 
 class Desk:
-    """A store beside its server; `news`: how often it was told that somebody else was there."""
+    """A store beside its server; `news`: how often it was told of another client's write."""
 
     def __init__(self) -> None:
         self.server = Server()

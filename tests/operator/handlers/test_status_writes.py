@@ -1,4 +1,4 @@
-"""Which statuses are written at all: those that say something else, not what a server or somebody else put there."""
+"""Which statuses are written at all: those that say something else, not what a server or another client put there."""
 
 from __future__ import annotations
 

@@ -89,7 +89,7 @@ REFUSED_AS_TEXT = (
     "https://[127.0.0.1]/",
     "https://kubernetes.default.svc/",
     "https://KUBERNETES.default.svc.cluster.local/api/v1/secrets",
-    # somebody's name before it, or a host after it
+    # a user name before it, or a host after it
     "https://user:secret@good.mon.svc/",
     "https://good.mon.svc@127.0.0.1/",
     "https://@good.mon.svc/",
@@ -215,7 +215,7 @@ def test_what_is_allowed_is_connected_to_at_the_address_that_was_checked(
 
 
 def test_a_network_that_is_refused_is_refused_even_where_a_flag_allows_a_wider_one(packets: Packets) -> None:
-    """The addresses of nodes lie inside the private ranges that somebody may allow."""
+    """The addresses of nodes lie inside the private ranges that an administrator may allow."""
     rules = UrlRules(allowed=(parse_network("192.168.0.0/16"),), refused=(parse_network("192.168.7.0/24"),))
     assert ask("https://node.mon.svc", rules, Names(ANSWERS)) == "AddressRefused"
     assert packets.sent == []

@@ -144,7 +144,7 @@ def test_a_pod_that_was_made_anew_under_its_name_is_not_bound_by_the_old_decisio
     assert again.uid == "second"
 
 
-@pytest.mark.parametrize("pods", ["absent", "deleted and made anew"])
+@pytest.mark.parametrize("pods", ["absent", "deleted and recreated"])
 def test_a_bind_whose_pod_is_gone_ends_there(pods: str) -> None:
     desk = Desk(small(), waiting())
     bind = asked(desk)

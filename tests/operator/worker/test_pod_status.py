@@ -218,7 +218,7 @@ def test_a_nomination_is_taken_away_from_pods_of_lower_priority() -> None:
 
 
 def test_nobody_is_deleted_for_a_preemptor_that_has_a_node_by_now() -> None:
-    """Another scheduler, or somebody by hand, has bound it while its first victim got its condition."""
+    """Another scheduler, or a user by hand, has bound it while its first victim got its condition."""
     desk = Desk(small(), small("n2", cpu="100m"))
     running(desk, "low")
     desk.see(waiting("high", cpu="800m", priority=10))

@@ -66,7 +66,7 @@ class Recounted(Play):
 @given(histories(kinds=(*COMMON, *COMMON, *RARE, *BINDINGS), steps=50))
 @settings(max_examples=50, suppress_health_check=[HealthCheck.too_slow])
 def test_counters_follow_every_pod_and_every_label(history: History) -> None:
-    """Pods come, go, terminate and change their labels; nodes move to other zones; rows are laid out anew."""
+    """Pods come, go, terminate and change their labels; nodes move to other zones; rows are rearranged."""
     Recounted(history, scheduler_of(history)).run()
 
 

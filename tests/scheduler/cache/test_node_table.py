@@ -81,7 +81,7 @@ class Watched(Play):
 @given(histories(kinds=(*COMMON, *RARE, *BINDINGS), steps=40))
 @settings(max_examples=40, suppress_health_check=[HealthCheck.too_slow])
 def test_following_deltas_comes_to_the_same_as_reading_everything(history: History) -> None:
-    """Nodes come, go and change; pods come and go; rows are laid out anew in between."""
+    """Nodes come, go and change; pods come and go; rows are rearranged in between."""
     Watched(history, scheduler_of(history)).run()
 
 

@@ -1,4 +1,4 @@
-"""Updates of the snapshot: what is copied, what is laid out anew, what the delta tells."""
+"""Updates of the snapshot: what is copied, what is rearranged, what the delta tells."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def copied(delta: SnapshotDelta) -> list[str]:
 
 
 def test_only_what_changed_is_copied_whatever_the_number_of_nodes() -> None:
-    """One pod on one of 300 nodes: one copy, and nothing laid out anew."""
+    """One pod on one of 300 nodes: one copy, and nothing rearranged."""
     cache, snapshot = cluster(*(f"n{at}" for at in range(300)))
     before = snapshot.node_info_list
     cache.assume_pod(pod("p", "n250"))

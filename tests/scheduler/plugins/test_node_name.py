@@ -41,7 +41,7 @@ def test_unknown_node_matches_nothing() -> None:
 
 
 def test_pods_share_verdicts_by_node_name_alone() -> None:
-    """The key decides what is computed anew."""
+    """The key decides what is recomputed."""
     one, other = pod("p").req(cpu="1").build(), pod("q").req(cpu="2").build()
     here = world()
     assert NodeName().filter_key(here.info(one)) == NodeName().filter_key(here.info(other))

@@ -44,7 +44,7 @@ def test_plugin_is_made_with_its_name_and_its_extension_points(name: str) -> Non
 
 
 class Mine(FilterPlugin):
-    """A plugin of somebody else."""
+    """A third-party plugin."""
 
     name = "Mine"
 

@@ -61,7 +61,7 @@ def test_unknown_field_counts_as_empty() -> None:
 
 
 def test_label_that_changes_moves_the_mask() -> None:
-    """Codes are written anew when a node changes."""
+    """Codes are rewritten when a node changes."""
     world = World([node("a").labels(x="1").build()])
     wanted = Requirement("x", "In", ("2",))
     assert list(requirement_mask(wanted, world.view())) == [False]

@@ -105,7 +105,7 @@ def test_a_pod_waits_for_the_victims_it_has_already() -> None:
     "on_n0",
     [
         pytest.param(full("p0", 1, "n0"), id="nobody terminates"),
-        pytest.param(pod("p0").req(cpu="4").priority(1).on("n0").deleting().build(), id="deleted by somebody else"),
+        pytest.param(pod("p0").req(cpu="4").priority(1).on("n0").deleting().build(), id="deleted by another client"),
         pytest.param(terminating_by_preemption(full("p0", 1, "n0"), "EvictionByEvictionAPI"), id="evicted"),
         pytest.param(terminating_by_preemption(full("p0", 1, "n0"), status="False"), id="condition is false"),
         pytest.param(terminating_by_preemption(full("p0", 10, "n0")), id="not of lower priority"),

@@ -104,7 +104,7 @@ def test_nominations_of_lower_priority_are_taken_away_first() -> None:
 
 
 def test_terminating_victims_are_left_alone() -> None:
-    """Their deletion has been asked for by somebody; the last of the others is the last victim."""
+    """Their deletion has been requested by another client; the last of the others is the last victim."""
     gone = info(pod("gone").on("n1").deleting())
     assert deletions(Running([*running("a"), gone]).effects) == ["a"]
 

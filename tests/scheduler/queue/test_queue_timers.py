@@ -110,7 +110,7 @@ def test_a_gated_pod_is_looked_at_again_only_five_minutes_after_the_last_flush()
 
 
 def test_a_timeout_is_replayed_for_pods_in_flight() -> None:
-    """It is an event like any other, once somebody was woken by it."""
+    """It is an event like any other, once a pod was woken by it."""
     harness = Harness()
     harness.rejected("parked", "Deaf", at=0)
     harness.add(make_info("flying"), at=329)

@@ -198,7 +198,7 @@ class TestFailure:
         assert harness.queue.in_flight_events() == {}
 
     def test_a_pending_plugin_skips_the_backoff(self) -> None:
-        """Pending means: somebody else was asked to act, and the event says that he did."""
+        """Pending means: another component was asked to act, and the event says that it did."""
         harness = Harness()
         harness.add(make_info())
         pod = harness.pop()

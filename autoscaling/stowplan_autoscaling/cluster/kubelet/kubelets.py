@@ -100,7 +100,7 @@ class Kubelets:
         self.waits_for_volumes: Callable[[ClusterPod, Callable[[], None]], bool] = lambda _pod, _start: False
         """Whether a pod has volumes that are not attached yet; if so, the function is called once they are."""
         self.piece_of: Callable[[str], str | None] = lambda _: None
-        """What names the run time of a pod, by key, where that is not drawn anew for each start of a container."""
+        """Maps a pod's key to the name of its run time, unless each start of a container draws a new one."""
         self.ended: list[PodTimeline] = []
         self._on_end = on_end or self.ended.append
         self.timelines: dict[str, PodTimeline] = {}

@@ -369,7 +369,7 @@ class PodWorker:
             self._grace = grace_period(pod.metadata.deletion_grace_period_seconds)
 
     def evict(self, reason: str, message: str, grace: int) -> None:
-        """The node gives the pod up: it ends as Failed and stays until somebody deletes it."""
+        """The node gives up the pod, which ends as Failed and stays until it is deleted."""
         if self._grace is None:
             self._grace = grace
         self.status.evicted = self.timeline.reason = reason

@@ -76,7 +76,7 @@ class World:
         return Scale(spec_replicas=self.replicas, status_replicas=self.status_replicas, selector=self.selector)
 
     def scale_to(self, replicas: int, t: float) -> None:
-        """Somebody writes spec.replicas."""
+        """Writes spec.replicas, as another client would."""
         self.replicas = replicas
         self._reconcile(t)
 

@@ -77,7 +77,7 @@ class _Bar(_Quiet):
         self._task = bar.add_task("comparing", total=cells, text="")
 
     def progress(self, cell: Cell, share: float) -> None:
-        """The bar is drawn anew at most ten times a second."""
+        """The bar is redrawn at most ten times a second."""
         self._shares[cell.number] = min(share, 1.0)
         now = monotonic()
         if now - self._drawn >= SECONDS_BETWEEN or share >= 1:

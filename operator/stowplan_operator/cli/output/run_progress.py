@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from time import monotonic
 
 SECONDS_BETWEEN = 0.1
-"""The bar is drawn anew at most ten times a second."""
+"""The bar is redrawn at most ten times a second."""
 
 
 @contextmanager

@@ -307,7 +307,7 @@ OPERATIONS = st.lists(
 def test_sums_kept_by_changes_equal_sums_over_all_nodes(
     operations: list[tuple[str, int]], limits: dict[str, int]
 ) -> None:
-    """Whatever happens, the ledger says what one that is built anew says."""
+    """Whatever happens, the ledger says what a rebuilt one says."""
     lab = DaemonLab(startup=5, terminate=2)
     controller = DaemonSetController(lab.kernel, lab.informers, lab.client)
     for number in range(3):

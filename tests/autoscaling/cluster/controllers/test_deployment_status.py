@@ -303,7 +303,7 @@ def test_a_replica_set_that_cannot_be_made_is_reported_and_tried_again() -> None
 
 
 def test_after_fifteen_retries_a_deployment_waits_for_an_event() -> None:
-    """5 ms (2^15 - 1) are 164 s; what is repaired later is found when somebody touches the Deployment."""
+    """5 ms (2^15 - 1) are 164 s; what is repaired later is found when the Deployment next changes."""
     guard = Admission("ReplicaSet")
     world = AppsWorld(admit=guard)
     world.deploy(2)

@@ -354,7 +354,7 @@ def test_a_target_that_is_missing_or_of_no_scalable_kind_is_reported() -> None:
 
 
 def test_a_target_that_is_scaled_to_zero_is_left_alone() -> None:
-    """Somebody has switched it off."""
+    """A user has switched it off."""
     world = busy()
     world.server.scale("Deployment", "default/web", 0)
     world.autoscale(cpu(50))

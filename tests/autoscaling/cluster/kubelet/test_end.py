@@ -135,7 +135,7 @@ def test_the_stages_of_a_pod_are_kept_in_its_timeline() -> None:
 
 
 def test_a_stopped_node_freezes_its_pods() -> None:
-    """Nothing is written, not even for a deletion: the pod hangs until somebody removes the object."""
+    """Nothing is written, not even for a deletion: the pod hangs until the object is removed."""
     cluster = Cluster(ApplicationModel(default=ContainerModel(run=fixed(5), exit_code=1))).start()
     key = cluster.bind()
     cluster.run(3)

@@ -170,7 +170,7 @@ def test_an_overloaded_pod_gets_unready_after_three_probes_and_ready_with_the_fi
 
 
 def test_a_short_overload_goes_unnoticed() -> None:
-    """Two failures are below the threshold, and the success after them starts the count anew."""
+    """Two failures are below the threshold, and the success after them resets the count."""
     cluster = Cluster(ApplicationModel(default=ContainerModel(readiness_probe=Probe(period=10)))).start()
     key = cluster.bind()
     for begin, end in ((25, 42), (55, 72)):
