@@ -1,12 +1,13 @@
 """Where `stowplan plan` runs its simulations, and how much they write."""
 
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 import pytest
 from click.testing import CliRunner
 
 from stowplan_autoscaling.experiment.run_tables import read_rows
-from stowplan_operator.cli import cli
+from stowplan_operator.cli import cli, plan_run
 from support.dask_cluster import DaskCluster
 from support.recorded_cluster import Life, RecordedCluster
 
@@ -40,6 +41,21 @@ def test_it_runs_on_dask(plan, tmp_path):
         done = plan("--executor", dask.dask_address)
     assert done.exit_code == 0, done.output
     assert rows_in(tmp_path) == 13
+
+
+def test_a_second_plan_cannot_replace_the_simulation_that_the_first_is_about_to_run(plan, monkeypatch):
+    seconds = []
+
+    def overtaken(_):
+        monkeypatch.setattr(plan_run, "run_comparison", lambda _: 0)
+        with ThreadPoolExecutor(1) as other:
+            seconds.append(other.submit(plan).result())
+        return 0
+
+    monkeypatch.setattr(plan_run, "run_comparison", overtaken)
+    assert plan().exit_code == 0
+    assert [(each.exit_code, "is in use by another run" in each.stderr) for each in seconds] == [(2, True)]
+    assert plan().exit_code == 0
 
 
 @pytest.mark.parametrize("arguments", [("--executor", "nonsense"), ("--executor", "dask://127.0.0.1:1", "--jobs", "1")])
