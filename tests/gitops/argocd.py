@@ -17,6 +17,7 @@ from gitops.definitions import resources, wait_established
 from gitops.helm import DEPLOY
 from gitops.network_namespace import is_isolated
 from integration.containers import TETHER
+from integration.crds import schemaless
 from support.programs import program
 
 # The ports can be fixed: the network namespace is the test's own.
@@ -97,25 +98,11 @@ class Application:
             time.sleep(0.2)
 
 
-def _definition(kind):
-    """Argo CD's package has no CRDs. Its own differ from these in their schemas, which test_argocd.py uses."""
-    plural, schema = f"{kind.lower()}s", {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
-    return {
-        "apiVersion": "apiextensions.k8s.io/v1",
-        "kind": "CustomResourceDefinition",
-        "metadata": {"name": f"{plural}.argoproj.io"},
-        "spec": {
-            "group": "argoproj.io",
-            "scope": "Namespaced",
-            "names": {"kind": kind, "plural": plural},
-            "versions": [{"name": "v1alpha1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}],
-        },
-    }
-
-
 def _configure(kubectl):
     kubectl("create", "namespace", "argocd")
-    kubectl("apply", "--filename=-", stdin=yaml.safe_dump_all(map(_definition, ("Application", "AppProject"))))
+    # Argo CD's package has no CRDs.
+    definitions = [schemaless("argoproj.io/v1alpha1", kind) for kind in ("Application", "AppProject")]
+    kubectl("apply", "--filename=-", stdin=yaml.safe_dump_all(definitions))
     wait_established(kubectl)
 
     def named(api_version, kind, name, **rest):

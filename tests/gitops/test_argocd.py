@@ -1,6 +1,5 @@
 """deploy/argocd, judged by the real Argo CD."""
 
-import gzip
 import os
 import re
 import subprocess
@@ -10,11 +9,8 @@ import pytest
 import yaml
 
 from deploy.manifests import read
-from gitops.definitions import wait_established
 from gitops.helm import DEPLOY, REPOSITORY, kustomized, rendered
 from gitops.network_namespace import is_isolated, isolated
-from integration.control_plane import ControlPlane
-from integration.kubectl import Kubectl
 from support.programs import missing, program
 
 ARGOCD = DEPLOY / "argocd"
@@ -84,17 +80,13 @@ def test_the_component_and_the_chart_set_the_same_sync_waves(tmp_path):
     assert waves["ResourceQuota"] == waves["Role"] < waves["CustomResourceDefinition"] == waves["Deployment"] < 0
 
 
-@pytest.mark.rig
-@pytest.mark.shared
 @pytest.mark.slow
-def test_the_example_application_fits_argo_cds_own_schema(rig, shared_data, tmp_path):
-    definitions = gzip.decompress(shared_data("crds/argo-cd.yaml.gz").read_bytes()).decode()
-    with ControlPlane(rig, tmp_path, components=()) as plane:
-        kubectl = Kubectl(plane)
-        kubectl("apply", "--server-side", "--filename=-", stdin=definitions)
-        wait_established(kubectl)
-        kubectl("create", "namespace", "argocd")
-        assert "created" in kubectl("create", "--validate=strict", "--filename", str(ARGOCD / "application.yaml"))
+def test_argo_cd_knows_every_field_of_the_example_application(tmp_path):
+    """The command decodes the file into Argo CD's own types, which drop a field that they do not have."""
+    path = ARGOCD / "application.yaml"
+    command = [program("argocd"), "admin", "app", "generate-spec", "--file", path]
+    decoded = yaml.safe_load(subprocess.check_output(command, env={"HOME": tmp_path}, text=True))
+    assert decoded["spec"] == yaml.safe_load(path.read_text())["spec"]
 
 
 @pytest.mark.rig

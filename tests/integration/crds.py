@@ -48,6 +48,24 @@ def conditions(api: KubeApi, kind: CustomKind) -> dict[str, str]:
     return {entry["type"]: entry["status"] for entry in status.get("conditions") or ()}
 
 
+def schemaless(api_version: str, kind: str, scope: str = "Namespaced") -> dict[str, Any]:
+    """Returns a CRD that stands in for another project's: it serves the kind, and accepts any field."""
+    group, version = api_version.split("/")
+    plural = kind.lower() + ("es" if kind.endswith("s") else "s")
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    return {
+        "apiVersion": "apiextensions.k8s.io/v1",
+        "kind": "CustomResourceDefinition",
+        "metadata": {"name": f"{plural}.{group}"},
+        "spec": {
+            "group": group,
+            "scope": scope,
+            "names": {"kind": kind, "plural": plural},
+            "versions": [{"name": version, "served": True, "storage": True, "schema": schema}],
+        },
+    }
+
+
 def objects_path(kind: str, *, name: str = "", query: str = "") -> str:
     """The path of the objects of a kind, or of one of them."""
     plural = next(each.plural for each in KINDS if each.kind == kind)

@@ -1,4 +1,4 @@
-"""`stowplan snapshot` on a real control plane with Karpenter's CRDs, and runs of what it writes."""
+"""`stowplan snapshot` on a real control plane with Karpenter's kinds, and runs of what it writes."""
 
 import gzip
 import json
@@ -9,8 +9,11 @@ import yaml
 from click.testing import CliRunner
 
 from autoscaling.cosim.scenes import daemon_set, deployment, hpa, play
+from autoscaling.pools.objects import node_class, node_pool
+from gitops.definitions import wait_established
 from integration.accounts import kubeconfig_of
 from integration.control_plane import CONTROLLER_MANAGER, SCHEDULER, ControlPlane, free_ports
+from integration.crds import schemaless
 from integration.kubectl import Kubectl
 from integration.operator_bench import until
 from integration.scheduling_load import create_all, node
@@ -25,10 +28,12 @@ SECRET = "hunter2"
 
 
 @pytest.fixture(scope="module")
-def plane(rig, kwok, shared_data, tmp_path_factory):
+def plane(rig, kwok, tmp_path_factory):
     """Two nodes with a Deployment after a rollout, a StatefulSet, a DaemonSet, a Secret and a Karpenter NodePool."""
     folder = tmp_path_factory.mktemp("snapshot")
-    (folder / "crds.yaml").write_bytes(gzip.decompress(shared_data("crds/karpenter-aws.yaml.gz").read_bytes()))
+    karpenter = [node_pool(name="general-purpose"), node_class()]
+    definitions = [schemaless(each["apiVersion"], each["kind"], "Cluster") for each in karpenter]
+    (folder / "crds.yaml").write_text(yaml.safe_dump_all(definitions))
     objects = [
         {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}},
         {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "login"}, "stringData": {"password": SECRET}},
@@ -36,6 +41,7 @@ def plane(rig, kwok, shared_data, tmp_path_factory):
         stateful_set("ledger", 2),
         daemon_set(),
         hpa("storefront"),
+        *karpenter,
     ]
     (folder / "objects.yaml").write_text(yaml.safe_dump_all(objects))
     with (
@@ -46,8 +52,8 @@ def plane(rig, kwok, shared_data, tmp_path_factory):
         peers.start_kwok()
         create_all(plane, [node(name, cpu="16", memory="64Gi", fake=True) for name in ("alpha", "bravo")])
         kubectl("apply", "--server-side", "-f", "crds.yaml")
-        kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=50s")
-        kubectl("apply", "-f", str(shared_data("manifests/karpenter-aws/general-purpose.yaml")), "-f", "objects.yaml")
+        wait_established(kubectl)
+        kubectl("apply", "-f", "objects.yaml")
         kubectl("set", "env", "-n", "shop", "deployment/storefront", "VERSION=2")
         for name in ("deployment/storefront", "statefulset/ledger", "daemonset/agent"):
             kubectl("rollout", "status", "-n", "shop", "--timeout=55s", name)

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import gzip
 import time
 from collections import Counter
 from contextlib import closing
 
 import pytest
-import yaml
 
 from integration.control_plane import API_SERVER, ControlPlane
+from integration.crds import schemaless
 from integration.kube_api import path_of, sure
 from integration.scheduling_load import NAMESPACE, create_all, node, pod, pods_of
 from integration.worker_account import worker_kubeconfig
@@ -38,8 +37,7 @@ def messages(api):
     return " ".join(each.get("message", "") for one in pods_of(api) for each in one["status"].get("conditions", ()))
 
 
-def test_two_gangs_that_each_fit_only_alone_run_in_turn(rig, shared_data, tmp_path):
-    definition = yaml.safe_load(gzip.decompress(shared_data("crds/pod-group.yaml.gz").read_bytes()))
+def test_two_gangs_that_each_fit_only_alone_run_in_turn(rig, tmp_path):
     flags = {API_SERVER: ("--disable-admission-plugins", "TaintNodesByCondition")}
     with ControlPlane(rig, tmp_path, components=(), flags=flags) as plane, closing(plane.api) as api:
         create_all(plane, [node(f"n{number}", cpu="1") for number in range(4)])
@@ -50,7 +48,7 @@ def test_two_gangs_that_each_fit_only_alone_run_in_turn(rig, shared_data, tmp_pa
             create_all(plane, members)
             until(lambda: messages(api).count("PodGroup not found") == len(members))
 
-            sure(api.create(definition))
+            sure(api.create(schemaless("scheduling.x-k8s.io/v1alpha1", "PodGroup")))
             for name in "ab":
                 group = {
                     "apiVersion": "scheduling.x-k8s.io/v1alpha1",

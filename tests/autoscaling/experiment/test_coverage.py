@@ -105,6 +105,7 @@ def test_an_ordinary_release_is_evaluated_whatever_the_gaps(tmp_path):
     assert changes_of(plan)["proposed"].releases == [WEB]
 
 
+@pytest.mark.shared
 def test_a_public_application_is_evaluated(tmp_path, shared_data):
     objects = [each for each in yaml.safe_load_all(shared_data("manifests/online-boutique.yaml").read_text()) if each]
     assert blocking(planned(tmp_path, objects)) == {}

@@ -58,6 +58,7 @@ def prices(machine):
     return [offer.price for offer in machine.offers]
 
 
+@pytest.mark.shared
 def test_aws_allocatable_is_what_karpenter_documents(tmp_path, shared_data):
     with gzip.open(shared_data("prices/aws_us_east_1.csv.gz"), "rt", newline="") as file:
         rows = [row for row in csv.DictReader(file) if row["interfaces"]]

@@ -13,6 +13,8 @@ from autoscaling.pools.objects import AWS, TERMS, TYPE, running
 from stowplan_operator.cli import cli
 from support.simulations import write
 
+pytestmark = pytest.mark.shared
+
 EXAMPLES = [
     "100-cpu-limit", "bottlerocket", "general-purpose", "instance-store-ephemeral-storage", "large-instances",
     "max-node-lifetime", "min-values-family", "min-values-multiple-keys", "multiple-arch", "multiple-ebs", "spot",
