@@ -6,14 +6,18 @@ A case is a folder with its inputs and a `case.toml`. `run` is a shell command, 
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
 import tomllib
+from contextlib import chdir
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 
+from stowplan_operator.cli import cli
 from support.processes import CLI, environment
 
 CASES = sorted(each.parent for each in Path(__file__).parent.glob("*/*/case.toml"))
@@ -35,22 +39,33 @@ def outcome(done, folder):
     }
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("source", CASES, ids=lambda each: f"{each.parent.name}/{each.name}")
-def test_a_users_case_gets_the_right_answer(source, tmp_path):
-    case = tomllib.loads((source / "case.toml").read_text())
-    folder = shutil.copytree(source, tmp_path / "case")
-    (tmp_path / "stowplan").write_text(f'#!/bin/sh\nexec "{sys.executable}" -c "{CLI}" "$@"\n')
-    (tmp_path / "stowplan").chmod(0o755)
-    done = subprocess.run(
-        ["bash", "-c", case["run"]],
+def run(command, folder):
+    """A plain command runs in this process, because importing Stowplan again takes longer than most cases do."""
+    variables = {"KUBECONFIG": str(folder.parent / "none")}
+    if re.fullmatch(r"stowplan [\w ./-]+", command):
+        with chdir(folder):
+            result = CliRunner().invoke(cli, command.split()[1:], env=variables, catch_exceptions=False)
+        return subprocess.CompletedProcess(command, result.exit_code, result.stdout, result.stderr)
+    script = folder.parent / "stowplan"
+    script.write_text(f'#!/bin/sh\nexec "{sys.executable}" -c "{CLI}" "$@"\n')
+    script.chmod(0o755)
+    return subprocess.run(
+        ["bash", "-c", command],
         cwd=folder,
-        env=environment(PATH=f"{tmp_path}{os.pathsep}{os.environ['PATH']}", KUBECONFIG=str(tmp_path / "none")),
+        env=environment(PATH=f"{folder.parent}{os.pathsep}{os.environ['PATH']}", **variables),
         stdin=subprocess.DEVNULL,
         capture_output=True,
         text=True,
         errors="replace",
         check=False,
     )
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("source", CASES, ids=lambda each: f"{each.parent.name}/{each.name}")
+def test_a_users_case_gets_the_right_answer(source, tmp_path):
+    case = tomllib.loads((source / "case.toml").read_text())
+    folder = shutil.copytree(source, tmp_path / "case")
+    done = run(case["run"], folder)
     assert "Traceback (most recent call last)" not in done.stderr
     assert eval(f"({case['check']})", outcome(done, folder)), f"{case['right']}\n{done.stderr}"
