@@ -1,5 +1,6 @@
 """The manual agrees with the code."""
 
+import re
 import shutil
 import subprocess
 import sys
@@ -16,6 +17,11 @@ def test_the_generated_pages_are_current(tmp_path):
     subprocess.run([sys.executable, DOCS / "generate.py", tmp_path / "reference"], check=True)
     fresh, stored = ({page.name: page.read_bytes() for page in each.glob("reference/*")} for each in (tmp_path, DOCS))
     assert fresh == stored, "run `make reference`"
+
+
+def test_no_help_text_names_a_file_that_only_a_clone_has():
+    _, texts = (DOCS / "reference/cli.md").read_text().split("Usage: ", 1)
+    assert re.findall(r"\b(?:docs|examples|tests)/\S+", texts) == []
 
 
 @pytest.mark.slow

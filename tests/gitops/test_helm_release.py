@@ -44,7 +44,7 @@ def test_takeover_upgrade_rollback_and_uninstall(rig, tmp_path):
             answer = kubectl.run("auth", "can-i", "create", "pods", "--subresource=binding", "--as", OPERATOR)
             return answer.stdout.strip() == "yes"
 
-        # `kustomize build deploy/kustomize/default` at commit 22ccad4.
+        # `kustomize build deploy/kustomize/default` of the oldest supported build.
         released = gzip.decompress((REPOSITORY / "tests/compat/manifests.yaml.gz").read_bytes()).decode()
         kubectl("apply", "--filename=-", stdin=released)
         wait_established(kubectl)

@@ -37,9 +37,8 @@ def bench() -> None:
 def scheduler(workload: str, nodes: int, pods: int, initial: int, percent: int, memo: bool) -> None:
     """Place pods with the default profile on one core and print the rate as one JSON line.
 
-    Each pod is timed from entering the queue until its binding is confirmed. The output has the same keys as
-    tests/benchmarks/upstream, which measures kube-scheduler, plus "placed", the number of pods that got a node.
-    "heap_mb" is the peak memory of the process.
+    Each pod is timed from entering the queue until its binding is confirmed. In the output, "placed" is the number
+    of pods that got a node, and "heap_mb" is the peak memory of the process.
 
     \b
     Workloads:

@@ -113,7 +113,7 @@ def operator(
     Workers reload a valid profile without restarting. An invalid profile gets Accepted=False, and the last valid
     version keeps running. Operator replicas use Lease-based leader election.
 
-    The CRDs must be installed (kubectl apply -k crds, or see stowplan crds), and the namespace must exist.
+    The CRDs must be installed (see stowplan crds), and the namespace must exist.
 
     On SIGTERM or Ctrl-C, child workers finish their requests in flight and exit with the operator. A second signal
     stops it immediately.

@@ -33,7 +33,7 @@ def profile() -> None:
     Examples:
       stowplan profile convert /etc/kubernetes/scheduler.yaml --name dense | kubectl apply -f -
       stowplan profile lint profiles/*.yaml
-      kubectl get sprof dense -o yaml | stowplan profile diff - examples/profiles/pack.yaml
+      kubectl get sprof dense -o yaml | stowplan profile diff - pack.yaml
     """  # noqa: D301 - click looks for the character \b
 
 
@@ -169,7 +169,7 @@ def lint(ctx: click.Context, files: tuple[str, ...], output: str, resolve_urls: 
 
     \b
     Examples:
-      stowplan profile lint examples/profiles/pack.yaml
+      stowplan profile lint pack.yaml
       kubectl get sprof -o yaml | stowplan profile lint -
       stowplan profile lint profiles/ -o json
 
@@ -225,7 +225,7 @@ def diff(ctx: click.Context, before: str, after: str, output: str) -> None:
 
     \b
     Examples:
-      stowplan profile diff examples/profiles/spread.yaml examples/profiles/pack.yaml
+      stowplan profile diff spread.yaml pack.yaml
       kubectl get sprof dense -o yaml | stowplan profile diff - dense.yaml
 
     \b

@@ -127,7 +127,7 @@ def simulate(
       kubectl get nodes,pods -A -o json | stowplan simulate - --config packing.yaml
       stowplan simulate cluster.json -c today.yaml -c packing.yaml --reschedule-all
       stowplan simulate cluster.json --explain shop/cart -o yaml
-      stowplan simulate -f examples/bookshop/simulation.yaml --results out/
+      stowplan simulate -f simulation.yaml --results out/
       stowplan simulate -f simulation.yaml --seed 7 --duration 2h -o json
 
     \b
