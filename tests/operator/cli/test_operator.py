@@ -45,7 +45,7 @@ def kubeconfig(tmp_path: Path) -> str:
 def test_help_says_what_is_needed_and_shows_examples() -> None:
     result = run("--help")
     assert result.exit_code == 0
-    for text in ("kubectl apply -k crds", "stowplan operator --kubeconfig", "Exit codes:", "--leader-elect-"):
+    for text in ("see stowplan crds", "stowplan operator --kubeconfig", "Exit codes:", "--leader-elect-"):
         assert text in result.output
 
 
