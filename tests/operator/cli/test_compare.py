@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import chdir
 from io import StringIO
 from pathlib import Path
 from shutil import copytree
@@ -167,8 +168,8 @@ def test_a_page_that_cannot_be_written_is_noticed_before_anything_runs(tmp_path:
         (tmp_path / "no" / "x", f"there is no directory {tmp_path / 'no'}"),
         (tmp_path, "is a directory"),
     ):
-        wrong = run_program("-f", path, "--results", str(out), "-q", "--report", str(page), cwd=tmp_path)
-        assert wrong.returncode == 2
+        wrong = invoke("-f", path, "--results", str(out), "-q", "--report", str(page))
+        assert wrong.exit_code == 2
         assert wrong.stderr.startswith(f"stowplan: error: --report: {page}: ")
         assert wrong.stderr.endswith(f"{message}\n")
         assert wrong.stderr.count("\n") == 1
@@ -191,8 +192,8 @@ def test_a_table_that_is_damaged_is_run_again_or_named(done: tuple[str, Path, Re
     lines = good.splitlines()
     lines[1] = lines[1].replace(",", ",x", 5)
     pods.write_text("\n".join(lines) + "\n")
-    wrong = run_program("-f", path, "--results", str(folder), "-q", cwd=tmp_path)
-    assert wrong.returncode == 1
+    wrong = invoke("-f", path, "--results", str(folder), "-q")
+    assert wrong.exit_code == 1
     assert wrong.stderr.startswith(f"stowplan: error: {pods}: row 1: created: ")
     assert wrong.stderr.count("\n") == 1
     assert first.exit_code == 0
@@ -219,7 +220,6 @@ NO_ADDRESS = (
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -242,17 +242,18 @@ def test_wrong_arguments_are_refused_in_one_line(tmp_path: Path, arguments: tupl
     """With exit code 2."""
     path = written(tmp_path)
     given = arguments if not arguments or "-f" in arguments else ("-f", path, *arguments)
-    result = run_program(*given, cwd=tmp_path)
-    assert result.returncode == 2
+    with chdir(tmp_path):
+        result = invoke(*given)
+    assert result.exit_code == 2
     assert message in result.stderr
     assert result.stderr.count("\n") == 1
 
 
-@pytest.mark.slow
 def test_a_simulation_without_candidates_is_refused(tmp_path: Path) -> None:
     """It says what to write, and what else there is."""
-    result = run_program("-f", written(tmp_path, candidates=[]), cwd=tmp_path)
-    assert result.returncode == 2
+    with chdir(tmp_path):
+        result = invoke("-f", written(tmp_path, candidates=[]))
+    assert result.exit_code == 2
     assert "spec.candidates: there is nothing to compare: name at least one candidate" in result.stderr
     assert not (tmp_path / "small-comparison").exists()
 
