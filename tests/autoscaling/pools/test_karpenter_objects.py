@@ -187,6 +187,12 @@ def test_windows_nodes_are_for_pods_that_ask_for_them(tmp_path):
     assert [row.instance_type for row in running(played)] == ["c5.large"]
 
 
+def test_a_windows_pool_launches_nothing_for_linux_pods_and_a_finding_says_why(tmp_path):
+    report = run(tmp_path, node_pool(), node_class("windows2022"), web(), duration="2m").report
+    assert report.cluster.nodes.final == 0
+    assert any("Windows" in finding for finding in report.findings)
+
+
 def claim(name, status=None, labels=None, **spec):
     metadata = {"name": name, "labels": labels or {}}
     return {"apiVersion": "karpenter.sh/v1", "kind": "NodeClaim", "metadata": metadata, "spec": spec, "status": status}

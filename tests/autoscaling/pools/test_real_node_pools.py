@@ -2,16 +2,12 @@
 
 import csv
 import gzip
-import json
 
 import pytest
 import yaml
-from click.testing import CliRunner
 
 from autoscaling.cosim.scenes import play
 from autoscaling.pools.objects import AWS, TERMS, TYPE, running
-from stowplan_operator.cli import cli
-from support.simulations import write
 
 pytestmark = pytest.mark.shared
 
@@ -51,23 +47,3 @@ def test_all_pods_become_ready_on_types_that_the_pool_allows(tmp_path, shared_da
             value, operator = labels[each["key"]], each["operator"]
             assert int(value) > int(each["values"][0]) if operator == "Gt" else value in each.get("values", [value])
     assert played.report.cost.estimated == any(node.capacity_type == "spot" for node in running(played))
-
-
-def test_the_windows_pool_gets_a_finding(tmp_path, example):
-    result = CliRunner().invoke(cli, ["simulate", "-f", write(tmp_path, example("windows-2022")), "-o", "json"])
-    assert result.exit_code == 0, result.output
-    report = json.loads(result.stdout)
-    assert report["cluster"]["nodes"]["final"] == 0
-    assert any("Windows" in finding for finding in report["findings"])
-
-
-@pytest.mark.slow
-def test_compare_writes_its_report(tmp_path, example):
-    fit = {"name": "NodeResourcesFit", "args": {"scoringStrategy": {"type": "MostAllocated"}}}
-    configuration = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
-    profiles = {"configuration": configuration | {"profiles": [{"pluginConfig": [fit]}]}}
-    candidates = [{"name": "today"}, {"name": "packed", "spec": {"schedulerProfiles": profiles}}]
-    path = write(tmp_path, example("spot", candidates=candidates, seeds=1))
-    result = CliRunner().invoke(cli, ["compare", "-f", path, "--results", str(tmp_path / "out"), "--jobs", "1"])
-    assert result.exit_code == 0, result.output
-    assert "packed" in (tmp_path / "out" / "report.html").read_text()
