@@ -140,15 +140,18 @@ def test_what_the_run_does_not_use_is_named(tmp_path, change, code, named):
     ("has_history", "path", "amount", "is_blocked"),
     [
         (True, "requests.memory", "100Mi", True),
+        (True, "limits.memory", "64Mi", True),
         (True, "requests.cpu", "100m", False),
-        (False, "limits.cpu", "750m", True),
+        (False, "limits.cpu", "1m", True),
         (False, "limits.memory", "8Gi", False),
     ],
 )
 def test_a_change_needs_the_usage_that_it_limits(tmp_path, has_history, path, amount, is_blocked):
     change = edited("Deployment", "svc-000", {f"{CONTAINER}.resources.{path}": amount})
-    if path == "limits.cpu":
-        change["spec"]["template"]["spec"]["containers"][0]["resources"] = {"limits": {"cpu": "1m"}}
+    kind, resource = path.split(".")
+    if kind == "limits" and is_blocked:
+        # The requests go, because a limit may not be below them.
+        change["spec"]["template"]["spec"]["containers"][0]["resources"] = {"limits": {resource: amount}}
     memory = [each for each in Signal if "MEMORY" in each.name] if has_history else None
     plan = planned(tmp_path, [change], has_history=has_history, without=memory)
     assert ("usage-unknown" in blocking(plan)) == is_blocked

@@ -108,13 +108,14 @@ def test_the_autoscaler_s_status_names_the_replaced_groups():
     assert group_limits(found["data"]["status"]) == {f"gke-{anonymizer.name('shop')}-1-grp": (0, 4)}
 
 
+KAFKA = {"topic": "LedgerDebts", "consumerGroup": "LedgerReaders"}
 NAMED = {
     "Pod": {
         "metadata": {"name": "x", "annotations": {"container.apparmor.security.beta.kubernetes.io/ledger": "a"}},
         "spec": {"readinessGates": [{"conditionType": "target-health.elbv2.k8s.aws/k8s-ledger-3f"}]},
         "status": {"conditions": [{"type": "LedgerWarm", "status": "True"}]},
     },
-    "ScaledObject": {"spec": {"triggers": [{"type": "kafka", "name": "Ledger", "metadata": {"topic": "LedgerDebts"}}]}},
+    "ScaledObject": {"spec": {"triggers": [{"type": "kafka", "name": "Ledger", "metadata": KAFKA}]}},
     "ResourceQuota": {"spec": {"hard": {"ledger.storageclass.storage.k8s.io/requests.storage": "1Gi"}}},
     "ResourceClaim": {"spec": {"devices": {"requests": [{"name": "a", "exactly": {"deviceClassName": "ledger"}}]}}},
     "DeviceClass": {"spec": {"selectors": [{"cel": {"expression": 'device.driver == "ledger.example"'}}]}},
