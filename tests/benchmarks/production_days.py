@@ -3,7 +3,7 @@
     PYTHONPATH=tests .venv/bin/python tests/benchmarks/production_days.py [--seed N] [--keep FOLDER] [TRIAL...]
 
 A trial is DAY/CHANGE: switches of support/recorded_day.py joined by +, and one of the changes that they offer. Without
-arguments, all of TRIALS run. They need Prometheus and `make oracle`.
+arguments, all of TRIALS run; a single trial also prints the answer of `plan`. They need Prometheus and `make oracle`.
 
 The replica-hours of both candidates must be within 5 % of the truth, those of each workload within 10 % or half an
 hour. Today's node-hours must be within 10 % or one node, since the recorded nodes come from a stub and not from
@@ -52,6 +52,7 @@ def faults_of_plan(source, folder, change, errors):
         text=True,
         check=False,
     )
+    results.with_suffix(".txt").write_text(done.stdout)
     if not (results / "comparison.json").exists():
         yield f"exit code {done.returncode}: {done.stderr.strip()[-200:]}"
         return
@@ -113,8 +114,10 @@ def main():
     arguments, failed = parser.parse_args(), []
     with tempfile.TemporaryDirectory() as temporary:
         for trial in arguments.trials:
-            errors = {}
-            faults = faults_of(trial, arguments.seed, arguments.keep or Path(temporary), errors)
+            errors, root = {}, arguments.keep or Path(temporary)
+            faults = faults_of(trial, arguments.seed, root, errors)
+            if len(arguments.trials) == 1:
+                print((root / f"{arguments.seed}-{trial.replace('/', '/plan-')}.txt").read_text())
             figures = ", ".join(f"{name} {error:+.1%}" for name, error in errors.items())
             print(f"{trial}: {'; '.join(faults) or 'holds'} ({figures})", flush=True)
             failed += [trial] * bool(faults)

@@ -101,6 +101,7 @@ def main(name="clean", *arguments):
                 "percentile rule, under HPAs too": recording.by_percentile(url, under_hpa=True),
                 "tune": tuned,
             }
+    print(report["summary"], end="\n\n")
     print("| requests | replica-hours | cores | memory | CPU use above requests |\n" + "|---" * 5 + "|")
     for title, day in days.items():
         real = played(day)
