@@ -17,7 +17,6 @@ from stowplan_autoscaling.one_line import one_line
 from stowplan_operator.api.connection import ConnectionSettingsError
 from stowplan_operator.garbage import relax_collector
 from stowplan_operator.planning import Inputs, Prepared, Proposal, prepared
-from stowplan_operator.planning.sources import silent
 from stowplan_operator.planning.steps import naming_originals
 from stowplan_operator.prometheus import PrometheusError, SettingsError
 from stowplan_operator.snapshot import SnapshotError
@@ -25,7 +24,7 @@ from stowplan_operator.snapshot import SnapshotError
 from .application import BadInput, Failure
 from .comparison_run import CompareArguments, executor_of, run_comparison
 from .configurations import third_party_plugins
-from .output.progress import progress
+from .output.progress import log_lines, progress
 
 
 def inputs_of(options: Mapping[str, Any]) -> Inputs:
@@ -53,8 +52,8 @@ def prepare(
     """Writes the Simulation behind a progress bar. `lock` keeps the directory locked. Raises BadInput, Failure."""
     with planning_errors(results), progress(quiet=quiet) as report:
         steps = prepared(
-            inputs, results, proposal, seeds=seeds, third_party=third_party_plugins(), report=report or silent,
-            all_rows=all_rows,
+            inputs, results, proposal, seeds=seeds, third_party=third_party_plugins(),
+            report=report or log_lines(quiet=quiet), all_rows=all_rows,
         )  # fmt: skip
         return lock.enter_context(steps)
 

@@ -20,16 +20,15 @@ from stowplan_autoscaling.tuning import Budget, Rules
 from stowplan_autoscaling.tuning.component import PATCHES_FOLDER
 from stowplan_autoscaling.tuning.trials import RunFailedError
 from stowplan_autoscaling.tuning.wording import markdown
-from stowplan_operator.planning.sources import silent
 from stowplan_operator.planning.tuning import REPORT_PAGE, Tuning, opened, searched
 
 from .application import Failure, reader_may_leave
 from .comparison_run import executor_of
 from .configurations import third_party_plugins
 from .output.documents import print_document
-from .output.progress import progress
+from .output.progress import log_lines, progress, say
 from .output.tune_answer import print_answer
-from .output.tune_progress import say, tune_progress
+from .output.tune_progress import tune_progress
 from .plan_run import inputs_of, planning_errors
 from .stopping import stop_on_signals
 
@@ -62,7 +61,7 @@ def run_tune(options: Mapping[str, Any], *, has_history: bool) -> int:
     try:
         with planning_errors(str(root)), ExitStack() as lock:
             with progress(quiet=quiet) as report:
-                document = lock.enter_context(opened(tuning, str(root), note, report or silent))
+                document = lock.enter_context(opened(tuning, str(root), note, report or log_lines(quiet=quiet)))
             with stop_on_signals() as stop, tune_progress(left, quiet=quiet) as shown:
                 result = searched(document, tuning, root, Budget(left=left, is_interrupted=stop), executor, shown)
     except (RunFailedError, WorkerLostError) as error:

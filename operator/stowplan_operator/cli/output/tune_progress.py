@@ -9,11 +9,9 @@ from functools import partial
 from time import monotonic
 from typing import TYPE_CHECKING
 
-import click
-
 from stowplan_autoscaling.one_line import one_line
 
-from .progress import Report, progress
+from .progress import Report, progress, say
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment import Cell
@@ -26,12 +24,6 @@ def tune_progress(left: Callable[[], float], *, quiet: bool) -> Iterator[_Steps]
     """Yield the progress of a search. `left` returns the seconds of the budget that remain."""
     with progress(quiet=quiet) as bar:
         yield _Steps(left, bar, partial(say, quiet=quiet))
-
-
-def say(text: str, *, quiet: bool) -> None:
-    """Print a line of progress or a warning on standard error."""
-    if not quiet:
-        click.echo(one_line(f"stowplan: {text}"), err=True)
 
 
 def _clock(seconds: float) -> str:
