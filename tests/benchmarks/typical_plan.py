@@ -35,6 +35,7 @@ class Figures(NamedTuple):
     """Seconds, and megabytes. `memory` is the peak of the largest process; `provisional` is None without a figure."""
 
     first_line: float
+    history: float
     provisional: float | None
     verdict: float
     cpu: float
@@ -44,8 +45,9 @@ class Figures(NamedTuple):
     def __str__(self) -> str:
         early = "" if self.provisional is None else f"provisional figure {self.provisional:.0f} s, "
         return (
-            f"first line {self.first_line:.0f} s, {early}verdict {self.verdict:.0f} s; "
-            f"CPU time {self.cpu:.0f} s, memory {self.memory:.0f} MB, disk {self.disk:.0f} MB"
+            f"first line {self.first_line:.0f} s, history read {self.history:.0f} s, {early}"
+            f"verdict {self.verdict:.0f} s; CPU time {self.cpu:.0f} s, "
+            f"memory {self.memory:.0f} MB, disk {self.disk:.0f} MB"
         )
 
 
@@ -65,6 +67,7 @@ def timed_plan(arguments: Sequence[object], results: Path) -> Figures:
         raise subprocess.CalledProcessError(process.returncode, "stowplan plan", output)
     return Figures(
         first_line=lines[0][0],
+        history=next(at for at, line in lines if line.startswith("stowplan: wrote ")),
         provisional=next((at for at, line in lines if "provisional" in line), None),
         verdict=lines[-1][0],
         cpu=used.ru_utime + used.ru_stime,
