@@ -240,6 +240,18 @@ def test_a_pod_is_not_asked_about_counters_of_other_labels() -> None:
     assert totals == {"web": 0, "db": 1, "cache": 0}
 
 
+def test_a_counter_of_preferred_terms_hears_of_selected_pods_without_affinity() -> None:
+    """They count both if they were there first and if they arrive later."""
+    world = three_nodes()
+    table = world.cluster.table
+    made = TopologyCounter(table, (ZONE,), count_web, all_pods, subject={"app": "db"}, selected=(("app", "web"),))
+    table.counters.get("preferred", partial(_itself, made))
+    assert made.channels[ZONE].per_row.sum() == 4
+    world.cache.add_pod(world.info(pod("late").labels(app="web", tier="new").on("b").build()))
+    world.refresh()
+    assert made.channels[ZONE].per_row.sum() == 5
+
+
 def test_a_new_counter_reads_only_the_nodes_with_its_label() -> None:
     """Otherwise the first pod of each app reads every pod of the cluster."""
     world = three_nodes()
