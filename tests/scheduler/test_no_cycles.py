@@ -2,26 +2,31 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
+
+from stowplan_operator.bench.workloads import WORKLOADS
+
+# The collector counts the garbage of a whole process. In pytest's process that includes what other tests left behind,
+# such as the tasks of a closed Dask client, so the count is taken in a new one.
+COUNT_GARBAGE = """
 import gc
-
-import pytest
-
 from stowplan_operator.bench.measure import place, prepared
 from stowplan_operator.bench.workloads import WORKLOADS
 
-
-@pytest.mark.parametrize("workload", sorted(WORKLOADS))
-def test_placing_pods_leaves_nothing_for_the_cycle_collector(workload: str) -> None:
-    """Programs make the collector rare (stowplan_operator.garbage); a cycle per pod would then be a leak."""
+gc.disable()
+for workload, (_, make_pod) in WORKLOADS.items():
     scheduler = prepared(workload, 120, 0)
-    _, make_pod = WORKLOADS[workload]
     for number in range(50):
         place(scheduler, make_pod(number), number)
     gc.collect()
-    gc.disable()
-    try:
-        for number in range(50, 150):
-            place(scheduler, make_pod(number), number)
-        assert gc.collect() == 0
-    finally:
-        gc.enable()
+    for number in range(50, 150):
+        place(scheduler, make_pod(number), number)
+    print(workload, gc.collect())
+"""
+
+
+def test_placing_pods_leaves_nothing_for_the_cycle_collector() -> None:
+    """Programs make the collector rare (stowplan_operator.garbage); a cycle per pod would then be a leak."""
+    done = subprocess.run([sys.executable, "-c", COUNT_GARBAGE], stdout=subprocess.PIPE, text=True, check=True)
+    assert done.stdout.splitlines() == [f"{workload} 0" for workload in WORKLOADS]
