@@ -10,6 +10,7 @@ import pickle
 import zlib
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -142,23 +143,31 @@ class _Session:
 
     def _ended(self) -> Iterator[Done]:
         for future, cell in list(self._futures.items()):
-            if not future.done():
-                continue
-            if future.status != "finished":
+            status = future.status  # the client's thread changes it, to "lost" when a worker dies
+            if status in ("error", "cancelled"):
                 del self._futures[future]
                 raise self._failure(future, cell)
-            try:
-                result, files = future.result(timeout=_FETCH)
-            except TimeoutError:
-                # The result has died with its worker. Dask lets another one run the task again, should there be one.
+            fetched = self._fetch(future, cell) if status == "finished" else None
+            if fetched is None:
                 continue
-            except Exception as error:  # noqa: BLE001 - its kind depends on how the connection ends
-                raise WorkerLostError(
-                    f"the result of {cell} did not come from {self._address}: {type(error).__name__}: {error}"
-                ) from None
+            result, files = fetched
             del self._futures[future]
             future.release()
             yield Done(cell, _kept(files, folder_of(cell, self._root), result))
+
+    def _fetch(self, future: Any, cell: Cell) -> tuple[CellResult, Files] | None:
+        """Return the result of a finished run, or None if it died with its worker. Dask then repeats the run."""
+        # After a timeout, Future.result leaves a task behind that logs a traceback when the client closes.
+        gather = partial(self._client.gather, future, errors="skip", asynchronous=True)
+        try:
+            fetched: tuple[CellResult, Files] | None = self._client.sync(gather, callback_timeout=_FETCH)
+        except TimeoutError:
+            return None
+        except Exception as error:  # noqa: BLE001 - its kind depends on how the connection ends
+            raise WorkerLostError(
+                f"the result of {cell} did not come from {self._address}: {type(error).__name__}: {error}"
+            ) from None
+        return fetched
 
     def _failure(self, future: Any, cell: Cell) -> Exception:
         """What became of a run that gave no result."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import signal
 from collections.abc import Iterator
 from importlib import import_module
@@ -88,22 +89,25 @@ def test_without_any_worker_left_the_comparison_ends_with_what_there_is(
 
 @pytest.mark.slow
 def test_a_result_that_dies_with_its_worker_is_not_waited_for(
-    cluster: DaskCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    cluster: DaskCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """Both workers die when the first run has ended, and before its result was fetched."""
+    """Both workers die after the first run has ended and before its result is fetched. No traceback is logged."""
     monkeypatch.setattr(dask_module, "_PATIENCE", 2.0)
     monkeypatch.setattr(dask_module, "_FETCH", 1.0)
     distributed = import_module("distributed")
-    result = distributed.Future.result
+    fetch = distributed.Client._gather
 
-    def doomed(future: Any, timeout: float) -> Any:
+    def doomed(*arguments: Any, **options: Any) -> Any:
         for worker in cluster.workers:
-            worker.send_signal(signal.SIGKILL)
-        return result(future, timeout)
+            worker.kill()
+            worker.wait()
+        return fetch(*arguments, **options)
 
-    monkeypatch.setattr(distributed.Future, "result", doomed)
+    monkeypatch.setattr(distributed.Client, "_gather", doomed)
     with pytest.raises(WorkerLostError, match=r"has no worker left for today \(seed \d\)"):
         compare(plan_of(written(tmp_path, seeds=1)), str(tmp_path / "out"), DaskExecutor(cluster.address))
+    gc.collect()  # asyncio logs a failed task when it is collected
+    assert "distributed.client.AllExit" not in caplog.text
 
 
 @pytest.mark.slow
