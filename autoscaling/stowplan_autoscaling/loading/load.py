@@ -54,6 +54,7 @@ from .extenders import with_extenders
 from .loads import Clock, Load, job_of
 from .manifests import Files, Manifest, Manifests
 from .node_groups import nodes_of
+from .plugin_code import code_digests
 from .pool_supply import node_supply
 from .pool_types import Estimate
 from .preparing import Setting, prepared
@@ -353,7 +354,7 @@ def _loaded(
         estimated_prices=supply.estimates,
         warnings=tuple(map(str, warnings)),
         gaps=tuple(each.gap for each in warnings if isinstance(each, GapWarning)),
-        digest=_digest(simulation, files, candidate),
+        digest=_digest(simulation, files, candidate, code_digests(scheduler, third_party)),
         files=sha256("\n".join(files.digests).encode()).hexdigest(),
         candidate="" if candidate is None else candidate.name,
         prices=supply.prices,
@@ -419,8 +420,8 @@ def _scheduler(
     return config
 
 
-def _digest(simulation: Simulation, files: Files, candidate: Candidate | None) -> str:
-    """SHA-256 of the specification as it counts, and of the contents of all files, wherever they are."""
+def _digest(simulation: Simulation, files: Files, candidate: Candidate | None, code: list[str]) -> str:
+    """Return the SHA-256 of the specification, of the contents of all files, and of the digests of plugins' code."""
     value = simulation.model_dump(mode="json", by_alias=True)
     spec = {name: entry for name, entry in value["spec"].items() if name not in (*BY_CANDIDATES, *OF_OPERATOR)}
     changes = {} if candidate is None else own_changes(candidate)
@@ -428,4 +429,4 @@ def _digest(simulation: Simulation, files: Files, candidate: Candidate | None) -
     whole = {**value, "spec": spec, **({"changes": changes} if changes else {})}
     text = json.dumps(whole, sort_keys=True, separators=(",", ":"))
     # The first file is the simulation itself, which `text` holds with what the command line replaced.
-    return sha256("\n".join([text, *files.digests[1:]]).encode()).hexdigest()
+    return sha256("\n".join([text, *files.digests[1:], *code]).encode()).hexdigest()
