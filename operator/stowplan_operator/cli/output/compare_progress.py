@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from time import monotonic
 from typing import TYPE_CHECKING, Any
 
-import click
+from .progress import say
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment import Cell, Listener
@@ -36,10 +36,6 @@ def compare_progress(cells: int, *, quiet: bool) -> Iterator[Listener]:
             yield _Bar(bar, cells)
 
 
-def _note(text: str) -> None:
-    click.echo(f"stowplan: {text}", err=True)
-
-
 class _Quiet:
     """Only notes."""
 
@@ -48,7 +44,7 @@ class _Quiet:
 
     def note(self, text: str) -> None:
         """Shown all the same: it is about something that went wrong."""
-        _note(text)
+        say(text, quiet=False)
 
 
 class _Lines(_Quiet):
@@ -62,7 +58,7 @@ class _Lines(_Quiet):
         """Only its end is told."""
         if share >= 1 and cell.number not in self._done:
             self._done.add(cell.number)
-            _note(f"{cell}: finished, {len(self._done)} of {self._cells}")
+            say(f"{cell}: finished, {len(self._done)} of {self._cells}", quiet=False)
 
 
 class _Bar(_Quiet):
