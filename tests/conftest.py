@@ -7,6 +7,7 @@ how to get it, where that is absent. Continuous integration sets
 
 from __future__ import annotations
 
+import logging
 import os
 from collections.abc import Callable, Generator, Iterator
 from pathlib import Path
@@ -27,6 +28,28 @@ os.environ.pop("COLUMNS", None)
 settings.register_profile("ci", derandomize=True, deadline=None, print_blob=True, database=None)
 settings.register_profile("dev", deadline=None, print_blob=True)
 settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE") or "ci")
+
+
+@pytest.fixture(autouse=True)
+def kept_logging() -> Iterator[None]:
+    """Restore the root logger, which a command that runs in this process points at a stream that closes with it."""
+    root = logging.getLogger()
+    handlers, level = list(root.handlers), root.level
+    yield
+    root.handlers[:] = handlers
+    root.setLevel(level)
+
+
+@pytest.fixture
+def own_log(caplog: pytest.LogCaptureFixture) -> Iterator[pytest.LogCaptureFixture]:
+    """Capture only Stowplan's records. Libraries also log when the garbage of an earlier test is collected."""
+
+    class Own(logging.Filter):
+        def filter(self, record: logging.LogRecord) -> bool:
+            return record.name.startswith("stowplan")
+
+    with caplog.filtering(Own()):
+        yield caplog
 
 
 @pytest.fixture(scope="session")

@@ -226,10 +226,10 @@ def test_of_two_that_write_over_each_other_neither_does_it_without_end(desk: Des
     assert desk.save(memory) == 0
 
 
-def test_profiles_without_room_are_named_in_the_log_once(desk: Desk, caplog: pytest.LogCaptureFixture) -> None:
+def test_profiles_without_room_are_named_in_the_log_once(desk: Desk, own_log: pytest.LogCaptureFixture) -> None:
     memory = memory_of(accepted("a", 750_000, noise=True), accepted("b", 700_000, noise=True))
     for _ in range(3):
         desk.save(memory)
-    (record,) = caplog.records
+    (record,) = own_log.records
     assert record.__dict__["profiles"] == "a"
     assert desk.server.writes == 1

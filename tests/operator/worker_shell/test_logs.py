@@ -6,22 +6,10 @@ import io
 import json
 import logging
 import sys
-from collections.abc import Iterator
 from typing import Any
-
-import pytest
 
 from stowplan_operator.worker.logs import STORY, JsonFormatter, StoryLog, TextFormatter, cleaned, set_up_logging
 from stowplan_operator.worker.story import Moment, StoryRecord
-
-
-@pytest.fixture(autouse=True)
-def kept_logging() -> Iterator[None]:
-    """What these tests set up is taken back."""
-    root = logging.getLogger()
-    handlers, level = list(root.handlers), root.level
-    yield
-    root.handlers[:], root.level = handlers, level
 
 
 def record(message: str, *args: object, **fields: Any) -> logging.LogRecord:

@@ -58,13 +58,13 @@ def test_a_new_content_is_told_once(path: Path) -> None:
     assert file.current is loaded
 
 
-def test_a_file_that_is_wrong_is_an_error_until_it_is_right(path: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_file_that_is_wrong_is_an_error_until_it_is_right(path: Path, own_log: pytest.LogCaptureFixture) -> None:
     file = opened(path)
     path.write_text("{")
-    with caplog.at_level(logging.ERROR):
+    with own_log.at_level(logging.ERROR):
         assert file.look() is None
         assert file.look() is None
-    assert len(caplog.records) == 1, "said once"
+    assert len(own_log.records) == 1, "said once"
     assert str(path) in file.error
     assert file.current.profiles[0].generation == 1
     # Back to what runs: nothing to do.

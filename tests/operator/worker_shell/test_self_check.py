@@ -130,9 +130,9 @@ def test_where_nobody_answers_one_question_is_enough() -> None:
     assert len(calls) == 1
 
 
-def test_a_problem_is_told_when_it_lasts_once_and_again_when_it_is_over(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_problem_is_told_when_it_lasts_once_and_again_when_it_is_over(own_log: pytest.LogCaptureFixture) -> None:
     """An API server that was just started denies everything for a second."""
-    caplog.set_level("INFO")
+    own_log.set_level("INFO")
     server, problems = Server(), list[str]()
     server.denied = {("create", "pods")}
 
@@ -148,15 +148,15 @@ def test_a_problem_is_told_when_it_lasts_once_and_again_when_it_is_over(caplog: 
     first, second = (f"the worker may not: {what}; {ROLES}" for what in ("create pods/binding", "delete pods"))
     assert problems == [""] * (PATIENCE - 1) + [first] * 6 + [second] * 5
     assert check.problem == ""
-    assert [(record.levelname, record.__dict__.get("error")) for record in caplog.records] == [
+    assert [(record.levelname, record.__dict__.get("error")) for record in own_log.records] == [
         ("ERROR", first),
         ("ERROR", second),
         ("INFO", None),
     ]
 
 
-def test_what_passes_soon_is_not_told_at_all(caplog: pytest.LogCaptureFixture) -> None:
-    caplog.set_level("INFO")
+def test_what_passes_soon_is_not_told_at_all(own_log: pytest.LogCaptureFixture) -> None:
+    own_log.set_level("INFO")
     server = Server()
     server.failure = NO_ANSWER
 
@@ -165,5 +165,5 @@ def test_what_passes_soon_is_not_told_at_all(caplog: pytest.LogCaptureFixture) -
 
     check = SelfCheck(server, LEASE, sleep=sleep)
     asyncio.run(check.run())
-    assert caplog.records == []
+    assert own_log.records == []
     assert check.problem == ""
