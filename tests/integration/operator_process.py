@@ -71,6 +71,23 @@ class OperatorProcess(StowplanProcess):
         self.until(lambda: bool(self.status()["leading"]) and self.get("/readyz").code == 200, "it acts")
 
 
+def has_conditions(profile: Manifest, **expected: str) -> bool:
+    """Return whether conditions have a status, as in Ready="True", or also a reason, as in Ready="False Invalid".
+
+    All but Programmed must be observed at the newest generation.
+    """
+    generation = profile["metadata"]["generation"]
+    found = {each["type"]: each for each in profile.get("status", {}).get("conditions", ())}
+    for type, wanted in expected.items():
+        entry = found.get(type, {})
+        text = f"{entry.get('status')} {entry.get('reason')}"
+        if not text.startswith(wanted):
+            return False
+        if type != "Programmed" and entry.get("observedGeneration") != generation:
+            return False
+    return True
+
+
 class Profiles:
     """The SchedulerProfiles of a control plane."""
 
@@ -106,20 +123,8 @@ class Profiles:
         return {each["type"]: each for each in found}
 
     def shows(self, name: str, **expected: str) -> bool:
-        """Whether conditions have a status, as in Ready="True", or a status and a reason, as in Ready="False Invalid";
-        all of them observed at the newest generation, but for Programmed.
-        """
-        profile = self.read(name)
-        generation = profile["metadata"]["generation"]
-        found = {each["type"]: each for each in profile.get("status", {}).get("conditions", ())}
-        for type, wanted in expected.items():
-            entry = found.get(type, {})
-            text = f"{entry.get('status')} {entry.get('reason')}"
-            if not text.startswith(wanted):
-                return False
-            if type != "Programmed" and entry.get("observedGeneration") != generation:
-                return False
-        return True
+        """Return whether a profile has these conditions now; see `has_conditions`."""
+        return has_conditions(self.read(name), **expected)
 
     @staticmethod
     def _manifest(name: str, spec: dict[str, Any] | None = None) -> Manifest:

@@ -191,8 +191,12 @@ def test_operators_without_a_lease_that_run_twice_by_mistake_bind_nothing_twice(
         bench.wait_bound_once(one, names)
         # Each puts right what the other one writes; but not without end.
         one.until(lambda: bool(one.records(TOO_OFTEN) or two.records(TOO_OFTEN)), "one of the two notices")
-        leading = [worker["leading"] for each in (one, two) for worker in each.status()["workers"]]
-        assert sorted(leading) == [False, True]
+
+        def leading() -> list[bool]:
+            return sorted(worker["leading"] for each in (one, two) for worker in each.status()["workers"])
+
+        one.until(lambda: any(leading()), "an operator has polled the worker that leads")
+        assert leading() == [False, True]
         assert one.stop() == two.stop() == 0
 
 

@@ -56,6 +56,7 @@ def test_a_gate_passes_a_good_profile_and_keeps_it_running_when_it_refuses_the_n
             operator.start()
             bench.wait(operator, "packer", Accepted="False GateFailed", Degraded="True OlderConfigurationRuns")
             bench.wait_bound_once(operator, bench.create_pods("packer", "second", 3))
+            operator.until(lambda: all(each["hash"] for each in status()["workers"]), "the new worker has answered")
             refused = status()
             assert refused["lastGood"]["generation"] == 1
             assert [each["generation"] for each in refused["workers"]] == [1]

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from integration.kube_api import Manifest, sure
-from integration.operator_process import NAMESPACE
+from integration.operator_process import NAMESPACE, has_conditions
 from integration.pod_cluster import IMAGE, PodCluster, is_ready, pod_cluster
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
@@ -43,22 +43,26 @@ def _ready(cluster: PodCluster, shop: str) -> None:
 
 
 def wait_well(cluster: PodCluster, group: str) -> dict[str, dict[str, Any]]:
-    """Until all is well with the profile of that name, and its status speaks of the pods that are there.
+    """Wait until the profile is healthy and the operator has heard from each of its pods. Return its rows by pod.
 
-    Returns the rows of its status by name of the pod.
+    A profile is Ready once its leader has answered. Another pod can be ready up to one poll before it has a full row.
     """
+    rows: dict[str, dict[str, Any]] = {}
 
     def is_so() -> bool:
-        pods = cluster.workers(group)
+        nonlocal rows
+        pods, profile = cluster.workers(group), cluster.profiles.read(group)
+        rows = {row["name"]: row for row in profile.get("status", {}).get("workers", ())}
         return (
-            cluster.profiles.shows(group, Ready="True", Programmed="True", Degraded="False")
-            and {row["name"] for row in cluster.status(group)["workers"]} == pods.keys()
+            has_conditions(profile, Ready="True", Programmed="True", Degraded="False")
+            and rows.keys() == pods.keys()
+            and all(row["hash"] for row in rows.values())
             and len(pods) == cluster.owned(group)["Deployment"]["spec"]["replicas"]
             and all(map(is_ready, pods.values()))
         )
 
     cluster.until(is_so, f"the workers of {group} are well")
-    return {row["name"]: row for row in cluster.status(group)["workers"]}
+    return rows
 
 
 def leader_of(cluster: PodCluster, group: str) -> str:
