@@ -124,7 +124,7 @@ def control_plane(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempP
     Its logs stay in pytest's temporary folder; the report of a failed test names it. STOWPLAN_KUBECONFIG names
     a cluster to use instead.
     """
-    from integration.control_plane import ControlPlane
+    from integration.control_plane import CONTROLLER_MANAGER, ControlPlane
     from integration.given_cluster import GivenCluster, given_kubeconfig
 
     folder = tmp_path_factory.mktemp("control-plane")
@@ -132,7 +132,10 @@ def control_plane(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempP
     if given is not None:
         yield GivenCluster(given, folder)
         return
-    with ControlPlane(request.getfixturevalue("rig"), folder) as plane:
+    # Tests bind pods to nodes that do not exist. Pod GC times such a node by its name, and would then delete even
+    # a pod that another test bound to it a moment ago.
+    flags = {CONTROLLER_MANAGER: ("--controllers", "*,-pod-garbage-collector-controller")}
+    with ControlPlane(request.getfixturevalue("rig"), folder, flags=flags) as plane:
         yield plane
 
 

@@ -120,8 +120,7 @@ class Real:
         (await self._client.call(call)).sure()
 
     async def bind(self, name: str, uid: str, node: str) -> Any:
-        # Pod GC times a missing node by its name, and then deletes even a pod that was bound to it a moment ago.
-        reply = await real_pods.bind(self._client, f"{self._namespace}/{name}", uid, f"{self._namespace}.{node}")
+        reply = await real_pods.bind(self._client, f"{self._namespace}/{name}", uid, node)
         return telling(reply.status, reply.message)
 
     async def patch(self, name: str, uid: str, condition: PodCondition | None, nominated: str | None) -> Any:
@@ -161,7 +160,7 @@ async def seen(side: Side, name: str) -> Any:
         for condition in found.status.conditions
         if condition.type in {"PodScheduled", "DisruptionTarget"}
     }
-    return found.spec.node_name.rpartition(".")[2], found.is_terminating, found.status.nominated_node_name, conditions
+    return found.spec.node_name, found.is_terminating, found.status.nominated_node_name, conditions
 
 
 def unscheduled(message: str) -> PodCondition:
