@@ -107,7 +107,9 @@ class RealSide:
         }
 
     def create(self, manifest: Manifest) -> Answer:
-        """POST it."""
+        """POST it. No scheduler takes a pod, because a kubelet would then overwrite the status that a test reports."""
+        if manifest["kind"] == "Pod":
+            manifest = {**manifest, "spec": {"schedulerName": "nobody", **manifest["spec"]}}
         return self._api.create(_in_namespace(manifest, self.namespace))
 
     def rehearse(self, manifest: Manifest, namespace: str = "") -> Answer:
