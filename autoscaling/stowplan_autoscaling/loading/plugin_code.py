@@ -4,26 +4,27 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Mapping
-from hashlib import sha256
 from pathlib import Path
 
 from stowplan_scheduler.config import KubeSchedulerConfiguration
 from stowplan_scheduler.framework.handle import PluginFactory
 
+from .manifests import Files
+
 
 def code_digests(config: KubeSchedulerConfiguration, third_party: Mapping[str, PluginFactory]) -> list[str]:
     """Return a digest of each source file of the third-party plugins that a profile enables."""
     enabled = {each.name for profile in config.profiles for _, point in profile.plugins for each in point.enabled}
-    files = dict.fromkeys(path for name in sorted(enabled & set(third_party)) for path in _sources(third_party[name]))
-    return [sha256(path.read_bytes()).hexdigest() for path in files if path.is_file()]
+    paths = (path for name in sorted(enabled & set(third_party)) for path in _sources(third_party[name]))
+    files = Files("")
+    for path in dict.fromkeys(paths):
+        files.note(str(path))
+    return files.digests
 
 
 def _sources(plugin: PluginFactory) -> list[Path]:
-    """Return the module that defines a plugin, and the Python files of the outermost package around it."""
-    module = getattr(sys.modules.get(plugin.__module__), "__file__", None)
-    if module is None:
-        return []
-    package = path = Path(module)
-    while package.parent != package and (package.parent / "__init__.py").is_file():
-        package = package.parent
-    return [path, *sorted(package.rglob("*.py"))]
+    """Return the module that defines a plugin, and the Python files of its top-level package."""
+    module = getattr(sys.modules.get(plugin.__module__), "__file__", None) or ""
+    folders = getattr(sys.modules.get(plugin.__module__.partition(".")[0]), "__path__", ())
+    paths = [Path(module), *(path for folder in folders for path in sorted(Path(folder).rglob("*.py")))]
+    return [path for path in paths if path.is_file()]

@@ -3,9 +3,11 @@
 import shutil
 import sys
 from importlib import import_module
+from pathlib import Path
 
 import pytest
 
+from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.resources import load_simulation
 from support.simulations import small, write
 
@@ -16,9 +18,11 @@ PACKAGE = "stowplan_example_plugins"
 def digest(repository, tmp_path_factory):
     """Return a function that installs the example plugins in a new folder, edits a file and loads a simulation."""
 
-    def of(*, edited="", enabled=True):
+    def of(*, edited="", enabled=True, has_init=True):
         folder = tmp_path_factory.mktemp("site")
         shutil.copytree(repository / "examples/plugins/src" / PACKAGE, folder / PACKAGE)
+        if not has_init:
+            (folder / PACKAGE / "__init__.py").unlink()
         if edited:
             with (folder / PACKAGE / edited).open("a") as file:
                 file.write("\nPRICE = 1\n")
@@ -49,9 +53,23 @@ def test_the_same_code_in_another_folder_has_the_same_digest(digest):
     assert digest() == digest()
 
 
+@pytest.mark.parametrize("has_init", [True, False])
 @pytest.mark.parametrize("file", ["cheapest_node.py", "helper.py"])
-def test_an_edit_in_the_package_of_an_enabled_plugin_changes_the_digest(digest, file):
-    assert digest(edited=file) != digest()
+def test_an_edit_in_the_package_of_an_enabled_plugin_changes_the_digest(digest, file, has_init):
+    assert digest(edited=file, has_init=has_init) != digest(has_init=has_init)
+
+
+def test_a_file_of_a_plugin_that_cannot_be_read_is_named(digest, monkeypatch):
+    opened = Path.open
+
+    def refusing(path, *arguments, **options):
+        if path.name == "team_nodes.py":
+            raise PermissionError(13, "Permission denied")
+        return opened(path, *arguments, **options)
+
+    monkeypatch.setattr(Path, "open", refusing)
+    with pytest.raises(InputError, match=r"team_nodes\.py: cannot be read: Permission denied"):
+        digest()
 
 
 def test_a_plugin_that_is_installed_and_not_enabled_does_not_count(digest):
