@@ -336,6 +336,7 @@ def _loaded(
     recording = recorded_of(spec.recording, files)
     if spec.recording is not None:
         warnings += [*spec.recording.warnings, *(gap.as_warning() for gap in spec.recording.gaps)]
+    code = code_digests(scheduler, third_party)
     return LoadedSimulation(
         source=source,
         simulation=simulation,
@@ -354,8 +355,8 @@ def _loaded(
         estimated_prices=supply.estimates,
         warnings=tuple(map(str, warnings)),
         gaps=tuple(each.gap for each in warnings if isinstance(each, GapWarning)),
-        digest=_digest(simulation, files, candidate, code_digests(scheduler, third_party)),
-        files=sha256("\n".join(files.digests).encode()).hexdigest(),
+        digest=_digest(simulation, files, candidate, code),
+        files=sha256("\n".join([*files.digests, *code]).encode()).hexdigest(),
         candidate="" if candidate is None else candidate.name,
         prices=supply.prices,
         third_party=third_party,

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.resources import load_simulation
 from support.simulations import small, write
@@ -18,7 +19,7 @@ PACKAGE = "stowplan_example_plugins"
 def digest(repository, tmp_path_factory):
     """Return a function that installs the example plugins in a new folder, edits a file and loads a simulation."""
 
-    def of(*, edited="", enabled=True, has_init=True):
+    def of(*, edited="", enabled=True, has_init=True, load=load_simulation):
         folder = tmp_path_factory.mktemp("site")
         shutil.copytree(repository / "examples/plugins/src" / PACKAGE, folder / PACKAGE)
         if not has_init:
@@ -28,6 +29,7 @@ def digest(repository, tmp_path_factory):
                 file.write("\nPRICE = 1\n")
         plugins = {"multiPoint": {"enabled": [{"name": "CheapestNode"}] * enabled}}
         simulation = small()
+        simulation["spec"]["candidates"] = [{"name": "today"}]
         simulation["spec"]["schedulerProfiles"] = {
             "configuration": {
                 "apiVersion": "kubescheduler.config.k8s.io/v1",
@@ -40,7 +42,7 @@ def digest(repository, tmp_path_factory):
             try:
                 installed = {"CheapestNode": import_module(f"{PACKAGE}.cheapest_node").CheapestNode}
                 path = write(folder, simulation)
-                found = load_simulation(path, third_party=installed).digest
+                found = load(path, third_party=installed).digest
                 return found if enabled else (found, load_simulation(path).digest)
             finally:
                 for module in [name for name in sys.modules if name.startswith(PACKAGE)]:
@@ -57,6 +59,16 @@ def test_the_same_code_in_another_folder_has_the_same_digest(digest):
 @pytest.mark.parametrize("file", ["cheapest_node.py", "helper.py"])
 def test_an_edit_in_the_package_of_an_enabled_plugin_changes_the_digest(digest, file, has_init):
     assert digest(edited=file, has_init=has_init) != digest(has_init=has_init)
+
+
+def test_an_edit_during_a_comparison_stops_it_before_old_code_runs_under_the_new_digest(digest):
+    def edit_between_seeds(path, third_party):
+        plan = plan_of(path, seeds=2, third_party=third_party)
+        Path(path).parent.joinpath(PACKAGE, "helper.py").write_text("PRICE = 1\n")
+        return plan.load(plan.cells[-1])
+
+    with pytest.raises(InputError, match="a file has changed while the comparison ran"):
+        digest(load=edit_between_seeds)
 
 
 def test_a_file_of_a_plugin_that_cannot_be_read_is_named(digest, monkeypatch):
