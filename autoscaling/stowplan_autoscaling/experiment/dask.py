@@ -1,7 +1,7 @@
-"""Runs cells on the workers of a Dask cluster (extra `dask`): they need the same Stowplan, and no shared disk.
+"""This module runs cells on a Dask cluster (extra `dask`). Workers need the same Stowplan version, but no shared disk.
 
-A cell goes out with everything that its simulation read, and its results come back as files: so they are the same bytes
-as those of a run on this machine. A worker that dies takes its run with it; Dask gives it to another worker.
+A cell is sent with all the input of its simulation, and its results come back as files, byte-identical to those of a
+local run. If a worker dies, Dask restarts its run on another worker.
 """
 
 from __future__ import annotations
@@ -32,16 +32,16 @@ SCHEMES: Final = ("dask", "tcp", "tls")
 
 _POLL: Final = 0.2
 _LOOK: Final = 1.0
-"""Seconds between two looks at the workers."""
+"""The workers are polled at this interval, in seconds."""
 
 _FETCH: Final = 60.0
-"""Seconds that the result of a run may take from the worker that has it."""
+"""Fetching a result from its worker times out after this many seconds."""
 
 _ASK: Final = 2.0
-"""Seconds between two questions of a run whether it is still wanted."""
+"""A run checks for cancellation at this interval, in seconds."""
 
 _PATIENCE: Final = 15.0
-"""Seconds that a cluster may be without any worker; a nanny starts a new one in less."""
+"""A cluster may have no worker for this many seconds, which is longer than a nanny needs to restart one."""
 
 _CONNECT: Final = "15s"
 
@@ -49,17 +49,17 @@ Files = dict[str, bytes]
 
 
 class DaskExecutor:
-    """A cluster by its address, "dask://host:port" or as Dask writes it, "tcp://host:port"."""
+    """This executor runs cells on the Dask cluster at "dask://host:port", "tcp://host:port" or "tls://host:port"."""
 
     def __init__(self, address: str) -> None:
-        """Raises ValueError for an address that is none."""
+        """Raise ValueError if the address is not valid."""
         self.address = address
         self._target = _target(address)
 
     def run(
         self, cells: Sequence[Cell], load: Load, root: str, *, stop: Callable[[], bool], listener: Listener
     ) -> Generator[Done, None, None]:
-        """As Executor has it."""
+        """Run the cells on the cluster, and yield each one when it is done."""
         if not cells:
             return
         client = self._client()
@@ -70,7 +70,7 @@ class DaskExecutor:
                 client.close(timeout=5)
 
     def _client(self) -> Any:
-        """Raises ExecutorError."""
+        """Connect to the Dask scheduler, or raise ExecutorError."""
         try:
             distributed = import_module("distributed")
         except ImportError:
@@ -83,7 +83,7 @@ class DaskExecutor:
 
 
 def _target(address: str) -> str:
-    """As Dask writes it. Raises ValueError."""
+    """Return the address in Dask's own form, or raise ValueError."""
     scheme, _, place = address.partition("://")
     try:
         parts = urlsplit(f"//{place}")
@@ -99,7 +99,7 @@ def _target(address: str) -> str:
 
 
 class _Session:
-    """One use of a cluster."""
+    """A session tracks the runs that one comparison submits to a cluster."""
 
     def __init__(self, client: Any, address: str, load: Load, root: str, listener: Listener) -> None:
         self._client = client
@@ -116,7 +116,7 @@ class _Session:
         self._room = 0
 
     def run(self, cells: Sequence[Cell], stop: Callable[[], bool]) -> Iterator[Done]:
-        """Keeps as many runs out as there are threads, and one more for each worker."""
+        """Keep one run submitted for each thread, and one more for each worker."""
         event = import_module("distributed").Event(self._token, client=self._client)
         waiting = list(reversed(cells))
         try:
@@ -170,7 +170,7 @@ class _Session:
         return fetched
 
     def _failure(self, future: Any, cell: Cell) -> Exception:
-        """What became of a run that gave no result."""
+        """Return the error that explains why a run has no result."""
         if future.status != "error":
             return WorkerLostError(f"the Dask scheduler at {self._address} has dropped the run of {cell}")
         error = future.exception()
@@ -181,9 +181,9 @@ class _Session:
         return ExecutorError(f"a worker of {self._address} could not run {cell}: {type(error).__name__}: {error}")
 
     def _look(self) -> int:
-        """How many runs the cluster has room for. Notes workers that are gone.
+        """Return how many runs the cluster has room for, and report the workers that are gone.
 
-        Raises WorkerLostError when the last one is gone, ExecutorError when there never was one.
+        Raise WorkerLostError when the last one is gone, and ExecutorError when there never was one.
         """
         now = monotonic()
         if self._workers and now - self._looked < _LOOK:
@@ -220,7 +220,7 @@ class _Session:
 
 
 def _kept(files: Files, folder: str, result: CellResult) -> CellResult:
-    """Writes what came back. The summary comes last: it says whether the rest is there."""
+    """Write the files of a run. The summary is written last, because it marks the run as complete."""
     try:
         FolderSink(folder).close()
         for name in sorted(files, key=lambda name: (name == SUMMARY_FILE, name)):
@@ -238,7 +238,7 @@ def _kept(files: Files, folder: str, result: CellResult) -> CellResult:
 
 
 def run_remotely(message: bytes, version: str, token: str) -> tuple[CellResult, Files]:
-    """Runs a cell in a folder of its own. Raises ImportError for another version of Stowplan."""
+    """Run a cell in a temporary folder. Raise ImportError if the worker has another version of Stowplan."""
     if version != __version__:
         raise ImportError(f"it has version {__version__}, {version} is needed")
     loaded = pickle.loads(zlib.decompress(message))  # noqa: S301 - whoever may submit tasks may run any code anyhow
@@ -254,7 +254,7 @@ def _packed(folder: Path) -> Files:
 
 
 class _Wanted:
-    """Asks the scheduler now and then whether the run is still wanted."""
+    """This class polls the Dask scheduler to learn whether the run was cancelled."""
 
     def __init__(self, token: str) -> None:
         self._token = token

@@ -1,4 +1,4 @@
-"""The progress of a comparison on standard error: a bar where a person looks at it, else a line for each run."""
+"""This module shows a comparison's progress on standard error: a bar on a terminal, otherwise a line for each run."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ SECONDS_BETWEEN = 0.1
 
 @contextmanager
 def compare_progress(cells: int, *, quiet: bool) -> Iterator[Listener]:
-    """A listener for so many runs."""
+    """Yield a listener that shows the progress of `cells` runs."""
     if quiet:
         yield _Quiet()
     elif not sys.stderr.isatty():
@@ -37,32 +37,32 @@ def compare_progress(cells: int, *, quiet: bool) -> Iterator[Listener]:
 
 
 class _Quiet:
-    """Only notes."""
+    """This listener prints notes and no progress."""
 
     def progress(self, cell: Cell, share: float) -> None:
-        """Not shown."""
+        """Ignore the progress of a run."""
 
     def note(self, text: str) -> None:
-        """Shown all the same: it is about something that went wrong."""
+        """Print a note even in quiet mode, because it reports a fault."""
         say(text, quiet=False)
 
 
 class _Lines(_Quiet):
-    """A line for each run that is finished."""
+    """This listener prints a line for each finished run."""
 
     def __init__(self, cells: int) -> None:
         self._cells = cells
         self._done: set[int] = set()
 
     def progress(self, cell: Cell, share: float) -> None:
-        """Only its end is told."""
+        """Print one line when the run finishes."""
         if share >= 1 and cell.number not in self._done:
             self._done.add(cell.number)
             say(f"{cell}: finished, {len(self._done)} of {self._cells}", quiet=False)
 
 
 class _Bar(_Quiet):
-    """All runs in one bar."""
+    """This listener shows all runs in one progress bar."""
 
     def __init__(self, bar: Any, cells: int) -> None:
         self._bar = bar
@@ -73,7 +73,7 @@ class _Bar(_Quiet):
         self._task = bar.add_task("comparing", total=cells, text="")
 
     def progress(self, cell: Cell, share: float) -> None:
-        """The bar is redrawn at most ten times a second."""
+        """Redraw the bar, at most ten times a second."""
         self._shares[cell.number] = min(share, 1.0)
         now = monotonic()
         if now - self._drawn >= SECONDS_BETWEEN or share >= 1:
@@ -90,5 +90,5 @@ class _Bar(_Quiet):
         return f"{text}  ETA {left // 60}:{left % 60:02d}"
 
     def note(self, text: str) -> None:
-        """Above the bar."""
+        """Print a note above the bar."""
         self._bar.console.print(f"stowplan: {text}", markup=False, highlight=False)
