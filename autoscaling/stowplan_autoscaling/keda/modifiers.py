@@ -23,7 +23,7 @@ _FIELD: Final = "spec.advanced.scalingModifiers"
 
 
 def check_modifiers(modifiers: ScalingModifiers, triggers: Sequence[Trigger]) -> None:
-    """Raises FieldError for what KEDA would refuse, and for a formula that is not simulated."""
+    """Raise FieldError for modifiers that KEDA would refuse, and for a formula that is not simulated."""
     if not modifiers.formula:
         raise FieldError(f"{_FIELD}.formula", "is required")
     if not _number(modifiers.target) > 0:

@@ -46,11 +46,11 @@ class ClusterSettings:
         return False
 
     def data(self, name: str) -> dict[str, str]:
-        """The data of a ConfigMap; empty if it is absent."""
+        """Return the data of a ConfigMap, which is empty if the ConfigMap is absent."""
         return self._data.get(name, {})
 
     def warnings(self) -> Iterator[str]:
-        """What a snapshot is known to lack."""
+        """Yield a warning for each part that the snapshot is known to lack."""
         if forbidden := self.data(config_maps.SNAPSHOT).get(config_maps.FORBIDDEN):
             listed = forbidden.replace(",", ", ")
             reason = (

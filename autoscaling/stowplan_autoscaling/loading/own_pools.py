@@ -62,7 +62,7 @@ class OwnPool(NodePool):
 
 
 def check_running(manifest: Manifest) -> None:
-    """Raises FieldError if the status of a dumped pool says that the operator does not run it."""
+    """Raise FieldError if the status of a dumped pool says that the operator does not run it."""
     for each in entries(at(manifest.value, "status"), "conditions"):
         if (each.get("type"), each.get("status")) in {("Accepted", "False"), ("Paused", "True")}:
             raise FieldError("status", f"the operator does not run it: {each.get('reason') or each['type']}")

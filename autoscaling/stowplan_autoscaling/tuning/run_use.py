@@ -77,7 +77,7 @@ def with_incidents(use: WorkloadUse, name: str, loaded: LoadedSimulation) -> Wor
 
 
 def _main_memory(workload: Workload, loaded: LoadedSimulation, simulated: Floats) -> ResourceUse:
-    """The stated series counts beside the run's samples, which can miss a short peak."""
+    """Return the main container's memory use. It includes the stated series, as samples can miss a short peak."""
     costs = [(entry, entry.costs) for entry in workload.demand if entry.costs]
     others = sum(sidecar.memory for _, each in costs for sidecar in each.sidecars)
     times, stated = [0.0], [0.0]

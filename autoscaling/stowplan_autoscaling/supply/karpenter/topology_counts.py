@@ -34,7 +34,7 @@ class ByLabel(Generic[Item]):
         self._by_label = _by_label(items) if by_label is None else by_label
 
     def counted_by(self, term: Term) -> list[Item]:
-        """Of the shapes that a term counts on nodes: without a selector, all of its namespaces."""
+        """Return the items of the shapes that a term counts. Without a selector, it counts all in its namespaces."""
         query, namespaces = EVERYTHING if term.raw is None else term.query, term.identity.namespaces
         shapes = self._by_label.get(query.wanted[0], ()) if query.wanted else self._items
         return [self._items[shape] for shape in shapes if shape.namespace in namespaces and query.matches(shape.labels)]
@@ -56,7 +56,7 @@ class GroupIndex:
         self._by_label: dict[tuple[str, str] | None, list[tuple[int, Group]]] = {}
 
     def add(self, group: Group) -> None:
-        """One more."""
+        """Add a group to the index."""
         wanted = group.term.query.wanted
         self._by_label.setdefault(wanted[0] if wanted else None, []).append((self._count, group))
         self._count += 1
@@ -114,7 +114,7 @@ class DomainCounts:
         return known
 
     def pods(self, group: Group) -> Mapping[str, int]:
-        """How many pods on nodes a group counts in each domain; not to be changed."""
+        """Return how many bound pods a group counts in each domain. The caller must not change the result."""
         term = group.term
         known = self._pods.get(id(term))
         if known is None:

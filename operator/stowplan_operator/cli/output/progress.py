@@ -38,7 +38,7 @@ def log_lines(*, quiet: bool) -> Report:
 
 @contextmanager
 def progress(*, quiet: bool) -> Iterator[Report | None]:
-    """A bar that is gone at the end; None if it is not wanted or standard error is no terminal."""
+    """Yield the callback of a transient progress bar, or None in quiet mode or if standard error is not a terminal."""
     if quiet or not sys.stderr.isatty():
         yield None
         return

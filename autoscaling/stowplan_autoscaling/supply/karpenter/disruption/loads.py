@@ -34,10 +34,10 @@ def together(loads: Sequence[PodLoad]) -> PodLoad:
 
 
 def others_load(engine: Engine, catalogue: Catalogue, snapshot: Snapshot, leaving: Sequence[KnownPod]) -> PodLoad:
-    """What those pods demand that find a place in every round that is of use, beside the pods of candidates.
+    """Return the demand of the pods that every successful round must place beside the pods of its candidates.
 
-    `leaving`: the pods of nodes that are on their way out anyway. Of pods that wait, those that a machine can be had
-    for whatever else the round does.
+    These are `leaving`, the pods of nodes that are already terminating, and the pending pods for which an instance
+    can be launched whatever else the round does.
     """
     waiting: Iterable[KnownPod] = snapshot.pending
     if snapshot.holders() or any(known.shape.keeps_others_out for known in waiting):
