@@ -7,6 +7,7 @@ how to get it, where that is absent. Continuous integration sets
 
 from __future__ import annotations
 
+import gc
 import logging
 import os
 from collections.abc import Callable, Generator, Iterator
@@ -137,6 +138,18 @@ def control_plane(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempP
     flags = {CONTROLLER_MANAGER: ("--controllers", "*,-pod-garbage-collector-controller")}
     with ControlPlane(request.getfixturevalue("rig"), folder, flags=flags) as plane:
         yield plane
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Freeze the collected tests and modules, which every full garbage collection would otherwise walk again."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.collect()
+        gc.freeze()
+        gc.enable()
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
