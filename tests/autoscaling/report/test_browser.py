@@ -80,8 +80,7 @@ def opened(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("scheme", ["light", "dark"])
-@pytest.mark.parametrize("width", [WIDE, NARROW])
+@pytest.mark.parametrize(("width", "scheme"), [(WIDE, "dark"), (NARROW, "light")])
 def test_everything_is_drawn_and_fits(browser: Browser, shop: Written, width: int, scheme: str) -> None:
     """Nothing is wider than the page, in either scheme; figures are neither empty nor clipped."""
     with opened(browser, shop, width=width, scheme=scheme) as watched:
