@@ -29,7 +29,7 @@ PACK: Final[dict[str, Any]] = {"scoringStrategy": {"type": "MostAllocated"}}
 SPREAD: Final[dict[str, Any]] = {"scoringStrategy": {"type": "LeastAllocated"}}
 BAD: Final[dict[str, Any]] = {"pluginConfig": [{"name": "InterPodAffinity", "args": {"hardPodAffinityWeight": 1000}}]}
 DEFINITION: Final = "schedulerprofiles.stowplan.io"
-APPLY: Final = f"install the CRDs with kubectl apply -f crds/{DEFINITION}.yaml"
+APPLY: Final = "install the CRDs with: stowplan crds | kubectl apply --server-side -f -"
 
 
 @pytest.fixture(scope="module")

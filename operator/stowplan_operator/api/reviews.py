@@ -59,7 +59,7 @@ def may_not(who: str, denied: Sequence[Right]) -> str:
     for right in denied:
         verbs.setdefault(msgspec.structs.replace(right, verb=""), []).append(right.verb)
     whats = (str(msgspec.structs.replace(right, verb="/".join(found))) for right, found in verbs.items())
-    return f"{who} may not: {', '.join(whats)}; deploy/kustomize/base has the roles"
+    return f"{who} may not: {', '.join(whats)}; grant these RBAC permissions, as the Helm chart does"
 
 
 async def is_missing(client: ApiClient, namespace: str, lease: str) -> bool:

@@ -22,7 +22,7 @@ from stowplan_operator.api.client import USER_AGENT, no_answer
 from stowplan_operator.api.connection import RENEW_SECONDS, Connection
 
 from .names import COMPONENT, GROUP, KINDS, PLURALS, VERSION
-from .self_check import how_to_apply
+from .self_check import INSTALL_CRDS
 from .work_queue import Sighting
 
 _STOP_SECONDS: Final = 10.0
@@ -142,10 +142,9 @@ def _reason(watcher: str, error: BaseException) -> BaseException:
     if getattr(error, "status", None) != HTTPStatus.NOT_FOUND:
         return error
     plural = watcher.removeprefix(_WATCHER).partition(".")[0]
-    kind = next((kind for kind in KINDS if PLURALS[kind] == plural), "")
-    if not kind:
+    if plural not in PLURALS.values():
         return error
-    return KindGoneError(f"the API server no longer serves {plural}.{GROUP}: {how_to_apply([kind])}")
+    return KindGoneError(f"the API server no longer serves {plural}.{GROUP}: {INSTALL_CRDS}")
 
 
 def _settings() -> kopf.OperatorSettings:

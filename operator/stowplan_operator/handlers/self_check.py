@@ -16,12 +16,13 @@ from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.reviews import is_missing, may_not, review
 from stowplan_operator.api.rights import Right
 
-from .names import API_VERSION, KINDS, LEASE, PLURALS
+from .names import API_VERSION, KINDS, LEASE
 
 PATIENCE: Final = 5.0
 """Seconds that a "no" may take to become a "yes"."""
 
 _PAUSE: Final = 0.5
+INSTALL_CRDS: Final = "install the CRDs with: stowplan crds | kubectl apply --server-side -f -"
 
 
 class NotReadyError(Exception):
@@ -55,13 +56,7 @@ async def _kinds(client: ApiClient) -> str:
     missing = [kind for kind in KINDS if kind not in known]
     if not missing:
         return ""
-    return f"CRDs are not installed for {', '.join(missing)} ({API_VERSION}): {how_to_apply(missing)}"
-
-
-def how_to_apply(kinds: Sequence[str]) -> str:
-    """What to do about kinds that a cluster does not know."""
-    files = " ".join(f"-f crds/{PLURALS[kind]}.stowplan.io.yaml" for kind in kinds)
-    return f"install the CRDs with kubectl apply {files}"
+    return f"CRDs are not installed for {', '.join(missing)} ({API_VERSION}): {INSTALL_CRDS}"
 
 
 async def _namespace(client: ApiClient, namespace: str) -> str:

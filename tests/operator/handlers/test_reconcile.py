@@ -329,7 +329,7 @@ def test_a_profile_is_ready_only_with_a_leader_that_knows_the_cluster(fields: di
 
 def test_a_worker_that_cannot_work_says_why_in_the_profile() -> None:
     """It answers, and lacks a right, say; another one that leads can do without it."""
-    why = "the worker may not: create pods/binding; deploy/kustomize/base has the roles"
+    why = "the worker may not: create pods/binding; grant these RBAC permissions, as the Helm chart does"
     cluster = Cluster(profile(spec=PACK))
     cluster.settle()
     for leads in (True, False):

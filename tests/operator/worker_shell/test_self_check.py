@@ -18,7 +18,7 @@ from stowplan_operator.worker.self_check import PATIENCE, SelfCheck, rights_with
 LEASE = LeaseSettings(
     enabled=True, namespace="system", name="stowplan-worker-dense", duration=15, renew_deadline=10, retry_period=2
 )
-ROLES = "deploy/kustomize/base has the roles"
+ROLES = "grant these RBAC permissions, as the Helm chart does"
 NO_ANSWER = Reply(status=0, message="ClientConnectorError: refused")
 
 
