@@ -45,8 +45,9 @@ _INPUT_OPTIONS = (
     cluster_options,
     click.option("--snapshot", metavar="FILE", help="Read the cluster from this file (stowplan snapshot) instead."),
     click.option(
-        "--history", default="24h", show_default=True, callback=history_seconds, metavar="TIME",
-        help="How much history is replayed, from 5m to 31d.",
+        "--history", default="24h", callback=history_seconds, metavar="TIME",
+        help="How much history is replayed, from 5m (tune: 30m) to 31d. Default: 24h (tune: a typical day and the "
+        "most demanding day).",
     ),
     click.option("--end", callback=_end, metavar="TIME", help=f"End of the history, {_TIME_EXAMPLE}. Default: now."),
     prometheus_options,
@@ -55,8 +56,17 @@ _INPUT_OPTIONS = (
         "--cluster-label", "labels", multiple=True, callback=labels_option, metavar="LABEL=VALUE",
         help="Selects this cluster's series in a store that several clusters share.",
     ),
-    click.option("--prices", metavar="FILE", help="Your price book (CSV). Default: recorded prices, else estimates."),
-    click.option("--catalog", metavar="FILE", help="Instance types that node pools may choose from."),
+    click.option(
+        "--prices", metavar="FILE",
+        help="Your price book: a CSV with the columns type and price (per hour), and optionally capacityType, zone, "
+        "currency, discount, committed and committedPrice. Default: recorded prices, else estimates.",
+    ),
+    click.option(
+        "--catalog", metavar="FILE",
+        help="Instance types that node pools may choose from: a CSV with the columns name, vcpus, memory_mib and "
+        "optionally price, or the JSON of `aws ec2 describe-instance-types`, `gcloud compute machine-types list`, "
+        "`az vm list-skus` or ec2instances.info.",
+    ),
 )  # fmt: skip
 
 
