@@ -3880,7 +3880,7 @@ spec:
                 description: Service level objectives.
                 type: array
                 items:
-                  description: A service level objective. The result says how often, and for how long, it was missed.
+                  description: The result says how often, and for how long, this service level objective was missed.
                   type: object
                   required:
                   - name
@@ -4327,7 +4327,7 @@ spec:
                     description: OOM kills and throttling.
                     type: array
                     items:
-                      description: What went wrong with a container in the real cluster. Every run reports it as a finding.
+                      description: An incident is a container's failure in the real cluster. Every run reports it as a finding.
                       type: object
                       required:
                       - workload

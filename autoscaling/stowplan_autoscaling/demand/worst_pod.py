@@ -1,4 +1,4 @@
-"""The arithmetic of a workload whose busiest pod uses `skew` times the CPU of each other pod."""
+"""This module computes the load of a workload whose busiest pod uses `skew` times the CPU of each other pod."""
 
 from __future__ import annotations
 

@@ -38,7 +38,7 @@ _CLUSTER_API: Final = "cluster.x-k8s.io"
 
 
 class OwnPool(NodePool):
-    """The spec of a stowplan.io NodePool, with the object's name.
+    """An own pool is the spec of a stowplan.io NodePool, with the object's name.
 
     An API server always sets `mode`. Without it, the object is an ordinary pool of whichever node autoscaler runs.
     """

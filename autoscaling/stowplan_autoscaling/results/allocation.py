@@ -11,7 +11,7 @@ UNALLOCATED: Final = "(unallocated)"
 
 
 class Share(ReportPart, frozen=True, kw_only=True):
-    """One row. Amounts are means over the run, in cores and bytes, and `monthly` is the cost of 730 hours.
+    """A share is one row. Amounts are means over the run, in cores and bytes; `monthly` is the cost of 730 hours.
 
     Idle is requested and not used, and None if the usage is not known. Each change is against the baseline.
     """
@@ -28,7 +28,7 @@ class Share(ReportPart, frozen=True, kw_only=True):
 
 
 class Allocation(ReportPart, frozen=True, kw_only=True):
-    """A candidate's cost in three ways. Each adds up to costPerMonth, the largest row first and `UNALLOCATED` last.
+    """An allocation splits costPerMonth in three ways, each with the largest row first and `UNALLOCATED` last.
 
     `by_label` is empty unless a `label` was asked for.
     """

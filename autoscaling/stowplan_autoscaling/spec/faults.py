@@ -13,7 +13,7 @@ from .values import Duration, PositiveDuration, PositiveNumber, Share, problem
 
 
 class Nodes(Part):
-    """Which nodes: by name, or a number of them from a group or pool."""
+    """The fault selects nodes by name, or a number of them from a group or pool."""
 
     names: Names = parts("Names of nodes.", max_length=1000)
     node_group: str = option("", "A node group.", max_length=50)
@@ -28,7 +28,7 @@ class Nodes(Part):
 
 
 class Zone(Part):
-    """All nodes with a value of the label topology.kubernetes.io/zone."""
+    """The fault selects all nodes with a value of the label topology.kubernetes.io/zone."""
 
     zone: str = needed("The zone.", min_length=1, max_length=63)
 
@@ -111,7 +111,7 @@ class DrillSpec(Part):
 
 
 class Objective(Part):
-    """A service level objective. The result says how often, and for how long, it was missed."""
+    """The result says how often, and for how long, this service level objective was missed."""
 
     name: str = needed("Name for results.", pattern=NAME_PATTERN, max_length=63)
     demand: str = option("", "The entry of spec.demand that latency and queueAge apply to.", max_length=63)

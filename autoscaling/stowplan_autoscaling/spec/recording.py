@@ -41,14 +41,14 @@ class GapWarning(str):  # noqa: SLOT000 - a str cannot have slots of its own
 
 
 class Replayed(Part):
-    """How much of the recorded load of all pods, whoever owns them, the simulation replays."""
+    """The simulation replays this share of the recorded load of all pods, whoever owns them."""
 
     cpu_percent: int = option(100, "Percent of the recorded CPU usage.", ge=0, le=100)
     requests_percent: int = option(100, "Percent of the recorded requests: of CPU or memory, the lower.", ge=0, le=100)
 
 
 class Incident(Part):
-    """What went wrong with a container in the real cluster. Every run reports it as a finding."""
+    """An incident is a container's failure in the real cluster. Every run reports it as a finding."""
 
     workload: str = needed("Named as in Deployment shop/web.", min_length=1, max_length=512)
     container: str = needed("The container.", max_length=63)
@@ -57,7 +57,7 @@ class Incident(Part):
 
 
 class RecordingSpec(GrownPart):
-    """What the real cluster did. `stowplan plan` writes it; `stowplan compare` checks the baseline against it."""
+    """`stowplan plan` records the real cluster here, and `stowplan compare` checks the baseline against it."""
 
     LATER = ("gaps", "replayed", "missing_series", "incidents", "max_error_percent")
 

@@ -44,7 +44,7 @@ _RISK_FACTORS: Final = (1.0, 0.6, 1.4, 0.25)
 
 
 class Subject(NamedTuple):
-    """A workload with what is known of it before the search. `samples` are those of today's run."""
+    """A subject holds what is known of a workload before the search. `samples` are those of today's run."""
 
     workload: Workload
     use: WorkloadUse
@@ -69,7 +69,7 @@ class Subject(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Grid:
-    """The screened settings of one workload. The first has today's CPU requests and HPA.
+    """A grid holds the screened settings of one workload. The first has today's CPU requests and HPA.
 
     `prices` are shares of the price of the setting that only repairs. `is_possible` is false where a pod would pass its
     memory limit, or maxReplicas would leave too little room.

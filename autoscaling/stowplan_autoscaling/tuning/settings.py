@@ -21,14 +21,14 @@ def quantity(resource: str, amount: int) -> str:
 
 
 class Amount(NamedTuple):
-    """A request and a limit, in millicores or bytes. Zero means that it is not set."""
+    """An amount is a request and a limit, in millicores or bytes. Zero means that it is not set."""
 
     request: int = 0
     limit: int = 0
 
 
 class Size(NamedTuple):
-    """The CPU and memory of one container."""
+    """A size holds the CPU and memory of one container."""
 
     container: str
     cpu: Amount
@@ -43,7 +43,7 @@ class Size(NamedTuple):
 
     @property
     def resources(self) -> Mapping[str, Mapping[str, str]]:
-        """The requests and limits that are set, as a manifest writes them."""
+        """Return the requests and limits that are set, as a manifest writes them."""
         amounts = ((CPU, self.cpu), (MEMORY, self.memory))
         return {
             part: {name: quantity(name, amount[index]) for name, amount in amounts if amount[index]}
@@ -52,7 +52,7 @@ class Size(NamedTuple):
 
 
 class Setting(NamedTuple):
-    """The sizes of a workload's containers, the main one first, and its HPA's target, bounds and scale-down window."""
+    """A setting holds the containers' sizes, the main one first, and the HPA's target, bounds and scale-down window."""
 
     sizes: tuple[Size, ...]
     target: int = 0

@@ -46,7 +46,7 @@ _ANNOTATIONS: Final = {
 
 
 class Sizing(NamedTuple):
-    """What a workload's use asks for. `repaired` only raises today's setting, and `sized` also lowers it.
+    """A sizing fits a workload to its usage. `repaired` only raises today's setting, and `sized` also lowers it.
 
     `faults` say what is repaired. `unrepaired` are the faults that stay, and `by_hand` is advice that no patch applies.
     """

@@ -19,7 +19,7 @@ _PEAK: Final = 0.995
 
 
 class ResourceUse(ReportPart, frozen=True, kw_only=True):
-    """What a container used in the pod that used most at each time, in cores or bytes.
+    """This class holds a container's usage in the pod that used most at each time, in cores or bytes.
 
     `level` is what a request must cover: the 95th percentile of CPU, or the peak of memory. `volatility` is the
     standard deviation of the daily levels. `bins` are the means of equal parts of the sorted CPU samples. `strain` is
@@ -42,14 +42,14 @@ class ResourceUse(ReportPart, frozen=True, kw_only=True):
 
 
 class ContainerUse(ReportPart, frozen=True, kw_only=True):
-    """The use of one container. A resource that was not recorded has a level of zero."""
+    """This class holds the usage of one container. A resource that was not recorded has a level of zero."""
 
     cpu: ResourceUse = ResourceUse()
     memory: ResourceUse = ResourceUse()
 
 
 class WorkloadUse(ReportPart, frozen=True, kw_only=True):
-    """The use of a workload's containers over `seconds`. `peak_cores` is the most that all its pods used together."""
+    """This class holds a workload's usage over `seconds`. `peak_cores` is the most that its pods used together."""
 
     seconds: float
     peak_cores: float
@@ -57,7 +57,7 @@ class WorkloadUse(ReportPart, frozen=True, kw_only=True):
 
 
 class Lookback(ReportPart, frozen=True, kw_only=True):
-    """The use of each workload over all the history that was read, which is `seconds` long."""
+    """A lookback holds each workload's usage over all the history that was read, which is `seconds` long."""
 
     seconds: float
     workloads: Mapping[str, WorkloadUse]

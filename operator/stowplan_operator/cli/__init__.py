@@ -1,4 +1,4 @@
-"""The command line: `stowplan COMMAND`. One module per command; a command imports what it needs when it runs.
+"""This package is the command line. Each command has a module, and imports what it needs when it runs.
 
 `stowplan --help` must be quick, so nothing here may import numpy, pydantic or rich at the top of a module.
 
@@ -56,10 +56,10 @@ def cli() -> None:
 
 
 def main() -> None:
-    """The entry point `stowplan`."""
+    """Run the entry point `stowplan`."""
     cli(prog_name="stowplan")
 
 
 def kubectl_plugin() -> None:
-    """The entry point `kubectl-stowplan`, which kubectl runs for `kubectl stowplan`."""
+    """Run the entry point `kubectl-stowplan`, which kubectl starts for `kubectl stowplan`."""
     cli(prog_name="kubectl stowplan")

@@ -22,7 +22,7 @@ INTERRUPTED = 130
 
 @dataclass(frozen=True, slots=True)
 class CommandSource:
-    """Where a command is: its module has a click command of the same name. `summary` is shown in the list."""
+    """A command source names the module that has the click command `name`. `summary` is shown in the list."""
 
     name: str
     module: str
@@ -30,7 +30,7 @@ class CommandSource:
 
 
 class Failure(click.ClickException):
-    """What was asked for could not be finished; one line per entry."""
+    """The command could not be finished. Each entry is printed as one line."""
 
     exit_code = 1
 
@@ -51,7 +51,7 @@ class BadInput(Failure):
 
 
 class Application(click.Group):
-    """Commands by name, loaded late."""
+    """The application imports each command only when it is used."""
 
     def __init__(self, *args: Any, commands_from: Sequence[CommandSource] = (), **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)

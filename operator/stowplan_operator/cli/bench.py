@@ -1,4 +1,4 @@
-"""`stowplan bench`: how fast the scheduler is on this machine. One JSON line per measurement, for scripts to read."""
+"""`stowplan bench` measures the scheduler on this machine, and prints one JSON line per measurement."""
 
 from __future__ import annotations
 

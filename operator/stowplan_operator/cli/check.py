@@ -1,4 +1,4 @@
-"""`stowplan check`: a scaling test against a real cluster."""
+"""`stowplan check` runs a scaling test against a real cluster."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What `stowplan check` does: reads the test, tries its queries, runs it, cleans up and reports."""
+"""This module reads the test of `stowplan check`, tries its queries, runs it, cleans up and reports."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from .stopping import stop_on_signals
 
 
 def run_check(file: str, source: PrometheusSource, *, junit: str | None, dry_run: bool, keep: bool) -> int:
-    """All of it. Returns the exit code."""
+    """Run the scaling test, and return the exit code."""
     try:
         test = read_test(file)
         if junit is not None and (Path(junit).is_dir() or not os.access(Path(junit).parent, os.W_OK)):
@@ -96,7 +96,7 @@ def _run(test: ScalingTest, connection: Connection, client: Client, junit: str |
 
 
 def _clean_up(test: ScalingTest, cluster: Cluster) -> Iterator[Case]:
-    """What could not be undone."""
+    """Undo the test's changes, and yield a case for each step that failed."""
     for name, action in (("changes", partial(cluster.change, test.spec.cleanup)), ("created", cluster.delete_created)):
         try:
             action()

@@ -1,4 +1,4 @@
-"""`stowplan compare`: candidates x seeds, side by side, with a verdict."""
+"""`stowplan compare` runs each candidate with each seed, and gives a verdict."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What `stowplan compare` does: reads, runs, shows, and writes the report."""
+"""This module runs the comparison of `stowplan compare`, prints it and writes the report."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _PAGE = "report.html"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CompareArguments:
-    """What the command line says; None leaves it to the file. `duration` in nanoseconds."""
+    """These arguments come from the command line; None leaves a value to the file. `duration` is in nanoseconds."""
 
     file: str
     results: str | None = None
@@ -150,7 +150,7 @@ def _plan(arguments: CompareArguments) -> Plan:
 
 
 def executor_of(address: str | None, jobs: int | None) -> Executor:
-    """Of --executor and --jobs. Raises BadInput."""
+    """Return the executor that --executor and --jobs select, or raise BadInput."""
     from stowplan_autoscaling.experiment import DaskExecutor, LocalExecutor
     from stowplan_operator.garbage import relax_collector
 
@@ -176,7 +176,7 @@ def _warn(plan: Plan) -> None:
 def _compared(
     plan: Plan, root: str, executor: Executor, stop: Callable[[], bool], listener: Listener, *, quiet: bool
 ) -> tuple[ComparisonReport, Sequence[str]]:
-    """What there is, and a line about each run that could not be finished. Raises BadInput, Failure."""
+    """Return the comparison and a line about each unfinished run, or raise BadInput or Failure."""
     from stowplan_autoscaling.experiment import ExecutorError, Failures, WorkerLostError, compare
     from stowplan_autoscaling.inputs import InputError
 
@@ -206,14 +206,14 @@ def _kept(report: ComparisonReport, root: str) -> str:
 
 
 def _write_parquet(report: ComparisonReport, root: str) -> None:
-    """Of all runs that have none yet."""
+    """Write Parquet files for the runs that have none yet."""
     from stowplan_autoscaling.experiment.parquet import write_comparison_parquet
 
     write_comparison_parquet(report, root)
 
 
 def _write_report(report: ComparisonReport, arguments: CompareArguments, root: str) -> str:
-    """The path of the page; "" for none."""
+    """Write the report, and return its path, or "" if there is none."""
     if not arguments.with_report:
         return ""
     from stowplan_autoscaling.report import write_report
@@ -241,7 +241,7 @@ def _warn_of_old_page(arguments: CompareArguments, root: str) -> None:
 
 
 def _damage(report: ComparisonReport, root: str) -> str:
-    """What is wrong with the tables of the runs; "" for nothing."""
+    """Describe the damage to the runs' tables, or return "" if there is none."""
     from stowplan_autoscaling.experiment.run_tables import DamagedTableError, check_tables
 
     for candidate in report.candidates:

@@ -1,4 +1,4 @@
-"""`stowplan demo`: compares the two candidates of the bundled example."""
+"""`stowplan demo` compares the two candidates of the bundled example."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`stowplan init`: writes an example to edit."""
+"""`stowplan init` writes an example to edit."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`stowplan operator`: has SchedulerProfiles run on a cluster."""
+"""`stowplan operator` runs SchedulerProfiles on a cluster."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`stowplan plan`: from a cluster and its Prometheus to a backtested answer."""
+"""`stowplan plan` replays a cluster's Prometheus history, and gives a backtested answer."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _TIME_EXAMPLE = "a time such as 2026-12-01T18:00:00Z"
 
 
 def history_seconds(ctx: click.Context, param: click.Parameter, value: str) -> int:
-    """Seconds. Days are allowed, as in Prometheus."""
+    """Parse a duration into seconds. Days are allowed, as in Prometheus."""
     days = re.fullmatch(r"([0-9]{1,4})d", value)
     seconds = int(days[1]) * 86_400 if days else (duration_option(ctx, param, value) or 0) // 10**9
     if not _SHORTEST <= seconds <= _LONGEST:

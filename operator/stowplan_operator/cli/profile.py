@@ -1,4 +1,4 @@
-"""`stowplan profile`: convert, check and compare scheduler profiles in files, without a cluster."""
+"""`stowplan profile` converts, checks and compares scheduler profiles in files, without a cluster."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`stowplan simulate`: what scheduler configurations would do to a cluster, side by side; or a run in virtual time.
+"""`stowplan simulate` compares the placements of scheduler configurations, or runs a Simulation in virtual time.
 
 The run (-f) is in `simulation_run`; here are the options of both, and which belong to which.
 """

@@ -1,4 +1,4 @@
-"""`stowplan simulate -f simulation.yaml`: runs a Simulation in virtual time."""
+"""`stowplan simulate -f simulation.yaml` runs a Simulation in virtual time."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 class Engine(Protocol):
-    """What runs a simulation: `stowplan_autoscaling.cosim.run`.
+    """An engine runs a simulation, as `stowplan_autoscaling.cosim.run` does.
 
     `progress` is told the virtual seconds reached. `stop` is asked often; after it has said yes the run ends at its
     next good moment with a report that is not complete. Raises UnfinishedError where a stated bound is passed.
@@ -45,7 +45,7 @@ class Engine(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RunArguments:
-    """What the command line says about a run; None leaves it to the file. `duration` in nanoseconds.
+    """These arguments come from the command line; None leaves a value to the file. `duration` is in nanoseconds.
 
     `candidate`: one of spec.candidates, "" for none.
     """
@@ -62,7 +62,7 @@ class RunArguments:
 
 
 def engine() -> Engine:
-    """The engine; a function of its own, so that tests can put another one in its place."""
+    """Return the engine. Tests replace this function to use another one."""
     from stowplan_autoscaling.cosim import run
 
     return run
@@ -140,7 +140,7 @@ def _load(arguments: RunArguments) -> LoadedSimulation:
 
 
 def _folder(arguments: RunArguments) -> FolderSink | None:
-    """The results folder, made before the run begins; None if none is wanted."""
+    """Create the results folder before the run begins, or return None if none is wanted."""
     from stowplan_autoscaling.inputs import InputError
     from stowplan_autoscaling.results import FolderSink
 

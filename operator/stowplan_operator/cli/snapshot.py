@@ -1,4 +1,4 @@
-"""`stowplan snapshot`: writes what a simulation needs from a cluster to a file."""
+"""`stowplan snapshot` writes what a simulation needs from a cluster to a file."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`stowplan worker`: a live scheduler for the profiles of one configuration."""
+"""`stowplan worker` runs a live scheduler for the profiles of one configuration."""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ _WITH_SELECTOR: Final = ("Deployment", "StatefulSet", "ReplicaSet")
 
 
 class Readers:
-    """The selectors of all targets of HPAs and ScaledObjects. They may match the pods of other workloads too."""
+    """This class holds the selectors of all HPA and ScaledObject targets, which may match other workloads' pods."""
 
     def __init__(self, simulation: LoadedSimulation) -> None:
         self._has_traces = any(each.trace is not None for each in simulation.spec.demand)

@@ -1,1 +1,1 @@
-"""What clouds and add-ons do to a cluster that its manifests do not show. docs/providers.md has the whole list."""
+"""This package models the effects of clouds and add-ons that manifests do not show. docs/providers.md lists them."""

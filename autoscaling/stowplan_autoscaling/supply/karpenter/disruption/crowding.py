@@ -1,4 +1,4 @@
-"""A cheap proof that a removal fails because pods that keep apart from each other find too few hosts.
+"""This module proves cheaply that a removal fails because pods that must stay apart find too few hosts.
 
 Pods whose anti-affinity on the host name selects themselves take one host each. Consolidation may launch one instance,
 so it fails if the nodes leave two such pods without a host, or one whose pools may not replace the candidates.
@@ -36,7 +36,7 @@ class _Hosts(NamedTuple):
 
 
 class Crowding:
-    """The proofs over one snapshot at one time. `leaving` are the pods of nodes that are being deleted."""
+    """This class checks removals on one snapshot at one time. `leaving` are the pods of nodes being deleted."""
 
     def __init__(
         self, engine: Engine, catalogue: Catalogue, state: ClusterState, snapshot: Snapshot,
