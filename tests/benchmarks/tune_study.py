@@ -106,8 +106,8 @@ def main(name="clean", *arguments):
     for title, day in days.items():
         real = played(day)
         _row(title, real["replicaHours"], real["coresRequested"], real["memory"], real["cpuAboveRequests"])
-    predicted = report["totals"][1]
-    _row("tune, as it predicted", *(predicted[each] for each in ("replicaHours", "cpu", "memory", "risk")))
+    for title, predicted in zip(("today, as tune predicted", "tune, as it predicted"), report["totals"], strict=True):
+        _row(title, *(predicted[each] for each in ("replicaHours", "cpu", "memory", "risk")))
     return int(abs(predicted["replicaHours"] / real["replicaHours"] - 1) > 0.05)
 
 
