@@ -99,7 +99,8 @@ class Compared:
         for each in rulings:
             family = family_of(each.metric)
             if each.before is None or each.after is None:
-                yield Harm(each.workload, f"it {each.text}")
+                if each.blocks:
+                    yield Harm(each.workload, f"it {each.text}")
             elif family in HARMS and each.kind != "noise" and not (family == "sloMisses" and has_slo):
                 allowed, change = self._allowed(each.metric, each.before), each.after - each.before
                 if each.blocks if allowed is None else abs(change) > allowed:

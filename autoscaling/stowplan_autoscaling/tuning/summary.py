@@ -270,6 +270,9 @@ def _summary(search: Search, report: TuningReport, comparison: ComparisonReport)
     waits = search.judge.accepted_waits(search.confirmed.todays, search.confirmed.runs)
     if late := [Key.parse(name).path for name, added in waits.items() if added >= _NOTICEABLE]:
         sentences.append(f"Jobs of {some_of(late, 2)} wait up to {seconds(max(waits.values()))} longer for a node.")
+    if comparison.review is not None and comparison.review.slowed:
+        slowed = [Key.parse(finding.workload).path for finding in comparison.review.slowed]
+        sentences.append(f"Rollouts of {some_of(slowed, 2)} get slower, as new pods wait for quota or room.")
     return " ".join(sentences)
 
 
@@ -324,6 +327,8 @@ def _caveats(search: Search, comparison: ComparisonReport) -> Iterator[str]:
         yield f"No request or limit repairs this: {worst.message}. Fix: {worst.fix}."
     if not _doubt_about_cost(search, comparison) and (spread := cost_range(comparison, TUNED)):
         yield spread
+    for premise in comparison.premises:
+        yield f"Assumed: {premise}"
     if busier := list(_busier_under_a_limit(search)):
         yield f"Each pod of {some_of(busier)} gets more load under its CPU limit: watch its throttled periods."
     if search.lookback and search.lookback.seconds >= WEEK:

@@ -190,6 +190,27 @@ def test_a_repair_that_a_quota_would_refuse_is_dropped_with_the_fault(tmp_path):
     assert "uses 510m CPU" in search.dropped["repair of Deployment shop/web"]
 
 
+def repaired_under_a_quota(folder, cpu):
+    """Return the report on eight pods that grow from 100m to 300m."""
+    meta = {"name": "all", "namespace": "shop"}
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": meta, "spec": {"hard": {"requests.cpu": cpu}}}
+    objects = [deployment("web", "100m", replicas=8), quota]
+    search = searched(folder, simulation(objects, [usage("web", 2)], recording={}), trials=0)
+    return reported(search, folder)[0]
+
+
+@pytest.mark.parametrize(("cpu", "is_slowed"), [("3100m", True), ("8", False)])
+def test_a_repair_that_only_slows_rollouts_is_kept_and_says_so(tmp_path, cpu, is_slowed):
+    report = repaired_under_a_quota(tmp_path, cpu)
+    assert [change.subject for change in report.changes if change.is_repair] == ["Deployment shop/web"]
+    assert ("Rollouts of shop/web get slower" in report.summary) == is_slowed
+
+
+def test_rollouts_that_were_too_many_to_rehearse_are_named(tmp_path, monkeypatch):
+    monkeypatch.setattr("stowplan_autoscaling.experiment.rollout_check._MOST_REHEARSED", 0)
+    assert "Deployment shop/web can still roll out" in " ".join(repaired_under_a_quota(tmp_path, "8").caveats)
+
+
 @pytest.mark.slow
 def test_a_target_stays_near_todays_and_no_pod_outgrows_its_memory_limit(tmp_path):
     """At today's target of 40%, a pod of `grows` holds 500Mi."""
