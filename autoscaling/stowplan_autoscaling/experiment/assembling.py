@@ -264,11 +264,11 @@ def _metrics(plan: Plan, bands: Mapping[str, Mapping[str, Band]], found: Found) 
         family = f"{split_metric(measure.name)[0]}.*"
         return (order.get(measure.name, order.get(family, len(order))), measure.name)
 
-    currency = _currency(found) or "currency"
+    currency, titles = _currency(found) or "currency", _titles_of_replay(plan)
     return tuple(
         MetricReport(
             name=measure.name,
-            title=measure.title,
+            title=titles.get(measure.name, measure.title),
             group=measure.group,
             unit=currency if measure.unit == CURRENCY else measure.unit,
             better=measure.better,
@@ -276,6 +276,18 @@ def _metrics(plan: Plan, bands: Mapping[str, Mapping[str, Band]], found: Found) 
         )
         for measure in sorted(known, key=place)
     )
+
+
+def _titles_of_replay(plan: Plan) -> dict[str, str]:
+    """Return titles that name the workload of recorded usage, since its demand entry has a generated name."""
+    spec = plan.first.spec
+    if spec.recording is None:
+        return {}
+    return {
+        f"unserved.{entry.name}": f"CPU not served in {entry.target.namespace}/{entry.target.name}"
+        for entry in spec.demand
+        if entry.usage is not None and entry.target is not None
+    }
 
 
 def _seeds(plan: Plan, name: str, against: str, found: Found) -> list[tuple[Measures, Measures]]:

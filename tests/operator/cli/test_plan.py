@@ -136,7 +136,9 @@ def test_the_answer_says_that_a_change_to_a_frozen_autoscaler_is_not_simulated(r
 def test_findings_count_no_requests_in_recorded_usage(recorded):
     change = web(recorded, requests={"cpu": "100m"}, limits={"cpu": "100m"})
     change = {"apiVersion": "v1", "kind": "List", "items": [change, hpa("web", maxReplicas=2)]}
-    texts = [each["text"] for each in planned(recorded, change)["candidates"][1]["findings"]]
+    comparison = planned(recorded, change)
+    assert any(f"raises CPU not served in {NAMESPACE}/web" in ruling["text"] for ruling in comparison["rulings"])
+    texts = [each["text"] for each in comparison["candidates"][1]["findings"]]
     assert any("core-seconds of CPU not served" in text for text in texts)
     assert not any("requests failed" in text or "of its requests" in text for text in texts)
 
