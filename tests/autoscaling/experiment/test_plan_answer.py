@@ -66,6 +66,7 @@ def test_a_workload_is_weighed_against_its_own_backtest_error(planned, web_error
     assert {rank.candidate: rank.status for rank in report.verdict.ranking}["web-11"] == status
     text = shown(report)
     assert text.startswith("No harm found.")
+    assert "With one seed, any difference may be chance." in text.partition("Change")[0]
     assert f"{WEB}: replicas 12 -> 11" in text
     assert f"shop/web {mark}12 -> 11 12 -> 11" in text
     assert ("requests 1 fewer" in text) == (not mark)

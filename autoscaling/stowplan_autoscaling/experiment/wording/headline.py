@@ -80,6 +80,8 @@ def _harmless(report: ComparisonReport, candidate: CandidateReport) -> str:
     else:
         verb = "May save" if _is_small_saving(report, cost) else "Saves"
         sentences.insert(0, f"{verb} {_monthly(report, cost)}.")
+    if len(report.seeds) == 1:
+        sentences.append("With one seed, any difference may be chance.")
     return " ".join(filter(None, sentences))
 
 
