@@ -45,7 +45,7 @@ def run(
 
 
 class Run:
-    """This class is one run of a simulation. `assembly` holds all of its parts, for tests and notebooks.
+    """One run of a simulation. `assembly` holds all of its parts, for tests and notebooks.
 
     A drill does not know its faults until the first one is due. So all drills of a cluster begin alike, and a copy of
     one `SettledDrill` gives the same bytes as a run from the start.

@@ -30,7 +30,7 @@ def diff_of(records: Iterable[ChangeRecord]) -> tuple[ObjectChange, ...]:
     """Return the changed objects, the most important first."""
     by_object: dict[Key, list[ChangeRecord]] = defaultdict(list)
     for record in records:
-        # A controller's own objects come and go with it.
+        # A controller creates and deletes its own objects.
         if record.action == "changed" or not any(map(owner_of, record.versions)):
             by_object[record.target].append(record)
     changes = map(_object_change, by_object.values())

@@ -1,4 +1,4 @@
-"""This module reads the files of a proposed change.
+"""Read the files of a proposed change.
 
 What only a run needs is imported where it is used, since imports are most of the time of a review of the diff.
 """
