@@ -102,6 +102,20 @@ def test_only_hides_the_findings_and_costs_of_others_but_not_their_harm(planned)
     assert "Stops shop/api." in text
 
 
+@pytest.mark.parametrize("code", ["recorded-oom-kills", "recorded-throttling"])
+@pytest.mark.parametrize(
+    ("only", "is_repaired", "is_shown"), [((), False, True), ((), True, False), (["shop/web"], False, False)]
+)
+def test_no_harm_found_does_not_hide_the_recorded_harm_that_remains(planned, code, only, is_repaired, is_shown):
+    report = planned(11, only=only)
+    findings = (Finding(code=code, text="shop/api hit its limit", objects=(API,), seeds=(0,)),)
+    today, changed = report.candidates
+    candidates = replace(today, findings=findings), replace(changed, findings=() if is_repaired else findings)
+    report = replace(report, candidates=candidates)
+    assert ("Already a problem - shop/api hit its limit" in shown(report)) == is_shown
+    assert markdown(answer_of(report)).count("hit its limit") == (0 if only else 1)
+
+
 def test_only_lists_a_selected_workload_that_does_not_change(planned):
     assert "shop/api" not in shown(planned(11))
     assert "shop/api" in shown(planned(11, only=["shop"]))

@@ -25,6 +25,7 @@ _LINES: Final = 30
 _HARM_WORDS: Final = 40
 _WITHOUT_COST: Final = frozenset({"hpa-failing", "jobs-failed", "hpa-at-max"})
 """These findings explain harm even if they have no figure for it."""
+_RECORDED_HARM: Final = frozenset({"recorded-oom-kills", "recorded-throttling"})
 _USUAL_FIXES: Final = {
     **dict.fromkeys(("throttledShare", "throttleDelay"), "Raise or remove the CPU limit."),
     **dict.fromkeys(
@@ -54,6 +55,10 @@ def answer_of(
         blocks += _consequences(report, verdict, causes)
     if report.seeds:
         told = [finding for own in causes.values() for finding in own] if report.review else []
+        remaining = _remaining_harm(narrowed(report)) if report.review else {}
+        lines = {name: [finding.text for finding in own] for name, own in remaining.items()}
+        blocks.append(Listing("Already a problem", parts.by_candidate(lines), most=2))
+        told += [finding for own in remaining.values() for finding in own]
         blocks += _background(narrowed(report), told, with_costs=with_costs)
     warnings = [text for text in parts.warnings(report) if sentence(text) not in report.assumptions]
     blocks.append(Listing("Warnings", warnings, is_folded=True))
@@ -132,6 +137,15 @@ def _ruling_lines(report: ComparisonReport, name: str, kind: RulingKind, verdict
         if not is_told:
             lines.append(sentence(ruling.text))
     return lines
+
+
+def _remaining_harm(report: ComparisonReport) -> dict[str, list[Finding]]:
+    """Return the real cluster's harm that each harmless change leaves, so that "no harm" does not read as healthy."""
+    return {
+        candidate.name: [finding for finding in candidate.findings if finding.code in _RECORDED_HARM]
+        for candidate in report.candidates
+        if not candidate.is_baseline and not any(ruling.blocks for ruling in report.rulings_of(candidate.name))
+    }
 
 
 def _background(report: ComparisonReport, told: Sequence[Finding], *, with_costs: bool) -> list[Block]:
