@@ -127,6 +127,14 @@ class _Fixer:
 
     # ---- workloads ---------------------------------------------------------------------------
 
+    def _replicas(self, workload: Manifest) -> int:
+        """Return a workload's replicas. A manifest often leaves them to its autoscaler."""
+        scaler = self._scalers.get(workload.described)
+        if scaler is None:
+            return replicas_of(workload)
+        minimum: int = at(scaler.value, "spec").get(_BOUNDS[scaler.kind][0]) or 0
+        return max(replicas_of(workload), minimum)
+
     def _at_least(self, workload: Manifest, replicas: int) -> Iterator[Change]:
         """Yield patches for at least this many replicas. Other kinds than Deployment need more, such as data copies."""
         if workload.kind != "Deployment":
@@ -145,7 +153,7 @@ class _Fixer:
         patches: list[Change] = []
         objects = []
         for each in workloads:
-            if each.kind == "Deployment" or replicas_of(each) < 2:
+            if each.kind == "Deployment" or self._replicas(each) < 2:
                 patches += self._at_least(each, 2)
             selector, template = at(each.value, "spec", "selector"), template_of(each)
             if not is_drained:
@@ -175,7 +183,7 @@ class _Fixer:
                     }
                 )
         single = {name for name, harm in self._harms.items() if harm.replicas <= 1}
-        if all(replicas_of(each) > 1 and each.described not in single for each in workloads):
+        if all(self._replicas(each) > 1 and each.described not in single for each in workloads):
             text = "add a PodDisruptionBudget of maxUnavailable: 1" if is_drained else f"spread the replicas over {key}"
         else:
             # A manifest need not show that its program is a singleton, and a run cannot find out.

@@ -90,6 +90,15 @@ def test_pods_that_were_pending_before_the_fault_are_no_harm(rehearse):
     assert ({each.status for each in report.drills}, "shop/huge" in report.notes[0]) == ({"passed"}, True)
 
 
+@pytest.mark.parametrize(("least", "advice"), [(2, "add a PodDisruptionBudget"), (1, "run at least 2 replicas")])
+def test_a_manifest_without_replicas_has_those_that_its_hpa_keeps(rehearse, least, advice):
+    cluster = Cluster(karpenter=["spot"]).deployment("web", 2).hpa("web", 2, "350m", 2)
+    del cluster.of("Deployment")[0]["spec"]["replicas"]
+    cluster.of("HorizontalPodAutoscaler")[0]["spec"]["minReplicas"] = least
+    (drill,) = rehearse(cluster, "spot").drills
+    assert confirmed(drill)[1].startswith(advice)
+
+
 def test_a_spot_only_pool_fails_and_on_demand_with_a_budget_is_confirmed(rehearse):
     (drill,) = rehearse(Cluster(karpenter=["spot"]).deployment("web", 3), "spot").drills
     assert (drill.status, causes(drill)) == ("failed", [("drill-not-recovered", "spot-only")])
