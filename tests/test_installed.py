@@ -45,6 +45,11 @@ def test_the_demo_writes_its_report(installed, tmp_path):
     assert "<title>bookshop" in (tmp_path / "stowplan-demo/report.html").read_text(encoding="utf-8")
 
 
+@pytest.mark.exhaustive
+def test_the_whole_demo_recommends_packing(installed, tmp_path):
+    assert installed("stowplan demo", tmp_path).startswith("Use packing")
+
+
 @pytest.mark.slow
 @pytest.mark.smoke
 def test_the_example_of_init_runs(installed, tmp_path):

@@ -145,4 +145,5 @@ spec:
   goals:
   - {metric: cost}
   - {metric: slo.fast-pages}
-  - {metric: waiting.p95, limit: 60s, tolerance: 1s}
+  # Most pods are batch Jobs, which may wait for a new node.
+  - {metric: waiting.p95, limit: 60s, tolerance: 30s}

@@ -29,7 +29,7 @@ def demo(ctx: click.Context, results: str, duration: str) -> None:
         "This can take minutes; `stowplan plan --example` answers in seconds.",
         err=True,
     )
-    arguments = ["-f", str(example_directory() / FILES[0]), "--duration", duration, "--seeds", "2"]
+    arguments = ["-f", str(example_directory() / FILES[0]), "--duration", duration, "--seeds", "3"]
     with compare.make_context("demo", [*arguments, "--results", results], ctx.parent) as inner:
         try:
             compare.invoke(inner)
