@@ -68,7 +68,7 @@ def _allowed(ctx: click.Context, param: click.Parameter, values: tuple[str, ...]
 )  # fmt: skip
 @click.option(
     "--trials", type=click.IntRange(0, 10_000), metavar="NUMBER",
-    help="Instead of a budget: try at most so many candidates exactly; with 0, only the first advice is checked. "
+    help="Instead of a budget: simulate at most this many candidates; with 0, only the first advice is checked. "
     "The same seed then gives the same advice.",
 )  # fmt: skip
 @click.option(
