@@ -33,6 +33,7 @@ def test_much_room_does_not_stop_consolidation(tmp_path, engine, disk, others):
     assert nodes_left(tmp_path, engine, disk, others, "1Gi") == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("others", [[], [VIRTUAL]])
 def test_a_request_that_no_instance_meets_buys_nothing(tmp_path, engine, others):

@@ -86,6 +86,7 @@ def test_how_old_an_external_metric_is_at_a_sync_hangs_on_the_seed(tmp_path: Pat
     assert max(ages) < 15
 
 
+@pytest.mark.slow
 def test_requests_of_a_pod_that_are_foreseen_are_those_that_it_serves(tmp_path: Path) -> None:
     """The load rises beyond what the pods can do and falls to nothing; another source reads the service in between."""
     series = {**steps(("0s", 20), ("12m", 0)), "spikes": [{"at": "1m", "rise": "4m", "duration": "9m", "height": 900}]}

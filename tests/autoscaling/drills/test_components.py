@@ -78,6 +78,7 @@ def test_a_webhook_that_may_refuse_a_pod_is_a_gap(tmp_path, fields):
     assert (missing(drill), [each.code for each in drill.gaps]) == ({}, ["webhook-unknown"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "statuses"),
     [
@@ -103,6 +104,7 @@ def test_a_changed_or_deleted_webhook_is_drilled(tmp_path, old, new, statuses):
     assert (found.before.status, found.status, found.is_harm, found.gaps) == (*statuses, new == "Fail", ())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("replicas", "is_listed", "is_said"), [(1, False, True), (1, True, False), (2, False, False)])
 def test_a_dump_without_webhooks_is_named_if_a_backend_may_be_down(tmp_path, replicas, is_listed, is_said):
     cluster = guarded(replicas, failurePolicy="Ignore")

@@ -140,6 +140,7 @@ def test_a_lost_majority_without_a_budget_is_a_gap_that_the_annotation_closes(dr
     assert drills(cluster, "zone")[0].status == status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("zones", "owners", "spare", "status"),
     [

@@ -240,6 +240,7 @@ def test_a_frozen_workload_is_not_evaluated(tmp_path):
     assert WEB in blocking(planned(tmp_path, change, has_history=False))["workload-frozen"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("edits", "has_gap", "status"),
     [
@@ -293,6 +294,7 @@ def is_read(kind, path):
     return True
 
 
+@pytest.mark.slow
 def test_any_change_is_used_or_declared_irrelevant_or_named(tmp_path):
     loaded, rng = planned(tmp_path, [HELM_RELEASE], has_history=False).first, random.Random(27)
     rows = [row for row in KINDS if row.kind in TYPES and row.kind != "Node"]

@@ -214,6 +214,7 @@ def test_a_fixed_cluster_without_prices_has_a_page(tmp_path: Path) -> None:
     assert "Nodes by pool" not in text
 
 
+@pytest.mark.slow
 def test_of_many_workloads_the_largest_can_be_chosen(tmp_path: Path) -> None:
     """And the page says so."""
     comparison = write_comparison(tmp_path, {"default": Plan(duration=3600.0, extra_workloads=20)}, seeds=(1,))

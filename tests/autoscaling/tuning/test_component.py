@@ -56,6 +56,7 @@ def files_for(value, objects):
     return component_of([change], report, list(map(manifest, objects)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "has_namespace"), [("Deployment", True), ("Deployment", False), ("Rollout", True)])
 def test_objects_made_from_one_base_are_patched_one_at_a_time(tmp_path, kind, has_namespace):
     base = deployment("store", kind=kind)

@@ -199,6 +199,7 @@ def repaired_under_a_quota(folder, cpu):
     return reported(search, folder)[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("cpu", "is_slowed"), [("3100m", True), ("8", False)])
 def test_a_repair_that_only_slows_rollouts_is_kept_and_says_so(tmp_path, cpu, is_slowed):
     report = repaired_under_a_quota(tmp_path, cpu)
@@ -206,6 +207,7 @@ def test_a_repair_that_only_slows_rollouts_is_kept_and_says_so(tmp_path, cpu, is
     assert ("Rollouts of shop/web get slower" in report.summary) == is_slowed
 
 
+@pytest.mark.slow
 def test_rollouts_that_were_too_many_to_rehearse_are_named(tmp_path, monkeypatch):
     monkeypatch.setattr("stowplan_autoscaling.experiment.rollout_check._MOST_REHEARSED", 0)
     assert "Deployment shop/web can still roll out" in " ".join(repaired_under_a_quota(tmp_path, "8").caveats)

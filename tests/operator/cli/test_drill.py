@@ -64,6 +64,7 @@ def test_bad_arguments_get_one_error(tmp_path, arguments, said):
     assert said in invoke("drill", *arguments, code=2).stderr
 
 
+@pytest.mark.slow
 def test_a_migration_keeps_what_the_node_groups_have_and_retires_their_nodes(tmp_path):
     taint = {"key": "batch", "value": "true", "effect": "NoSchedule"}
     cluster = Cluster(9)

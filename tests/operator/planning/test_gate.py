@@ -118,6 +118,7 @@ class WithKills(InProcess):
             yield done
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("killed", "seeds", "status", "said"),
     [

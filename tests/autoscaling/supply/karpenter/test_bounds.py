@@ -215,6 +215,7 @@ def _choosy(drawn, name):
     return pod.spread(CAPACITY_TYPE, selector(app="x"), soft=True) if drawn.random() < 0.1 else pod
 
 
+@pytest.mark.slow
 def test_no_removal_that_works_is_ruled_out_among_several_pools(monkeypatch):
     types = [instance_type(SMALL, "2", "8Gi", 0.1, spot=0.05), instance_type(LARGE, "4", "16Gi", 0.2, spot=0.12)]
     seen = Counter()
@@ -320,6 +321,7 @@ def _crowded_world(drawn):
     return world
 
 
+@pytest.mark.slow
 def test_no_removal_that_works_is_said_to_lack_hosts(monkeypatch):
     lacks_hosts, seen = Scene.lacks_hosts, Counter()
     monkeypatch.setattr(Scene, "lacks_hosts", lambda *_: False)
