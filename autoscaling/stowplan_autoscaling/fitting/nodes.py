@@ -6,10 +6,11 @@ The history has no labels or taints of a node that is gone, so the most similar 
 from __future__ import annotations
 
 import math
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass
+from statistics import fmean
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -73,7 +74,9 @@ def recorded_nodes(history: History, loaded: LoadedSimulation) -> list[RecordedN
         shown = np.where(times < ends.get(name, math.inf), np.nan_to_num(on_grid([series], times)), 0.0)
         presence[name] = held(np.where(recording, shown, np.nan), times, history.run_times)
     # The zones and capacity types of removed nodes are not recorded. They get those of the nodes that came later.
-    unmatched = Counter(offerings[name] for name in nodes if name not in presence or not presence[name][0])
+    later = [name for name in nodes if name not in presence or not presence[name][0]]
+    unmatched = Counter(offerings[name] for name in later)
+    usual_prices = _mean_prices(nodes, pools) | _mean_prices(later, pools)
     found = []
     for name, there in sorted(presence.items()):
         like, price, machine = name, prices.get(name), None
@@ -94,10 +97,24 @@ def recorded_nodes(history: History, loaded: LoadedSimulation) -> list[RecordedN
             if price is None and like in prices:
                 ratios = [mine / its for mine, its in zip(shape, shapes[like], strict=True) if mine and its]
                 price = prices[like] * float(np.mean(ratios or [1.0]))
+            if price and not there[0] and pooled.get(like):
+                # It has no successor to show whether it was a spot node.
+                model, offer = pools[like].given[like]
+                price *= usual_prices[model.name] / offer.price
         found.append(
             RecordedNode(name=name, there=there, like=like, price=price, created=created.get((name,)), machine=machine)
         )
     return found
+
+
+def _mean_prices(nodes: Iterable[str], pools: Mapping[str, Pool]) -> dict[str, float]:
+    """Return the mean price of each instance type among the nodes that are in `pools`."""
+    prices: dict[str, list[float]] = defaultdict(list)
+    for name in nodes:
+        if name in pools:
+            machine, offer = pools[name].given[name]
+            prices[machine.name].append(offer.price)
+    return {instance_type: fmean(paid) for instance_type, paid in prices.items()}
 
 
 def _from_catalog(pool: Pool, like: str, kind: str, shape: Sequence[float]) -> tuple[float, MachineType] | None:

@@ -8,12 +8,14 @@ import pytest
 from stowplan_autoscaling.fitting.history import History, Series, Signal
 from stowplan_autoscaling.fitting.lifecycles import rollouts
 from stowplan_autoscaling.fitting.node_losses import NodeLosses
-from stowplan_autoscaling.fitting.nodes import RecordedNode
+from stowplan_autoscaling.fitting.nodes import RecordedNode, recorded_nodes
 from stowplan_autoscaling.fitting.one_off_pods import OneOffPods
 from stowplan_autoscaling.fitting.output import Output
 from stowplan_autoscaling.fitting.pod_runs import pod_runs
 from stowplan_autoscaling.fitting.snapshot import Owners
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.load import load_simulation
+from support.drill_clusters import Cluster
 
 START = 1_800_000_000
 TIMES = np.arange(0, 3601, 30)
@@ -99,3 +101,15 @@ def test_a_counter_that_is_first_scraped_late_does_not_reclaim_every_node(gone, 
         for n in range(50)
     ]
     assert len(NodeLosses(nodes, history, SimpleNamespace(pools=()), Output()).changes) == losses
+
+
+@pytest.mark.parametrize(("spot_since", "share"), [(0, 0.55), (3000, 0.4)])
+def test_a_node_that_existed_only_within_the_window_costs_the_mean_of_its_type(tmp_path, spot_since, share):
+    """Three of four nodes are spot, at 40% of the price. If only they are new, the autoscaler is buying spot."""
+    cluster = Cluster(4, ["spot", "on-demand"])
+    cluster.of("Node")[0]["metadata"]["labels"]["karpenter.sh/capacity-type"] = "on-demand"
+    on_demand, *spot = cluster.nodes
+    lives = {on_demand: TIMES, "gone": TIMES[20:60], **dict.fromkeys(spot, TIMES[spot_since <= TIMES])}
+    history = history_of({Signal.NODES: [series(times, node=name) for name, times in lives.items()]})
+    prices = {node.name: node.price for node in recorded_nodes(history, load_simulation(cluster.write(tmp_path)))}
+    assert prices["gone"] == pytest.approx(share * prices[on_demand])
