@@ -137,7 +137,8 @@ class Search:
         began = self.budget.left()
         days = [Trial(), Trial(is_backtest=True), *[Trial(on_peak=True)] * (self.trials.peak is not None)]
         seeds = [Trial(seed=seed) for seed in range(1, self._first_seeds)]
-        runs = self._run("simulating today", [*days, *seeds], self.budget.stop())
+        later = [Trial(seed=seed) for seed in range(self._first_seeds, self._seeds)]
+        runs = self._run("simulating today", [*days, *seeds], self.budget.stop(), later)
         self.today, self.backtest, *peak = runs[: len(days)]
         if self.today is None or self.backtest is None or None in peak:
             return
@@ -163,8 +164,10 @@ class Search:
 
     # ---- trials ------------------------------------------------------------------------------------------------------
 
-    def _run(self, what: str, trials: Sequence[Trial], stop: Callable[[], bool]) -> list[Run | None]:
-        runs = self.trials.run(what, trials, stop)
+    def _run(
+        self, what: str, trials: Sequence[Trial], stop: Callable[[], bool], later: Sequence[Trial] = ()
+    ) -> list[Run | None]:
+        runs = self.trials.run(what, trials, stop, later)
         if any(run is None for run in runs):
             self._cut_short(what)
         return runs
@@ -378,7 +381,8 @@ class Search:
             sides = ((), self.changes(advice))
             on_peak = [Trial(changes, on_peak=True) for changes in sides if self.trials.peak is not None]
             trials = [Trial(changes, None, seed) for seed in range(seeds) for changes in sides]
-            found = self._run(what, [*on_peak, *trials], self.budget.stop())
+            later = [Trial(changes, None, seed) for seed in range(seeds, self._seeds) for changes in sides]
+            found = self._run(what, [*on_peak, *trials], self.budget.stop(), later)
             # The comparison takes consecutive seeds.
             done = [each for each in found[: found.index(None) if None in found else None] if each is not None]
             peak, runs = done[: len(on_peak)], done[len(on_peak) : len(done) // 2 * 2]

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from stowplan_autoscaling.experiment.cell import Cell, folder_of
 from stowplan_autoscaling.experiment.comparison import RUNS_FOLDER
 from stowplan_autoscaling.experiment.executor import Executor
+from stowplan_autoscaling.experiment.local import LocalExecutor
 from stowplan_autoscaling.experiment.measuring import Measures
 from stowplan_autoscaling.experiment.plan import BACKTEST, plan_of
 from stowplan_autoscaling.experiment.runner import Progress, Runner
@@ -122,25 +123,35 @@ class Trials:
             source, seed=seed, duration=duration, candidate=name, third_party=self._third_party, document=document
         )
 
-    def run(self, what: str, trials: Sequence[Trial], stop: Callable[[], bool]) -> list[Run | None]:
-        """Return each trial's run, or None if `stop` cut it short. Raises RunFailedError, and as the executor does."""
+    def run(
+        self, what: str, trials: Sequence[Trial], stop: Callable[[], bool], later: Sequence[Trial] = ()
+    ) -> list[Run | None]:
+        """Return each trial's run, or None if `stop` cut it short. Raises RunFailedError, and as the executor does.
+
+        Cores that would idle run the `later` trials, which a following call then finds finished.
+        """
         by_key: dict[str, LoadedSimulation] = {}
-        names = [_name_of(trial) for trial in trials]
-        for name, trial in zip(names, trials, strict=True):
-            if self._keys.get(name) not in self._runs and not stop():
-                loaded = self._reseeded(trial, by_key) or self.load(trial)
-                self._keys[name] = loaded.digest[:16]
-                by_key[self._keys[name]] = loaded
-        cells = [Cell(number, key, each.spec.seed) for number, (key, each) in enumerate(by_key.items())]
         runner = Runner(self._root, lambda cell: by_key[cell.candidate], stop)
-        missing = runner.missing([cell for cell in cells if cell.candidate not in self._runs])
+        jobs = self._executor.jobs if isinstance(self._executor, LocalExecutor) else 1
+        missing: list[Cell] = []
+        for position, trial in enumerate((*trials, *later)):
+            if stop() or (position >= len(trials) and len(missing) % jobs == 0):
+                break
+            name = _name_of(trial)
+            if self._keys.get(name) in self._runs:
+                continue
+            loaded = self._reseeded(trial, by_key) or self.load(trial)
+            key = self._keys[name] = loaded.digest[:16]
+            if key not in by_key and key not in self._runs:
+                by_key[key] = loaded
+                missing += runner.missing([Cell(len(by_key) - 1, key, loaded.spec.seed)])
         if missing:
             # The judge's rehearsals leave reference cycles, and commands make collections rare.
             gc.collect()
         runner.step(what, missing, self._executor, self.progress)
         for cell, measures in runner.found.items():
             self._runs[cell.candidate] = self._run_of(folder_of(cell, self._root), by_key[cell.candidate], measures)
-        return [self._runs.get(self._keys.get(name, "")) for name in names]
+        return [self._runs.get(self._keys.get(_name_of(trial), "")) for trial in trials]
 
     def _reseeded(self, trial: Trial, waiting: Mapping[str, LoadedSimulation]) -> LoadedSimulation | None:
         """Return a trial's Simulation without a load, if that of its first seed can stand for it."""
