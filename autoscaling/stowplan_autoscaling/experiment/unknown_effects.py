@@ -8,11 +8,13 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.loading.queue_workers import accepted_waits, safe_wait
 from stowplan_autoscaling.spec.gaps import applies, new_gap
 from stowplan_autoscaling.spec.measures import BACKLOG, LOSS_RISKS, MESSAGE_WAIT, PER_WORKLOAD, family_of, measure_of
 from stowplan_autoscaling.spec.recording import Gap
 
 from .judging.outcomes import FOOTPRINT, HARMS
+from .wording import seconds
 from .workload_metrics import member_names
 
 if TYPE_CHECKING:
@@ -42,6 +44,7 @@ class UnknownEffects:
             workloads = {workload for gap in self.gaps[name] for workload in gap.workloads}
             if workloads := workloads.union(self._replayed(change)):
                 self.workloads[name] = workloads
+            self.gaps[name] += self._near_limits(name)
 
     def neutral_runs(self) -> dict[Cell, Measures]:
         """Return the runs with the baseline's value for each unknown figure, so that it is neither harm nor gain."""
@@ -99,6 +102,21 @@ class UnknownEffects:
             if "CPU" in change.affected.get(name, ()) and abs(after - before) > _SAME_WAIT:
                 reason = f"{name} never had a lasting backlog, so the history does not show how much a pod can do"
                 yield new_gap("worker-speed-unknown", reason, workloads=[name])
+
+    def _near_limits(self, candidate: str) -> Iterator[Gap]:
+        """Yield a gap for each worker whose longer wait may really pass its limit. Its figures are still shown."""
+        if self._plan.first.spec.recording is None:
+            return
+        for name, limit in accepted_waits(self._plan.loaded[candidate]).items():
+            if name in self.workloads.get(candidate, ()):
+                continue
+            before, after = (self._wait(side, name) for side in (self._plan.baseline, candidate))
+            if max(before + _SAME_WAIT, safe_wait(limit)) < after <= limit:
+                reason = (
+                    f"the messages of {name} would wait {seconds(after)} (p95), "
+                    f"which is within the replay's error of their limit of {seconds(limit)}"
+                )
+                yield new_gap("wait-near-limit", reason, workloads=[name])
 
     def _wait(self, candidate: str, workload: str) -> float:
         metric = f"{MESSAGE_WAIT}.{self._members.get(workload)}"

@@ -18,6 +18,8 @@ if TYPE_CHECKING:
     from .load import LoadedSimulation
 
 MAX_WAIT: Final = "stowplan.io/max-wait"
+_SAFE_SHARE: Final = 0.75
+_HALF_A_STEP: Final = 30.0
 
 
 def queue_workers(loaded: LoadedSimulation) -> set[str]:
@@ -41,6 +43,14 @@ def accepted_waits(loaded: LoadedSimulation) -> dict[str, float]:
         if limit is not None:
             waits[name] = limit
     return waits
+
+
+def safe_wait(limit: float) -> float:
+    """Return the longest simulated wait that speaks for keeping a limit.
+
+    A history spreads a burst over a step, so its replay understates waits. docs/accuracy.md has the measured errors.
+    """
+    return min(_SAFE_SHARE * limit, limit - _HALF_A_STEP)
 
 
 def check_waits(objects: Iterable[Manifest]) -> Iterator[str]:

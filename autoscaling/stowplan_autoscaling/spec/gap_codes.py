@@ -133,6 +133,12 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         remedy="choose a window with a backlog (--end, --history), or make a smaller change",
         bears_on="Always",
     ),
+    "wait-near-limit": GapCode(
+        "The change brings the wait of a queue's messages [close to their limit](../rules/queues.md#harm)",
+        remedy="make a smaller change, or accept a longer wait",
+        part="fit",
+        bears_on="Always",
+    ),
     "partial-data": GapCode(
         "A store behind Thanos, Mimir or vmselect did not answer", remedy="run again when all stores answer"
     ),

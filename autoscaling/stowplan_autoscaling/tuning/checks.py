@@ -67,7 +67,11 @@ class Compared:
 
     def harms(self) -> list[Harm]:
         """Return what the judge, the user's goals and CPU limits hold against the whole runs."""
-        return [*self._harms_of(self.report.rulings), *self._missed_goals(), *self._new_throttling()]
+        harms = [*self._harms_of(self.report.rulings), *self._missed_goals(), *self._new_throttling()]
+        for gap in self.report.coverage.gaps_of(TUNED):
+            if gap.code == "wait-near-limit":
+                harms += [Harm(name, gap.reason) for name in gap.workloads]
+        return harms
 
     def held_out_harms(self) -> list[Harm]:
         """Judge the work that was not served in the held-out part alone, so that the rest cannot cover for it."""

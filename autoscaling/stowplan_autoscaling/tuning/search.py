@@ -294,12 +294,12 @@ class Search:
         searches = {}
         for name, subject in self.subjects.items():
             workload = subject.workload
-            if workload.scales_on_queue and HPA in workload.shrinkable:
+            if workload.scales_on_queue and HPA in workload.free:
                 if reason := why_target_stays(workload, today):
                     self.inventory.left_alone.setdefault(name, reason)
-                if is_speed_known(workload):
+                if is_speed_known(workload) and HPA in workload.shrinkable:
                     start = checked.settings.get(name, workload.today)
-                    searches[name] = QueueSearch(workload, start, raises_target=not reason)
+                    searches[name] = QueueSearch(subject, start, may_wait_longer=not reason)
         while self._allowed(1):
             proposed = {name: search.proposal for name, search in searches.items() if search.proposal}
             if not proposed:

@@ -24,6 +24,7 @@ from stowplan_autoscaling.spec.gaps import NODES, applies
 from .figures import Demanded, Samples, lowest_request, read_samples
 from .finalists import Subject
 from .floors import growth_floors, limit_floors, request_floors, todays_limits
+from .queues import misses_wait
 from .rules import CPU, HPA, MEMORY, Rules
 from .run_use import use_of, with_incidents
 from .settings import Floor
@@ -56,7 +57,7 @@ def subjects_of(
     `runs` have today's settings on each replayed day, the typical one first, and are judged before and after `split`
     seconds. `replayed` is the run that the backtest compares with the recording.
     """
-    today, days = runs[0], [each.loaded for each in runs]
+    today = runs[0]
     loaded, left_alone = today.loaded, inventory.left_alone
     loads = [(Demanded(each.loaded), read_samples(each.folder, each.loaded)) for each in runs]
     demanded, samples = loads[0]
@@ -75,7 +76,7 @@ def subjects_of(
         )
         use = _with_startup(with_incidents(use, name, loaded), workload, demanded.pods[name].startup)
         subject = _subject(
-            _with_cpu_floor(workload, loads, split, rules), use, own, inventory.pods.get(name, ()), days, rules
+            _with_cpu_floor(workload, loads, split, rules), use, own, inventory.pods.get(name, ()), runs, rules
         )
         subjects[name] = subject
         if subject.sizing.unrepaired:
@@ -167,12 +168,13 @@ def _subject(
     use: WorkloadUse,
     samples: Samples,
     pods: Sequence[Manifest],
-    days: Sequence[LoadedSimulation],
+    runs: Sequence[Run],
     rules: Rules,
 ) -> Subject:
+    days = [run.loaded for run in runs]
     is_throttled = any(each.cpu.strain > OFTEN for each in use.containers.values())
     is_throttled |= any(each.usage and each.usage.throttled for each in workload.demand)
-    wanted = _wanted_replicas(workload, use, samples)
+    wanted = _wanted_replicas(workload, use, samples, runs[0])
     if is_throttled or wanted:
         workload = replace(workload, held=workload.held | {CPU, HPA})
     workload = replace(workload, floors=growth_floors(workload, use))
@@ -193,12 +195,13 @@ def _objection(days: Sequence[LoadedSimulation], name: str, container: str, reso
     return next(filter(None, (why_not_cleared(day, name, container, resource, amount) for day in days)), None)
 
 
-def _wanted_replicas(workload: Workload, use: WorkloadUse, samples: Samples) -> int:
+def _wanted_replicas(workload: Workload, use: WorkloadUse, samples: Samples, run: Run) -> int:
     """Return at least how many replicas it wanted if its autoscaler's maximum was the ceiling, and otherwise 0."""
     today = workload.today
     if workload.scales_on_queue:
         # Its demand is known even at the maximum, and the wait of its messages says whether that is too low.
-        return 0
+        is_too_low = samples.replicas.max() >= today.maximum and misses_wait(workload, run)
+        return today.maximum if is_too_low else 0
     is_full = (samples.replicas >= today.maximum) & (today.maximum > 0)
     if workload.hpa is None:
         return today.maximum if is_full.mean() > OFTEN else 0
