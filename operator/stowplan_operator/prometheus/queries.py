@@ -92,8 +92,15 @@ class Queries:
         return f"{name}{{{','.join(every)}}}" if every else name
 
     def samples_per_series(self, window: int) -> str:
-        """Return the query for the number of samples that a typical CPU counter has in a window."""
-        return f"quantile(0.75, count_over_time({self.series(CPU, *_CONTAINERS)}[{window}s]))"
+        """Return the query for the number of samples that a typical CPU counter has in a window.
+
+        Containers that ran at both ends of the window are preferred, since a short job would look like rare scrapes.
+        """
+        series, edge = self.series(CPU, *_CONTAINERS), max(window // 10, 1)
+        samples = f"count_over_time({series}[{window}s])"
+        at_start = f"count_over_time({series}[{edge}s] offset {window - edge}s)"
+        at_end = f"count_over_time({series}[{edge}s])"
+        return f"quantile(0.75, {samples} and {at_start} and {at_end}) or quantile(0.75, {samples})"
 
     def has(self, name: str, window: int, *matchers: str) -> str:
         """Return a query whose result is empty unless the series exists."""
