@@ -26,7 +26,7 @@ from stowplan_autoscaling.spec.run import DRILLS
 from stowplan_autoscaling.spec.simulation import KIND
 from stowplan_operator.garbage import relax_collector
 from stowplan_operator.planning import Proposal
-from stowplan_operator.planning.drilling import PAGE, drilled, edited_example
+from stowplan_operator.planning.drilling import PAGE, drilled, edited_example, write_page
 
 from .application import BadInput, Failure, reader_may_leave
 from .comparison_run import executor_of
@@ -77,6 +77,9 @@ def run_drill(options: Mapping[str, Any], of_cluster: Sequence[str]) -> int:
                     return stop.exit_code
                 report = stopped.report
         _print(report, options)
+        if not options["no_report"] and not report.is_interrupted:
+            with planning_errors(results):
+                write_page(report, results)
     return stop.exit_code if report.is_interrupted else gate_exit_code(report.statuses(), options["fail_on"])
 
 
@@ -131,6 +134,4 @@ def _rehearsed(
     with progress(quiet=quiet, faster="name fewer drills, add --no-confirm, or use more cores") as shown:
         plugins = third_party_plugins()
         runs = Runs(source=source, results=results, executor=executor, progress=shown, stop=stop, third_party=plugins)
-        return drilled(
-            runs, settings, with_report=not options["no_report"], inputs=[*options["patches"], *options["files"]]
-        )
+        return drilled(runs, settings, inputs=[*options["patches"], *options["files"]])

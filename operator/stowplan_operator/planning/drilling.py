@@ -91,7 +91,12 @@ def drilled(
             report = rehearsal.with_patches(report, inputs)
         replace_file(root / DRILLS_FILE, report_bytes(report))
         if with_report:
-            from stowplan_autoscaling.report.drills import write_drill_report
-
-            write_drill_report(report, str(root / PAGE))
+            write_page(report, runs.results)
     return report
+
+
+def write_page(report: DrillReport, results: str) -> None:
+    """Write the HTML report of the drills."""
+    from stowplan_autoscaling.report.drills import write_drill_report
+
+    write_drill_report(report, str(Path(results, PAGE)))
