@@ -129,6 +129,7 @@ class _Checks:
         self._namespaces = {each.name: at(each.value, "metadata", "labels") for each in loaded.of("Namespace")}
         self._admission = _admission_of(loaded)
         self._daemons: dict[str, Counter[str]] = {}
+        self._services: dict[tuple[str, int], Counter[str]] = {}
         self.workloads = {
             each.described: each
             for each in loaded.of(*LONG_RUNNING, *BATCH, "Pod")
@@ -399,11 +400,13 @@ class _Checks:
 
     def _services_on(self, node: Node, priority: int) -> Counter[str]:
         """Return the requests of the node's long-running pods that a pod of this priority cannot preempt."""
-        total: Counter[str] = Counter()
-        for pod in self._running[node.metadata.name]:
-            if (pod.spec.priority or 0) >= priority:
-                total.update(self._requests(pod))
-        return total
+        key = node.metadata.name, priority
+        if key not in self._services:
+            total = self._services[key] = Counter()
+            for pod in self._running[node.metadata.name]:
+                if (pod.spec.priority or 0) >= priority:
+                    total.update(self._requests(pod))
+        return self._services[key]
 
     @cached_property
     def _running(self) -> Mapping[str, list[ClusterPod]]:

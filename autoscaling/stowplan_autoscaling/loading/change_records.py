@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -142,6 +143,9 @@ def records_between(before: LoadedSimulation, after: LoadedSimulation) -> list[C
     is_read = before.spec.supply != after.spec.supply or _group_sizes(before) != _group_sizes(after)
     of_node_groups = f"{before.source}: spec.cluster.nodeGroups"
     has_other_groups = before.spec.cluster.node_groups != after.spec.cluster.node_groups
+    by_namespace: dict[str, list[Manifest]] = defaultdict(list)
+    for manifest in after.written:
+        by_namespace[manifest.namespace].append(manifest)
     for identity, latest in (old | new).items():
         was, now = old.get(identity), new.get(identity)
         # The nodes of a changed group are described by its settings.
@@ -158,7 +162,7 @@ def records_between(before: LoadedSimulation, after: LoadedSimulation) -> list[C
             use = _use_of_unread(latest, is_read=is_read)
             records.append(replace(whole, use=use, action="applied" if now else "deleted"))
         elif was is None or now is None or was.value != now.value:
-            whole = replace(whole, workloads=_workloads(whole.versions, after.written))
+            whole = replace(whole, workloads=_workloads(whole.versions, by_namespace[latest.namespace]))
             records += _object_records(whole, row, is_read=is_read)
     records += of_groups.values()
     records += _load_records(before.spec.load_factors, after.spec.load_factors)
