@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from .load import LoadedSimulation
 
 MAX_WAIT: Final = "stowplan.io/max-wait"
-_SAFE_SHARE: Final = 0.75
+_SAFE_SHARE: Final = 0.8
 _HALF_A_STEP: Final = 30.0
 
 
