@@ -11,6 +11,7 @@ from types import MappingProxyType
 from typing import Final, NamedTuple, TypeVar
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stowplan_autoscaling.contention.containers import main_container, running_containers
 from stowplan_autoscaling.demand import worst_pod
@@ -19,6 +20,7 @@ from stowplan_autoscaling.loading.checks.pool_use import pod_of
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.loading.owners import at, template_of
 from stowplan_autoscaling.prices.generic import PER_CPU, PER_GIB
+from stowplan_autoscaling.results.outages import RESTART
 from stowplan_scheduler.defaulting import default_pod
 from stowplan_scheduler.quantity import parse_quantity
 
@@ -266,6 +268,23 @@ def _covers(loaded: LoadedSimulation) -> Iterator[tuple[str, float]]:
             yield manifest.described, min(main / share / (sum(requests.values()) or 1), 1.0)
 
 
+def _in_brief_restart(samples: Samples) -> NDArray[np.bool_]:
+    """Return the samples in which the other pods briefly stand in for one that is replaced.
+
+    Which pods a scale-down evicts is chance. Counted as risk, it would refute other workloads in every validation.
+    """
+    ready, seconds = samples.ready, samples.seconds
+    is_brief = np.zeros(len(ready), dtype=np.bool_)
+    for first in np.flatnonzero(ready[1:] < np.minimum(ready[:-1], samples.replicas[1:])) + 1:
+        end = np.searchsorted(seconds, seconds[first] + RESTART, side="right")
+        is_back = ready[first:end] >= np.minimum(ready[first - 1], samples.replicas[first:end])
+        if is_back.any():
+            is_brief[first : first + is_back.argmax()] = True
+        elif end == len(ready):
+            is_brief[first:] = True
+    return is_brief
+
+
 def _rates(name: str, samples: Samples, demanded: Demanded, cover: float) -> tuple[Floats, ...]:
     """Return the fields of Use, per hour."""
     pod, busiest = demanded.pods[name], demanded.busiest(name, samples)
@@ -277,5 +296,6 @@ def _rates(name: str, samples: Samples, demanded: Demanded, cover: float) -> tup
     )
     zero = np.zeros(len(request))
     wanted = sum((cores * count for cores, count in groups), zero)
-    above = sum((np.maximum(cores - request, 0) * count for cores, count in groups), zero)
+    of_busiest, of_others, of_starting = (np.maximum(cores - request, 0) * count for cores, count in groups)
+    above = np.where(_in_brief_restart(samples), 0.0, of_busiest + of_others) + of_starting
     return samples.replicas, samples.cpu_requested, samples.memory_requested / GIB, wanted, above

@@ -56,6 +56,7 @@ class Judge:
     def __init__(self, plan: Plan, peak: Plan | None, subjects: Mapping[str, Subject], rules: Rules) -> None:
         self._plan, self._peak, self._subjects, self._rules = plan, peak, subjects, rules
         self.dropped: dict[str, str] = {}
+        self._selected: dict[str, Setting] = {}
 
     def advice(self, settings: Mapping[str, Setting]) -> Advice:
         """Return the advice with those of the settings that differ from today's."""
@@ -97,8 +98,7 @@ class Judge:
             days.append((self._peak, peak[:1], peak[1:], "the most demanding day"))
         objections = list(self._refused(advice, todays[0], runs[0]))
         if not advice.cluster:
-            texts = ((name, self.objection(name, advice.settings[name], todays[0], runs[0])) for name in searched)
-            objections += [Harm(name, text) for name, text in texts if text]
+            objections += self._first_objections(advice, todays[0], runs[0])
         harms: list[Harm] = []
         for plan, before, after, day in days:
             # Advice that already fails will be cut back and judged again, so its rollouts can wait until then.
@@ -121,6 +121,19 @@ class Judge:
                 return [Harm("", "it saved nothing in the held-out history")]
         # Repairs may cost more than the savings bring.
         return [] if self.repairs(advice).settings else _without_gain(advice, todays, runs)
+
+    def _first_objections(self, advice: Advice, today: Run, run: Run) -> Iterator[Harm]:
+        """Yield the objections to settings that are new.
+
+        They select a setting, by stricter bounds than harm has. Among hundreds, some would cross these in every run.
+        """
+        for name, setting in advice.settings.items():
+            if self._selected.get(name) == setting:
+                continue
+            if text := self.objection(name, setting, today, run):
+                yield Harm(name, text)
+            else:
+                self._selected[name] = setting
 
     def without(self, advice: Advice, harms: Sequence[Harm]) -> Advice:
         """Take back one step. The cluster's last change goes first, as the workloads' settings passed without it."""
