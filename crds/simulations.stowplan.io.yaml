@@ -4448,6 +4448,10 @@ spec:
                             x-kubernetes-list-type: atomic
                       maxItems: 20000
                       x-kubernetes-list-type: atomic
+                    inBatches:
+                      description: 'The change is rolled out a few workloads at a time, so spec.controllers.clientQPS does
+                        not hold it up during spec.settle. Default: false.'
+                      type: boolean
                 maxItems: 100
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:

@@ -51,6 +51,15 @@ class Client:
         self.limit = limit
         self._events: dict[tuple[str, str], TokenBucket] = {}
 
+    def lift_limit(self, *, until: int) -> None:
+        """Let requests take no time before a moment."""
+        limit, self.limit = self.limit, None
+
+        def restore() -> None:
+            self.limit = limit
+
+        self.kernel.first(until, restore)
+
     def turn(self) -> Iterable[int]:
         """Wait for a token: the moments at which to go on, none if there is one."""
         wait = self.wait()

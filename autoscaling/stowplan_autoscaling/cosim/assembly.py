@@ -252,7 +252,11 @@ class Assembly:
     def _client(self, name: str, *, times: int = 1) -> Client:
         controllers = self.world.spec.controllers
         limit = TokenBucket(times * controllers.client_qps, times * controllers.client_burst)
-        return Client(self.kernel, self.server, limit=limit, record=self.world.events_of(name))
+        client = Client(self.kernel, self.server, limit=limit, record=self.world.events_of(name))
+        chosen = self.world.simulation.candidate
+        if any(candidate.in_batches for candidate in self.world.spec.candidates if candidate.name == chosen):
+            client.lift_limit(until=self.world.start)
+        return client
 
     def _add_controllers(self, admission: Admission) -> None:
         """Add the kube-controller-manager controllers, each with its own client and upstream's worker count."""

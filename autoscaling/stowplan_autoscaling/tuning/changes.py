@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
@@ -12,6 +13,7 @@ from stowplan_autoscaling.edits.fields import combined
 from stowplan_autoscaling.loading.applying import CONTAINERS
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of, with_template
+from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.spec.merging import merged
 
 from .queue_scalers import queue_edit
@@ -21,6 +23,9 @@ from .workloads import Workload
 
 CURRENT: Final = "current"
 TUNED: Final = "tuned"
+BATCH_WORKLOADS: Final = 300
+BATCH_PODS: Final = 1500
+"""At its default rate limit, kube-controller-manager replaces about this much in five minutes."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,6 +47,8 @@ class Change:
     reason: str = ""
     is_repair: bool = False
     opportunity: str = ""
+    restarts: int = 0
+    """The replicas that its rollout replaces."""
 
 
 def change_of(workload: Workload, before: Setting, after: Setting) -> Change:
@@ -70,11 +77,12 @@ def change_of(workload: Workload, before: Setting, after: Setting) -> Change:
         pod = {part: found for part in CONTAINERS if (found := _containers(workload.manifest, part, resources))}
         patch = with_template(replace(workload.manifest, value={}), {"spec": pod}).value
         patches.append(edit_of(workload.manifest, patch))
+    restarts = replicas_of(workload.manifest) if resources and not workload.is_batch else 0
     if workload.scales_on_queue and workload.scaler is not None:
         fields, edit = queue_edit(workload.scaler, workload.demand, before, after)
         if fields:
             patches.append(edit)
-        return Change(subject=workload.name, edits=(*edits, *fields), patches=tuple(patches))
+        return Change(subject=workload.name, edits=(*edits, *fields), patches=tuple(patches), restarts=restarts)
     hpa: dict[str, Any] = {}
     if differs("HPA target", f"{before.target}%", f"{after.target}%"):
         if workload.hpa is not None and workload.hpa.api_version == "autoscaling/v1":
@@ -90,12 +98,18 @@ def change_of(workload: Workload, before: Setting, after: Setting) -> Change:
         hpa["behavior"] = {"scaleDown": {"stabilizationWindowSeconds": after.window}}
     if hpa and workload.scaler is not None:
         patches.append(edit_of(workload.scaler, {"spec": hpa}))
-    return Change(subject=workload.name, edits=tuple(edits), patches=tuple(patches))
+    return Change(subject=workload.name, edits=tuple(edits), patches=tuple(patches), restarts=restarts)
 
 
 def _containers(manifest: Manifest, part: str, resources: Mapping[str, Any]) -> list[dict[str, Any]]:
     names = [container["name"] for container in entries(at(template_of(manifest), "spec"), part)]
     return [{"name": name, "resources": resources[name]} for name in names if name in resources]
+
+
+def batches_of(changes: Iterable[Change]) -> int:
+    """Return in how many batches the changes must be rolled out, so that the controllers keep up."""
+    replicas = {change.subject: change.restarts for change in changes if change.restarts}
+    return max(math.ceil(len(replicas) / BATCH_WORKLOADS), math.ceil(sum(replicas.values()) / BATCH_PODS), 1)
 
 
 def candidate_of(changes: Iterable[Change]) -> dict[str, Any]:
@@ -107,5 +121,7 @@ def candidate_of(changes: Iterable[Change]) -> dict[str, Any]:
     for change in changes:
         spec = merged(spec, dict(change.spec))
     patches = candidate_patches(combined(edit for change in changes for edit in (*change.patches, *change.templates)))
-    parts = {name: part for name, part in (("spec", spec), ("patches", patches)) if part}
+    parts: dict[str, Any] = {name: part for name, part in (("spec", spec), ("patches", patches)) if part}
+    if batches_of(changes) > 1:
+        parts["inBatches"] = True
     return {"name": TUNED, "description": "with the advice of stowplan tune", **parts}

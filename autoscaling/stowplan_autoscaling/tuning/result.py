@@ -140,3 +140,5 @@ class TuningReport(ReportPart, frozen=True, kw_only=True):
     """What all changes together save per month, if the runs showed a saving."""
     rollouts: tuple[str, ...] = ()
     """The Argo Rollouts, as namespace/name. The other fields call them Deployments."""
+    batches: int = 1
+    """The advice holds if its patches are applied in at least so many batches."""

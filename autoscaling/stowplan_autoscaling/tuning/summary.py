@@ -15,7 +15,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
 
-from .changes import CURRENT, TUNED, Change
+from .changes import CURRENT, TUNED, Change, batches_of
 from .cluster import has_autoscaler
 from .containers import containers_of
 from .figures import GIB, Demanded, Figures, Use, total
@@ -102,12 +102,18 @@ def result_of(search: Search, comparison: ComparisonReport | None) -> TuningRepo
         report,
         status="tuned",
         changes=changes,
+        batches=batches_of(search.changes(confirmed.advice)),
         trade_offs=tuple(_trade_offs(search)),
         unchecked=tuple(search.unchecked),
         containers=tuple(_containers(search, confirmed, changes)),
         saving=round(-cost.median, 2) if cost and is_saving else None,
     )
     sentences = [_summary(search, report, comparison), *_about_drills(search)]
+    if report.batches > 1:
+        sentences.append(
+            f"Apply the patches in at least {report.batches} batches of similar size, and let each finish its rollout: "
+            "all at once, they would saturate kube-controller-manager and delay scale-ups."
+        )
     if report.unchecked:
         sentences.insert(0, f"Not fully checked: {' and '.join(report.unchecked)} did not finish.")
     return replace(report, summary=" ".join(sentences))
