@@ -92,7 +92,7 @@ def unseen_webhooks(loaded: LoadedSimulation, harms: Sequence[WorkloadHarm]) -> 
     if not was_down or not loaded.spec.cluster.snapshot or not kinds.isdisjoint(WEBHOOK_KINDS):
         return []
     caveat = (
-        "the dump has no webhook configurations; if a workload that went down serves one, pods may not "
+        "the snapshot has no webhook configurations; if a workload that went down serves one, pods may not "
         "come back. A new `stowplan snapshot` includes them"
     )
     return [caveat]

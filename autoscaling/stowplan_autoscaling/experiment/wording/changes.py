@@ -109,6 +109,9 @@ def _with_new_profiles(diff: Sequence[ObjectChange]) -> list[ObjectChange]:
             changes.append(
                 replace(change, action="added" if change.name in names else change.action, fields=tuple(fields))
             )
+        elif [field.path for field in fields] == ["schedulerFor"] and len(change.fields) > 1:
+            pointed = tuple(filter(_is_name, change.fields))
+            changes.append(replace(change, kind="Workloads", name=f"of {fields[0].new}", fields=pointed))
         elif fields or not change.fields:
             changes.append(change)
     return changes
