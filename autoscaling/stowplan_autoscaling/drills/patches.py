@@ -36,14 +36,15 @@ def write_fixes(
         else:
             edits.append(edit)
     confirmed = [fix for drill in drills for fix in drill.fixes if fix.confirmed]
-    by_hand = list(dict.fromkeys(fix.text for fix in confirmed if "spec" in fix.change))
+    unpatched = list(dict.fromkeys(fix.text for fix in confirmed if "spec" in fix.change))
+    by_hand = list(unpatched)
     if nodes:
         by_hand.append(f"add the nodes of {folder}/{NODES_FILE}; `stowplan plan --patch` of that folder counts them")
     components = None
     if edits or nodes:
         cluster = [manifest.ref for manifest in origins.objects.values()]
         comments = [_HEADER, *(f"No patch does this: {text}" for text in by_hand)]
-        components = components_of(edits, cluster, comments, by_hand=by_hand)
+        components = components_of(edits, cluster, comments, by_hand=by_hand, unpatched=unpatched)
         if nodes:
             listed = {"apiVersion": "v1", "kind": "List", "items": nodes}
             components.patches[NODES_FILE] = commented([NODES_NOTE], listed)

@@ -28,6 +28,8 @@ KUSTOMIZATION: Final = "kustomization.yaml"
 HEADER: Final = b"# The next run replaces the files of this folder, unless you remove this line.\n"
 NODES_FILE: Final = "nodes.yaml"
 NODES_NOTE: Final = "Do not apply this file. It describes the nodes to add, for stowplan plan and drill."
+UNPATCHED: Final = "stowplan.io/unpatched"
+"""This annotation of a component names the parts of its change that --patch does not simulate."""
 
 _LONGEST_NAME: Final = 200
 _UNDO: Final = (
@@ -49,9 +51,13 @@ def components_of(
     comments: Sequence[str],
     *,
     by_hand: Sequence[str] = (),
+    unpatched: Sequence[str] = (),
     prediction: Prediction | None = None,
 ) -> Components:
-    """Return the files for edits of different objects. `by_hand` names the parts of the change that have no patch."""
+    """Return the files for edits of different objects.
+
+    `by_hand` names the parts of the change that have no patch. `unpatched` are those of them that no file describes.
+    """
     edits = [edit for edit in edits if edit.old != edit.new]
     restorable, by_hand = [], list(by_hand)
     for edit in edits:
@@ -62,10 +68,12 @@ def components_of(
     inverse = [ObjectEdit("", edit.new, edit.old) for edit in reversed(restorable)]
     undo = _component(inverse, cluster, [_UNDO, *(f"Roll back by hand: {text}" for text in by_hand)])
     undo[RECORD_FILE] = record_of(restorable, undo, by_hand, prediction)
-    return Components(_component(edits, cluster, comments), undo)
+    return Components(_component(edits, cluster, comments, unpatched), undo)
 
 
-def _component(edits: Sequence[ObjectEdit], cluster: Sequence[Key], comments: Sequence[str]) -> dict[str, bytes]:
+def _component(
+    edits: Sequence[ObjectEdit], cluster: Sequence[Key], comments: Sequence[str], unpatched: Sequence[str] = ()
+) -> dict[str, bytes]:
     namesakes = Counter((key.kind, key.name) for key in {*cluster, *(edit.target for edit in edits)})
     files: dict[str, bytes] = {}
     resources, patches, targets = [], [], []
@@ -82,6 +90,7 @@ def _component(edits: Sequence[ObjectEdit], cluster: Sequence[Key], comments: Se
     if of_groups.steps:
         files[SCRIPT_FILE] = script_of(of_groups.steps)
         comments = [*comments, f"No patch changes a node group or a managed autoscaler: see {SCRIPT_FILE}."]
+        unpatched = [*unpatched, f"the commands of {SCRIPT_FILE}"]
     for deployment, flags in of_groups.patches:
         add(manifest_of(deployment), [flags], [APPENDS])
     for edit in edits:
@@ -92,18 +101,21 @@ def _component(edits: Sequence[ObjectEdit], cluster: Sequence[Key], comments: Se
             note = "This is the scheduler's configuration, which no patch changes. See `stowplan profile --help`."
             configuration = {"apiVersion": API_VERSION, "kind": CONFIGURATION_KIND, "profiles": [edit.latest["spec"]]}
             files[_file_name(manifest, files)] = commented([note], configuration)
+            unpatched = [*unpatched, f"the configuration of the scheduler {manifest.name}"]
         elif edit.old is None:
             path = _file_name(manifest, files)
             files[path] = _command("apply", "-f", path) + commented(reasons, edit.new)
             resources.append(path)
         else:
             add(manifest, patches_of(edit.old, edit.new), reasons)
-    component = {
+    component: dict[str, Any] = {
         "apiVersion": "kustomize.config.k8s.io/v1alpha1",
         "kind": "Component",
         "resources": resources,
         "patches": with_marks(patches, targets, cluster),
     }
+    if unpatched:
+        component["metadata"] = {"annotations": {UNPATCHED: "; ".join(unpatched)}}
     return {KUSTOMIZATION: HEADER + commented([*comments, MARKS] if patches else comments, component), **files}
 
 

@@ -40,7 +40,7 @@ def component_of(
         for item in items
     ]
     cluster = [manifest.ref for manifest in objects]
-    components = components_of(edits, cluster, header, by_hand=by_hand, prediction=prediction)
+    components = components_of(edits, cluster, header, by_hand=by_hand, unpatched=by_hand, prediction=prediction)
     components.patches.update(_post_renderers(edits))
     return components
 

@@ -108,7 +108,9 @@ class ProposedChange:
         proposal, undo = self._proposal, None
         if len(proposal.patches) == 1 and not (proposal.sets or proposal.files or proposal.migrate):
             undo = undo_at(proposal.patches[0], self.warnings)
-        return Edits(proposal.sets, proposal.patches, proposal.namespace, undo)
+        edits = Edits(proposal.sets, proposal.patches, proposal.namespace, undo)
+        self.warnings += edits.files.warnings
+        return edits
 
     @property
     def undone(self) -> UndoReport | None:

@@ -149,3 +149,11 @@ def test_an_error_names_the_requirement_that_rules_out_a_type(tmp_path):
     requirements.insert(0, {"key": "kubernetes.io/arch", "operator": "In", "values": ["amd64"]})
     text = plan(tmp_path, cluster, "--set", "nodepool/default:instanceTypes=m6g.xlarge", code=2)
     assert "kubernetes.io/arch rules out m6g.xlarge" in text
+
+
+def test_planning_the_patches_again_names_the_part_that_they_lack(tmp_path):
+    plan(tmp_path, two_groups(), "--set=nodepool/work-a:min=1", "--set=deploy/web:replicas=3")
+    (patches,) = tmp_path.glob("*/patches/proposed")
+    plan(tmp_path, two_groups(), "--patch", str(patches))
+    (answer,) = tmp_path.glob("*/comparison.json")
+    assert "no patch makes this part of the change: the commands of node-groups.sh" in answer.read_text()

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from stowplan_autoscaling.edits.component import KUSTOMIZATION, NODES_FILE, NODES_NOTE
+from stowplan_autoscaling.edits.component import KUSTOMIZATION, NODES_FILE, NODES_NOTE, UNPATCHED
 from stowplan_autoscaling.edits.edit import Identity
 from stowplan_autoscaling.edits.targets import is_mark
 from stowplan_autoscaling.fitting.snapshot import Object, dig
@@ -44,6 +44,7 @@ class PatchFiles:
 
     patches: list[ObjectPatch] = field(default_factory=list)
     resources: list[str] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
 
 
 def read_patches(paths: Sequence[str]) -> PatchFiles:
@@ -61,7 +62,7 @@ def read_patches(paths: Sequence[str]) -> PatchFiles:
             for source, objects in read_side(list(map(str, files)), is_compared=False).files.items():
                 found.patches += [ObjectPatch(source, _named_by(body, source), body) for body in objects]
     if paths and not found.patches and not found.resources:
-        raise InputError(", ".join(paths), "", "", "holds no patch")
+        raise InputError(", ".join(paths), "", "", "; ".join(["holds no patch", *found.warnings]))
     return found
 
 
@@ -84,6 +85,8 @@ def _read_component(file: Path, found: PatchFiles) -> None:
         if name in _LISTS and not isinstance(value, list | None):
             raise InputError(source, "", name, "must be a list")
     found.resources += [str(file.parent / str(name)) for name in component.get("resources") or ()]
+    if unpatched := dig(component, "metadata", "annotations", UNPATCHED):
+        found.warnings.append(f"no patch makes this part of the change: {unpatched}; add it with --set to simulate it")
     # The nodes that a drill asks for are part of its fix and of the cost, though Kustomize must not apply them.
     nodes = file.parent / NODES_FILE
     if nodes.is_file() and NODES_NOTE.encode() in contents_of(str(nodes)):
