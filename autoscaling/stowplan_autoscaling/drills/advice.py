@@ -14,6 +14,7 @@ from .settings import Settings
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.executor import Executor
+    from stowplan_autoscaling.experiment.runner import Progress
     from stowplan_scheduler.framework.handle import PluginFactory
 
 
@@ -40,6 +41,7 @@ def worse_losses(
     executor: Executor | None = None,
     stop: Callable[[], bool] = lambda: False,
     third_party: Mapping[str, PluginFactory] | None = None,
+    progress: Progress | None = None,
 ) -> list[WorseLoss]:
     """Return the losses of a node or a zone that harm a candidate more than the baseline of its Simulation.
 
@@ -47,6 +49,8 @@ def worse_losses(
     those of the baseline. Raises what `Rehearsal.run` raises.
     """
     runs = Runs(source=source, results=results, executor=executor, stop=stop, third_party=third_party or {})
+    if progress is not None:
+        runs.progress = progress
     settings = Settings(kinds=("zone", "node"), candidates=[candidate], tries_fixes=False)
     report = Rehearsal(runs, settings, document).run()
     return [

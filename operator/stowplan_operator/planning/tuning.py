@@ -194,7 +194,8 @@ def searched(
         progress.note(f"warning: {tuning.file or source}: {warning}")
     peak_source = str(peak) if lookback and peak.exists() else None
     trials = Trials(str(source), document, executor, progress, third_party, peak_source, plan.first)
-    search = Search(trials, plan, tuning.rules, _for_searching(budget), lookback, partial(_losses, source, executor))
+    drill = partial(_losses, source, executor, progress)
+    search = Search(trials, plan, tuning.rules, _for_searching(budget), lookback, drill)
     # An earlier answer must not pass for that of a search that fails or finds nothing. Bad input does not remove it.
     _remove_patches(root)
     for name in (TUNING_FILE, COMPARISON_FILE, TABLE_FILE, REPORT_PAGE):
@@ -223,13 +224,20 @@ def _for_searching(budget: Budget) -> Budget:
 
 
 def _losses(
-    source: Path, executor: Executor, document: Mapping[str, Any], stop: Callable[[], bool]
+    source: Path, executor: Executor, progress: Progress, document: Mapping[str, Any], stop: Callable[[], bool]
 ) -> list[Loss] | None:
     """Drill the advice. The search cannot do that itself, because drills are a layer above it."""
     folder, plugins = str(source.with_name(TRIALS_FOLDER)), load_third_party()
     try:
         found = worse_losses(
-            str(source), folder, TUNED, document=document, executor=executor, stop=stop, third_party=plugins
+            str(source),
+            folder,
+            TUNED,
+            document=document,
+            executor=executor,
+            stop=stop,
+            third_party=plugins,
+            progress=progress,
         )
     except StoppedError:
         return None
