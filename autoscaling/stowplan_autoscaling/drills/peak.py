@@ -34,6 +34,9 @@ SAMPLE_SECONDS: Final = 15
 
 _QUEUE_SECONDS: Final = 600
 _SETTLE: Final = 5 * MINUTE
+_MANY_NODES: Final = 200
+_SLOW_ATTEMPT: Final = "10ms"
+"""The scheduler of a large cluster retries Pending pods without a pause, so its pace decides how long a drill takes."""
 _OWN_FAULTS: Final = {
     "faults": None,
     "provider": {"stockOuts": None, "spot": {"interruptionsPerHour": None}},
@@ -109,6 +112,8 @@ def held(
     }
     if "notice" not in spec["provider"]["spot"] and any(map(_has_short_notice, loaded.of("Node"))):
         spec = put(spec, ("provider", "spot", "notice"), "30s")
+    if len(loaded.of("Node")) > _MANY_NODES and "attempt" not in at(spec, "controllers", "scheduler"):
+        spec = put(spec, ("controllers", "scheduler", "attempt"), _SLOW_ATTEMPT)
     patches = [*candidate.get("patches", ()), *_as_of(loaded, second, start - settle)]
     return {**document, "spec": spec}, {**candidate, "spec": changes, "patches": patches}
 
