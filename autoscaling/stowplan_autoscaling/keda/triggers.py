@@ -275,7 +275,10 @@ def _number(metadata: Mapping[str, str], name: str, scaler: _Scaler, path: str, 
 def _resource(trigger: ScaleTrigger, index: int) -> ResourceTrigger:
     path = f"spec.triggers[{index}]"
     if trigger.metric_type not in {UTILIZATION, AVERAGE_VALUE}:
-        raise FieldError(f"{path}.metricType", f"{shown(trigger.metric_type)}: must be Utilization or AverageValue")
+        message = f"{shown(trigger.metric_type)}: must be Utilization or AverageValue"
+        if "type" in trigger.metadata:
+            message += "; it replaces metadata.type, which KEDA 2.18 removed"
+        raise FieldError(f"{path}.metricType", message)
     value = trigger.metadata.get("value", "")
     if trigger.metric_type == UTILIZATION:
         if not value.isdecimal() or int(value) == 0:

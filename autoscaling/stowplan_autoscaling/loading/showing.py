@@ -17,6 +17,7 @@ _SETTING: Final = re.compile(r"@\w+|[\w ./*,%+?-]*")
 _DIGEST: Final = re.compile(r"(sha256:[0-9a-f]{8})[0-9a-f]+")
 _FREE_TEXT: Final = re.compile(r"\b(envs?|environment|args|arguments|command|pass|pwd|pin|salt|seed)\b")
 _VERSION_KEY: Final = re.compile(r"\b(version|tag|semver|revision)$")
+_OWN_AMOUNTS: Final = ("stowplan.io/max-wait", "stowplan.io/min-ready")
 _LONGEST: Final = 160
 
 
@@ -37,6 +38,8 @@ def shown_value(value: Any, leaf: Leaf, shape: Shape | None) -> str | None:
 def _form(leaf: Leaf) -> re.Pattern[str] | None:
     if any(SECRET_NAME.search(key) or _FREE_TEXT.search(words_of(key)) for key in leaf.keys):
         return None
+    if leaf.keys[-1] in _OWN_AMOUNTS:
+        return _AMOUNT
     if is_image(leaf.keys):
         return _IMAGE
     if _VERSION_KEY.search(words_of(leaf.keys[-1])):

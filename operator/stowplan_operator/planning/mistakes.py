@@ -18,10 +18,14 @@ from stowplan_autoscaling.loading.manifests import Files, Manifests
 from stowplan_autoscaling.loading.typed import TYPES, typed_object
 
 _INDEX: Final = re.compile(r"\[\d+\]")
+_KEDA_1: Final = "keda.k8s.io/v1alpha1"
 
 
 def refuse_mistakes(pair: ObjectEdit) -> None:
     """Raise InputError for a mistake in the new version of a simulated object that the old version does not have."""
+    if pair.old is None and pair.latest["apiVersion"] == _KEDA_1:
+        message = f"{_KEDA_1} was removed in KEDA 2; use keda.sh/v1alpha1"
+        raise InputError(pair.source, pair.latest["kind"], "apiVersion", message)
     row = kind_of(pair.latest["kind"], str(pair.latest["apiVersion"]))
     if row is None or pair.new is None or dig(pair.new, "metadata", "uid"):
         return
@@ -45,11 +49,24 @@ def _mistakes(manifest: Object, row: ObjectKind) -> Iterator[FieldError]:
         yield FieldError("apiVersion", f"{shown(version)}: was removed from Kubernetes; use {current}")
     else:
         yield from unknown_fields(row.kind, manifest)
+        yield from _keys_without_selector(manifest.get("spec"), "spec")
     # These values are redacted before the loader could see their type.
     for leaf in changed_leaves(None, manifest):
         is_text = leaf.keys[-2:] == ("env", "value") or leaf.keys[-3:-1] == ("metadata", "annotations")
         if is_text and isinstance(leaf.new, int | float):
             yield FieldError(leaf.shown, "must be a string: put it in quotes")
+
+
+def _keys_without_selector(value: object, path: str) -> Iterator[FieldError]:
+    """Yield the label keys of spread constraints and affinity terms that have no selector to add to."""
+    if isinstance(value, list):
+        for index, item in enumerate(value):
+            yield from _keys_without_selector(item, f"{path}[{index}]")
+    elif isinstance(value, dict):
+        for name, field in value.items():
+            if name in ("matchLabelKeys", "mismatchLabelKeys") and field and value.get("labelSelector") is None:
+                yield FieldError(f"{path}.{name}", "needs a labelSelector beside it, or the API server refuses it")
+            yield from _keys_without_selector(field, f"{path}.{name}")
 
 
 def _refusal(manifest: Object) -> FieldError | None:

@@ -33,6 +33,9 @@ def fields(change):
     }
 
 
+BY_REVISION = {"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "ScheduleAnyway", "matchLabelKeys": ["hash"]}
+
+
 def patch_of(**pod):
     return {**workload(), "spec": {"template": {"spec": pod}}}
 
@@ -168,6 +171,7 @@ def test_a_set_edits_the_result_of_files_and_patches(file):
         (patch_of(containers=[{"image": "a"}]), "p.yaml", "containers[0].name: must be set"),
         (patch_of(nodeSelectr={"a": "b"}), "p.yaml", "did you mean nodeSelector?"),
         (patch_of(containers=[{"name": "app", "env": [{"name": "A", "value": 1}]}]), "p.yaml", "put it in quotes"),
+        (patch_of(topologySpreadConstraints=[BY_REVISION]), "p.yaml", "matchLabelKeys: needs a labelSelector"),
         ({"apiVersion": "apps/v1", "kind": "Deployment"}, "p.yaml", "metadata.name: must be set"),
         (patch_of() | {"kind": "Deploymnet"}, "p.yaml", "deploy/shop/web"),
         ({"kind": "Component", "images": []}, "kustomization.yaml", "kustomize build"),
@@ -179,6 +183,25 @@ def test_an_unusable_patch_is_refused(file, document, name, message):
     with pytest.raises(InputError) as caught:
         proposed(CLUSTER, patches=file(document, name=name))
     assert message in str(caught.value)
+
+
+def test_label_keys_may_narrow_an_empty_selector(file):
+    constraints = [BY_REVISION | {"labelSelector": {}}]
+    _, change = proposed(CLUSTER, patches=file(patch_of(topologySpreadConstraints=constraints)))
+    assert change.objects[0]["spec"]["template"]["spec"]["topologySpreadConstraints"] == constraints
+
+
+def test_the_older_list_of_json_patches_is_read(file):
+    target = {"group": "apps", "version": "v1", "kind": "Deployment", "namespace": "shop", "name": "web"}
+    entry = {"target": target, "patch": "[{op: add, path: /spec/minReadySeconds, value: 7}]"}
+    _, change = proposed(CLUSTER, patches=file({"patchesJson6902": [entry]}, name="kustomization.yaml"))
+    assert change.objects[0]["spec"]["minReadySeconds"] == 7
+
+
+def test_a_scaled_object_of_keda_1_is_refused_by_its_version(file):
+    scaler = {"apiVersion": "keda.k8s.io/v1alpha1", "kind": "ScaledObject", "metadata": {"name": "web"}}
+    with pytest.raises(InputError, match=r"apiVersion: .* use keda\.sh/v1alpha1"):
+        proposed(CLUSTER, files=file(scaler))
 
 
 def test_a_partial_manifest_in_files_points_to_patch(file):

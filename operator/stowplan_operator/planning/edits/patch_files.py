@@ -25,9 +25,9 @@ from stowplan_scheduler.selectors import SelectorError
 from .lookup import Reference, Selection
 
 _KUSTOMIZATIONS: Final = (KUSTOMIZATION, "kustomization.yml", "Kustomization")
-_LISTS: Final = ("resources", "patchesStrategicMerge", "patches")
+_LISTS: Final = ("resources", "patchesStrategicMerge", "patches", "patchesJson6902")
 _READ: Final = ("apiVersion", "kind", "metadata", *_LISTS)
-_RENDER: Final = "render it instead: kustomize build DIR | stowplan plan -f -"
+_RENDER: Final = "render the whole overlay instead: kustomize build DIR | stowplan plan -f -"
 
 
 class ObjectPatch(NamedTuple):
@@ -94,8 +94,9 @@ def _read_component(file: Path, found: PatchFiles) -> None:
     for index, text in enumerate(map(str, component.get("patchesStrategicMerge") or ())):
         entry = {"patch": text} if "\n" in text or text.startswith("{") else {"path": text}
         found.patches += _entry_patches(entry, file, f"patchesStrategicMerge[{index}]")
-    for index, entry in enumerate(component.get("patches") or ()):
-        found.patches += _entry_patches(at(entry), file, f"patches[{index}]")
+    for name in ("patches", "patchesJson6902"):
+        for index, entry in enumerate(component.get(name) or ()):
+            found.patches += _entry_patches(at(entry), file, f"{name}[{index}]")
 
 
 def _entry_patches(entry: Object, file: Path, where: str) -> Iterator[ObjectPatch]:
