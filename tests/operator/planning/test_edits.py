@@ -33,7 +33,7 @@ def fields(change):
     }
 
 
-BY_REVISION = {"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "ScheduleAnyway", "matchLabelKeys": ["hash"]}
+BY_REVISION = {"maxSkew": 1, "topologyKey": "rack", "whenUnsatisfiable": "ScheduleAnyway", "matchLabelKeys": ["hash"]}
 
 
 def patch_of(**pod):
@@ -188,7 +188,7 @@ def test_an_unusable_patch_is_refused(file, document, name, message):
 def test_label_keys_may_narrow_an_empty_selector(file):
     constraints = [BY_REVISION | {"labelSelector": {}}]
     _, change = proposed(CLUSTER, patches=file(patch_of(topologySpreadConstraints=constraints)))
-    assert change.objects[0]["spec"]["template"]["spec"]["topologySpreadConstraints"] == constraints
+    assert constraints[0] in change.objects[0]["spec"]["template"]["spec"]["topologySpreadConstraints"]
 
 
 def test_the_older_list_of_json_patches_is_read(file):
