@@ -68,7 +68,8 @@ class Compared:
     def harms(self) -> list[Harm]:
         """Return what the judge, the user's goals and CPU limits hold against the whole runs."""
         harms = [*self._harms_of(self.report.rulings), *self._missed_goals(), *self._new_throttling()]
-        for gap in self.report.coverage.gaps_of(TUNED):
+        gaps = self.report.coverage.gaps_of(TUNED) if self.report.coverage else []
+        for gap in gaps:
             if gap.code == "wait-near-limit":
                 harms += [Harm(name, gap.reason) for name in gap.workloads]
         return harms
