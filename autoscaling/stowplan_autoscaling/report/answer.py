@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from itertools import takewhile
 from typing import Final
 
@@ -10,6 +11,7 @@ from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, Lis
 
 from .markup import Child, Markup, chip, table, tag
 
+_ROWS: Final = 25
 _CHIPS: Final = {"": "", "good": "good", "doubtful": "bad", "bad": "bad"}
 _OUTCOMES: Final = {"good": "better", "bad": "worse"}
 
@@ -60,10 +62,17 @@ def _unfolded(block: Block, colours: Mapping[str, str]) -> Child:
         after = [" ", tag("a", block.link[0], href=f"#{block.link[1]}")] if block.link else None
         return tag("p", before, block.text, after, class_=block.role)
     if isinstance(block, Table):
-        return [tag("h3", block.title) if block.title else None, _content(block, colours)]
+        return [tag("h3", block.title) if block.title else None, _first_rows(block, colours)]
     items = _items(block, block.most)
     count = tag("span", f" {len(items)} of {len(block.items):,}", class_="unit")
     return [tag("h3", block.title, count if len(items) < len(block.items) else None), bullets(items)]
+
+
+def _first_rows(block: Table, colours: Mapping[str, str]) -> Child:
+    """Return a table, with the rest of a long one folded."""
+    count = max(_ROWS, block.pinned + 1)
+    first, rest = replace(block, rows=block.rows[:count]), replace(block, rows=block.rows[count:])
+    return [_content(first, colours), folded("More rows", len(rest.rows), _content(rest, colours))]
 
 
 def _items(listing: Listing, most: int | None) -> list[Child]:
