@@ -32,6 +32,8 @@ UNPATCHED: Final = "stowplan.io/unpatched"
 """This annotation of a component names the parts of its change that --patch does not simulate."""
 
 _LONGEST_NAME: Final = 200
+_MOST_MERGED: Final = 500
+"""Kustomize compares all pairs of objects after each merge patch (ApplySmPatch), but not after a JSON patch."""
 _UNDO: Final = (
     "This component rolls the patches back. `stowplan plan --patch` of this folder, on a history from after the "
     "change, tells whether it paid."
@@ -107,7 +109,7 @@ def _component(
             files[path] = _command("apply", "-f", path) + commented(reasons, edit.new)
             resources.append(path)
         else:
-            add(manifest, patches_of(edit.old, edit.new), reasons)
+            add(manifest, patches_of(edit.old, edit.new, prefers_json=len(edits) > _MOST_MERGED), reasons)
     component: dict[str, Any] = {
         "apiVersion": "kustomize.config.k8s.io/v1alpha1",
         "kind": "Component",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from difflib import SequenceMatcher
 from typing import Any, Literal, NamedTuple
 
@@ -27,21 +28,23 @@ class _NotMergeableError(Exception):
     """A merge patch would overwrite redacted values, or mean different things to kubectl and Kustomize."""
 
 
-def patches_of(old: Object, new: Object | None) -> list[Patch]:
+def patches_of(old: Object, new: Object | None, *, prefers_json: bool = False) -> list[Patch]:
     """Return the patches that turn an object into its new version, or delete it."""
     if new is None:
         return [Patch("delete", _addressed(old, {"$patch": "delete"}))]
-    try:
-        return [_merging(old, new)]
-    except _NotMergeableError:
-        # A JSON patch can add the first known annotation only by replacing all of them.
-        annotated = old
-        for field in fields_of(old, new):
-            if field.keys == field.path and field.keys[-2:-1] == ("annotations",):
-                annotated = with_field(annotated, field.path, field.new)
-                new = with_field(new, field.path, field.new)
-        rest = Patch("json", list(_operations(annotated, new, "")))
-        return [rest] if annotated is old else [_merging(old, annotated), rest]
+    if not prefers_json:
+        with suppress(_NotMergeableError):
+            return [_merging(old, new)]
+    # A JSON patch can add the first known annotation only by replacing all of them.
+    annotated = old
+    for field in fields_of(old, new):
+        if field.keys == field.path and field.keys[-2:-1] == ("annotations",):
+            annotated = with_field(annotated, field.path, field.new)
+            new = with_field(new, field.path, field.new)
+    patches = [] if annotated is old else [_merging(old, annotated)]
+    if operations := list(_operations(annotated, new, "")):
+        patches.append(Patch("json", operations))
+    return patches
 
 
 def _merging(old: Object, new: Object) -> Patch:
