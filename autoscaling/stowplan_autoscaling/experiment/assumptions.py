@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import split_metric
+from stowplan_autoscaling.spec.node_pools import BootTime
 from stowplan_autoscaling.spec.option_terms import worded_for
 from stowplan_autoscaling.spec.timeline import LoseNode
 
@@ -49,6 +50,7 @@ def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[str]:
         yield f"No load is modelled for {some_of(shrunk)}, so fewer replicas show no harm; add it to spec.demand."
     if spec.recording is not None:
         yield from _spot_rate(plan, bands)
+        yield from _boot_time(plan, bands)
         yield from map(sentence, (*spec.recording.warnings, *spec.recording.assumptions))
     if plan.first.has_prices and spec.duration < _DAY * 1e9:
         yield f"Monthly costs are extrapolated from {seconds(spec.duration / 1e9)}; simulate a whole day to check them."
@@ -72,6 +74,17 @@ def _spot_rate(plan: Plan, bands: Bands) -> Iterator[str]:
             f"Spot nodes{f' beyond the recorded {timeline.spot_nodes}' * bool(timeline.spot_nodes)} are interrupted "
             f"{spec.provider.spot.interruptions_per_hour:.2g} times per node-hour, "
             f"{'as in the window' if is_recorded else 'an assumed rate'}; set spec.provider.spot.interruptionsPerHour."
+        )
+
+
+def _boot_time(plan: Plan, bands: Bands) -> Iterator[str]:
+    """Yield the default boot time of a node, if the cluster showed no other and a run launched one."""
+    boot = plan.first.spec.provider.boot
+    launches = any("nodesStarted" in metrics and metrics["nodesStarted"].median for metrics in bands.values())
+    if launches and boot == BootTime():
+        yield (
+            f"A new node is assumed to register {seconds(boot.median / 1e9)} after its launch, because too few "
+            "scale-ups show the real time. If it takes longer, so do the waits; set spec.provider.boot.median."
         )
 
 

@@ -110,6 +110,8 @@ class Signal(Enum):
     """This is the Unix time of the last sample of a node (`fact` is node) or its non-DaemonSet pods (pods), by node."""
     SPOT_INTERRUPTIONS = auto()
     """SPOT_INTERRUPTIONS is Karpenter's counter of interruption notices, by nodepool and instance."""
+    NODE_OLDEST_POD = auto()
+    """NODE_OLDEST_POD is the Unix time at which the oldest pod on a node was created, by node."""
 
     # The remaining signals are not read from Prometheus. A program that builds a History can describe Jobs with them.
     JOB_CREATED = auto()

@@ -44,6 +44,7 @@ from .kept import Fit, KeptFit
 from .lifecycles import deleted_workloads, rollouts, scalings, with_sharp_edges
 from .migration import CLUSTER_FILE, migrated
 from .missing_series import check_series
+from .node_boot import boot_spec
 from .node_losses import DEFAULT_SPOT_RATE, NodeLosses
 from .nodes import RecordedNode, nodes_at_start, recorded_nodes
 from .one_off_pods import OneOffPods, frozen_pods
@@ -257,7 +258,7 @@ def _of_present_load(objects: Sequence[Object], change: Change | None, loaded: L
     if change:
         spec["settle"] = duration(_settling_time(spec["kubelet"]))
     if loaded.pools:
-        spec["provider"] = provider_spec(objects, None) | _spot(DEFAULT_SPOT_RATE)
+        spec["provider"] = _node_startup(objects, None, loaded) | _spot(DEFAULT_SPOT_RATE)
     return spec
 
 
@@ -333,6 +334,11 @@ def _settling_time(kubelet: Mapping[str, Any]) -> int:
     return max(_SETTLE, int(2 * (slowest + parse_duration(kubelet.get("containerStart", "0s"))) / 1e9))
 
 
+def _node_startup(objects: Sequence[Object], history: History | None, loaded: LoadedSimulation) -> dict[str, Any]:
+    """Return the start-up times of spec.provider. What Karpenter has measured replaces what the pods suggest."""
+    return boot_spec(objects, history, loaded.spec) | provider_spec(objects, history)
+
+
 def _spot(rate: float) -> dict[str, Any]:
     return {"spot": {"interruptionsPerHour": quantity(rate)}}
 
@@ -346,6 +352,7 @@ def _of_history(
     out: Output,
 ) -> dict[str, Any]:
     owners = Owners(objects, history)
+    node_startup = _node_startup(objects, history, loaded)
     simulated = {Key(each.kind, each.namespace, each.name): each.value for each in loaded.objects}
     gone = deleted_workloads({*map(key_of, objects), *simulated, *added}, history, owners, out)
     surviving = set(simulated)
@@ -409,7 +416,7 @@ def _of_history(
     if loaded.pools and not settings.keeps_placement:
         first = placed_as_recorded(first, node_names, history, loaded, owners)
     out.add(_CLUSTER, _list([*first, *sample_nodes(objects, node_names, nodes, loaded.pools)]))
-    provider = provider_spec(objects, history) | losses.shutdown_spec() | _spot(losses.spot_rate)
+    provider = node_startup | losses.shutdown_spec() | _spot(losses.spot_rate)
     tasks = job_tasks(runs, simulated, owners, history, SANDBOX + delay)
     return {
         "start": timestamp(history.start),

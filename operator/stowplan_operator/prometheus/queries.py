@@ -395,6 +395,10 @@ class Queries:
                 "node, key, value, effect", "kube_node_spec_taint", f'key!~"{_TAINTS}|node.kubernetes.io/.*"'
             ),
         }
+        # The UID tells a StatefulSet's pod from an earlier one of the same name.
+        pod = "namespace, pod, uid"
+        bound = over(f"{pod}, node", "kube_pod_info", 'node!=""', 'uid!=""')
+        created = over(pod, "kube_pod_created")
         return {
             Signal.PEAK_MEMORY: (
                 f"max by ({_OWNER}, container) ({self._owned(self._containers('max_over_time', _MEMORY, span), span)})"
@@ -412,6 +416,7 @@ class Queries:
             Signal.RESETS: f"sum by ({_OWNER}) ({self._owned(self._containers('resets', CPU, span), span)}) > 0",
             Signal.NODE_TRAITS: _union("fact", node_traits),
             Signal.NODE_CREATED: over("node", "kube_node_created"),
+            Signal.NODE_OLDEST_POD: f"min by (node) ({bound} * on ({pod}) group_left () {created})",
             Signal.NODE_TYPES: (
                 f'label_replace({labelled}, "instance_type", "$1", "{label}", "(.*)") '
                 f'or label_replace({of_karpenter}, "node", "$1", "node_name", "(.*)")'

@@ -157,3 +157,9 @@ def test_planning_the_patches_again_names_the_part_that_they_lack(tmp_path):
     plan(tmp_path, two_groups(), "--patch", str(patches))
     (answer,) = tmp_path.glob("*/comparison.json")
     assert "no patch makes this part of the change: the commands of node-groups.sh" in answer.read_text()
+
+
+@pytest.mark.parametrize(("setting", "is_stated"), [("instanceTypes=m6a.xlarge", True), ("min=1", False)])
+def test_an_assumed_boot_time_is_stated_if_a_node_is_launched(tmp_path, setting, is_stated):
+    text = plan(tmp_path, two_groups(), "--set", f"nodepool/work-a:{setting}", "--details")
+    assert ("A new node is assumed to register 22 s after its launch" in " ".join(text.split())) == is_stated
