@@ -256,6 +256,14 @@ def test_what_the_api_server_added_to_an_object_is_no_change(write, argument, na
         assert [record.name for record in records_between(*plan_of(written.source).loaded.values())] == [name]
 
 
+def test_a_written_patch_without_its_object_is_refused_with_its_own_namespace(file):
+    file(patch_of(priorityClassName="high"))
+    target = {"kind": "Deployment", "name": "login", "namespace": "shop|default"}
+    component = {"kind": "Component", "patches": [{"path": "patch.yaml", "target": target}]}
+    with pytest.raises(InputError, match="has no Deployment shop/login"):
+        proposed(CLUSTER, patches=file(component, name="kustomization.yaml"))
+
+
 def test_a_component_may_list_its_patches_under_the_older_key(file):
     file(patch_of(priorityClassName="high"))
     patches = ["patch.yaml", yaml.safe_dump(patch_of(nodeSelector={"a": "b"}))]

@@ -216,7 +216,9 @@ class Lookup:
             if wanted.namespaces:
                 found = [value for value in found if Identity.of(value).namespace in wanted.namespaces]
         if not found:
-            path = "/".join((*wanted.namespaces[-1:], wanted.name))
+            # A written patch also matches `default`, where Kustomize has objects without a namespace.
+            named = [namespace for namespace in wanted.namespaces if namespace != "default"] or wanted.namespaces
+            path = "/".join((*named[-1:], wanted.name))
             raise FieldError("", f"the cluster has no {wanted.kind} {path}{self._hint(wanted)}")
         if len(found) > 1:
             with_group = len({Identity.of(value).group for value in found}) > 1
