@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import pytest
 from click.testing import CliRunner
 
 from stowplan_operator.cli import cli
@@ -44,3 +45,18 @@ def test_the_answer_shows_values_and_the_folders_have_the_key_too(write):
     assert "- +50%: " in text
     assert "max-" not in text
     assert {folder.name for folder in Path("out/patches").iterdir()} == {"max-plus-50-percent", "max-20"}
+
+
+def test_the_headline_names_each_harmful_alternative(write):
+    """The headline was only about the alternative that had a gap, or about the least bad one."""
+    text = answer(write, "deploy/web:cpu=600m,64")
+    assert "Harm at 64." in text.partition("Change")[0]
+    assert "No harm found at 600m." in text.partition("Change")[0]
+
+
+@pytest.mark.slow
+def test_the_first_limit_is_one_that_does_harm(tmp_path):
+    """The example's worker is at its maximum for longer than the storefront, and its messages are still in time."""
+    options = "plan --example --set deploy/*/*:load=2x --seeds 1 -j1 --no-report -q --results"
+    text = " ".join(CliRunner().invoke(cli, [*options.split(), str(tmp_path)]).output.split())
+    assert "bookshop/storefront at maxReplicas" in text.partition("First limit")[2].partition("Fix")[0]

@@ -130,7 +130,7 @@ def _consequences(report: ComparisonReport, verdict: Paragraph, causes: dict[str
         return parts.by_candidate({name: _ruling_lines(report, name, kind, verdict) for name in causes})
 
     harms = ruled("harm")
-    limits = first_limits(report)
+    limits = first_limits(report, causes)
     found = {name: [finding.text for finding in own if finding != limits.get(name)] for name, own in causes.items()}
     fixes = {name: [] if own else _usual_fixes(report.rulings_of(name, "harm")) for name, own in causes.items()}
     gaps = {name: [gap.text for gap in report.coverage.gaps_of(name)] for name in causes} if report.coverage else {}

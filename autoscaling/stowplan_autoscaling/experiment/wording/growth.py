@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Cell, Listing, Paragraph
+from stowplan_autoscaling.answers.blocks import Listing, Paragraph
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding
 from stowplan_autoscaling.loading.change_records import LOAD
 from stowplan_autoscaling.results.findings import identity, rank
-from stowplan_autoscaling.spec.errors import some_of
 
 from . import parts
+from .headline import is_open, outcomes_headline
 
 _LIMITS: Final = frozenset(
     "hpa-at-max no-capacity no-pool-fits oom-killed pods-pending replicas-not-created replicas-not-ready "
@@ -25,24 +26,14 @@ def growth_headline(report: ComparisonReport) -> Paragraph | None:
     loads = {candidate.name: _loads(report, candidate) for candidate in report.candidates if not candidate.is_baseline}
     if len(set(loads.values())) < 2 or not report.is_complete:
         return None
-    harmless, harmful, unknown = [], [], []
-    statuses = {ranked.candidate: ranked.status for ranked in report.verdict.ranking}
-    for name in loads:
-        if report.rulings_of(name, "harm") or statuses.get(name) == "pods missing":
-            harmful.append(name)
-        elif _is_open(report, name):
-            unknown.append(name)
-        else:
-            harmless.append(name)
-    outcomes = {"No harm found": harmless, "Harm": harmful, "No verdict": unknown}
-    text = " ".join(f"{outcome} at {some_of(names, 8)}." for outcome, names in outcomes.items() if names)
-    if harmful:
-        return Paragraph(text, "headline", badge=Cell("harm", "bad"))
-    return Paragraph(text, "headline", badge=Cell("no verdict", "doubtful") if unknown else Cell("no harm", "good"))
+    return outcomes_headline(report)
 
 
-def first_limits(report: ComparisonReport) -> dict[str, Finding | None]:
-    """Return the limit that each candidate with another load meets first, or None for one that meets none."""
+def first_limits(report: ComparisonReport, harmful: Mapping[str, Sequence[Finding]]) -> dict[str, Finding | None]:
+    """Return the limit that each candidate with another load meets first, or None for one that meets none.
+
+    `harmful` has each candidate's findings that explain harm. A limit that harms nobody does not stop the growth.
+    """
     baseline = next(candidate for candidate in report.candidates if candidate.is_baseline)
     today = {identity(finding): _extent(finding) for finding in baseline.findings if finding.code in _LIMITS}
     limits = {}
@@ -54,9 +45,10 @@ def first_limits(report: ComparisonReport) -> dict[str, Finding | None]:
             for finding in sorted(candidate.findings, key=rank)
             if finding.code in _LIMITS and _extent(finding) > today.get(identity(finding), ())
         ]
-        causes = [finding for finding in met if finding.cause not in _SYMPTOMS]
+        causes = [finding for finding in met if finding.cause not in _SYMPTOMS] or met
+        harming = [finding for finding in causes if finding in harmful[candidate.name]]
         # The limit that the lowest load meets is the one that holds for longest.
-        limits[candidate.name] = max(causes or met, key=_extent, default=None)
+        limits[candidate.name] = max(harming or causes, key=_extent, default=None)
     return limits
 
 
@@ -66,7 +58,7 @@ def limit_listing(report: ComparisonReport, limits: dict[str, Finding | None]) -
     for name, limit in limits.items():
         if limit is not None:
             lines[name].append(limit.text)
-        elif not _is_open(report, name):
+        elif not is_open(report, name):
             lines[name].append("The run met no new limit.")
     return Listing("First limit", parts.by_candidate(lines), most=len(lines), least=2)
 
@@ -74,12 +66,6 @@ def limit_listing(report: ComparisonReport, limits: dict[str, Finding | None]) -
 def _loads(report: ComparisonReport, candidate: CandidateReport) -> frozenset[tuple[str, str | None]]:
     diff = report.review.diff_of(candidate.name) if report.review else ()
     return frozenset((change.described, field.new) for change in diff for field in change.fields if field.path == LOAD)
-
-
-def _is_open(report: ComparisonReport, name: str) -> bool:
-    """Return whether harm or a gap keeps a candidate from being called harmless."""
-    has_gaps = bool(report.coverage and report.coverage.gaps_of(name))
-    return has_gaps or any(ruling.blocks for ruling in report.rulings_of(name))
 
 
 def _extent(finding: Finding) -> tuple[float, ...]:

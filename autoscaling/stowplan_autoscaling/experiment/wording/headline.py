@@ -29,7 +29,42 @@ def headline(report: ComparisonReport) -> Paragraph:
             if best.name == report.verdict.recommended and report.is_complete:
                 text = f"Best: {best.name}. {_safety(report, best).text}"
                 return Paragraph(text, "headline", badge=_recommendation(report))
+        if report.is_complete and any(_is_harmful(report, candidate.name) for candidate in others):
+            return outcomes_headline(report)
     return Paragraph(report.verdict.summary, "headline", badge=_recommendation(report))
+
+
+def outcomes_headline(report: ComparisonReport) -> Paragraph:
+    """Say which alternatives do harm, which do none, and which have no verdict."""
+    harmless, harmful, unknown = [], [], []
+    for candidate in report.candidates:
+        if candidate.is_baseline:
+            continue
+        if _is_harmful(report, candidate.name):
+            harmful.append(candidate.name)
+        elif is_open(report, candidate.name):
+            unknown.append(candidate.name)
+        else:
+            harmless.append(candidate.name)
+    outcomes = {"No harm found": harmless, "Harm": harmful, "No verdict": unknown}
+    text = " ".join(f"{outcome} at {some_of(names, 8)}." for outcome, names in outcomes.items() if names)
+    if harmful:
+        return Paragraph(text, "headline", badge=Cell("harm", "bad"))
+    return Paragraph(text, "headline", badge=Cell("no verdict", "doubtful") if unknown else Cell("no harm", "good"))
+
+
+def is_open(report: ComparisonReport, name: str) -> bool:
+    """Return whether harm, a gap or its status keeps a candidate from being called harmless."""
+    has_gaps = bool(report.coverage and report.coverage.gaps_of(name))
+    return has_gaps or _status(report, name) in _UNJUDGED or any(ruling.blocks for ruling in report.rulings_of(name))
+
+
+def _is_harmful(report: ComparisonReport, name: str) -> bool:
+    return _status(report, name) == "pods missing" or bool(report.rulings_of(name, "harm"))
+
+
+def _status(report: ComparisonReport, name: str) -> str:
+    return next((rank.status for rank in report.verdict.ranking if rank.candidate == name), "no results")
 
 
 def _recommendation(report: ComparisonReport) -> Cell:
@@ -43,7 +78,7 @@ def _recommendation(report: ComparisonReport) -> Cell:
 
 def _safety(report: ComparisonReport, candidate: CandidateReport) -> Paragraph:
     name = candidate.name
-    status = next((rank.status for rank in report.verdict.ranking if rank.candidate == name), "no results")
+    status = _status(report, name)
     text, badge = report.verdict.summary, Cell("no harm", "good")
     if harms := report.rulings_of(name, "harm"):
         workloads = list(dict.fromkeys(harm.workload for harm in harms if harm.workload))

@@ -15,7 +15,7 @@ _EVENTS: Final = ("podsWaited", "podsKilled", "podsRetried")
 
 
 def job_table(candidates: Sequence[CandidateReport]) -> Table:
-    """Return a row for each candidate. The table is folded if no pod waited or was killed in any of them."""
+    """Return a row for each candidate, or one for many alike. It is folded if no pod waited or was killed."""
     if not any(_median(candidate, "jobPods") for candidate in candidates):
         return Table("", [], [])
     titles = ["pods", f"waited >{NOTABLE_WAIT}s", "mean", "longest", "killed"]
@@ -23,6 +23,8 @@ def job_table(candidates: Sequence[CandidateReport]) -> Table:
         titles.append("retried")
     columns = [Column("jobs", "name"), *(Column(title, "figure") for title in titles)]
     rows = [_row(candidate)[: len(columns)] for candidate in candidates if candidate.metrics]
+    if len(rows) > 2 and all(row[1:] == rows[0][1:] for row in rows):
+        rows = [[Cell("all"), *rows[0][1:]]]
     is_eventful = any(_median(candidate, metric) for candidate in candidates for metric in _EVENTS)
     return Table("", columns, rows, keeps_columns=True, is_folded=not is_eventful)
 
