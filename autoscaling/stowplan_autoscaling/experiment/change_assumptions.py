@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.run_times import RUN_TIME, without_run_time
 from stowplan_autoscaling.prices.hardware import traits_of_name
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_scheduler.config import default_configuration
@@ -82,6 +83,12 @@ def _of_workloads(change: Changes, loaded: LoadedSimulation) -> Iterator[str]:
     recorded = {str(entry.target) for entry in loaded.spec.demand if entry.usage is not None}
     if stopped := [name for name in change.stopped if name in recorded]:
         yield f"Stopping {some_of(stopped)} is taken to be on purpose: the load is not served, and moves nowhere else."
+    guessed = [name for name in without_run_time(loaded.spec, loaded.objects) if name in change.affected]
+    if guessed and loaded.spec.recording is not None:
+        yield (
+            f"The pods of {some_of(guessed)} are assumed to run for a minute, and the cost depends on that; "
+            f"state the real time with the annotation {RUN_TIME}."
+        )
     if change.releases and loaded.spec.recording is not None:
         yield "Usage stays as recorded, whatever new code or configuration does."
 

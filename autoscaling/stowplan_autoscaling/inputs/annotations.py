@@ -34,7 +34,7 @@ _NAMES_BY_DOMAIN: Final = {
     "storageclass.beta.kubernetes.io": "is-default-class",
     "storageclass.kubernetes.io": "is-default-class",
     "stowplan.io": "changed frozen gpu-count instance-type max-wait metric-kind min-ready queue-arrivals "
-    "queue-backlog scale-down superseded vpa-updated",
+    "queue-backlog run-time scale-down superseded vpa-updated",
     "volume.beta.kubernetes.io": "storage-class",
     "volume.kubernetes.io": "selected-node",
 }

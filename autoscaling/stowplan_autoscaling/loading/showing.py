@@ -17,7 +17,7 @@ _SETTING: Final = re.compile(r"@\w+|[\w ./*,%+?-]*")
 _DIGEST: Final = re.compile(r"(sha256:[0-9a-f]{8})[0-9a-f]+")
 _FREE_TEXT: Final = re.compile(r"\b(envs?|environment|args|arguments|command|pass|pwd|pin|salt|seed)\b")
 _VERSION_KEY: Final = re.compile(r"\b(version|tag|semver|revision)$")
-_OWN_AMOUNTS: Final = ("stowplan.io/max-wait", "stowplan.io/min-ready")
+_OWN_AMOUNTS: Final = ("stowplan.io/max-wait", "stowplan.io/min-ready", "stowplan.io/run-time")
 _LONGEST: Final = 160
 
 

@@ -14,6 +14,7 @@ from stowplan_autoscaling.inputs.keys import BATCH, Key
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.freezing import is_kept
 from stowplan_autoscaling.loading.owners import owner_of
+from stowplan_autoscaling.loading.run_times import annotated_run_time
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -92,6 +93,9 @@ class Applications:
         self._endless |= {each.described for each in simulation.of("Job") if is_kept(each)}
         for manifest in simulation.objects:
             self.learn(f"{manifest.kind} {manifest.key}", manifest.value)
+        for job in simulation.of(*BATCH):
+            if seconds := annotated_run_time(job):
+                self.tasks[job.described] = Task(run=fixed(seconds))
         for entry in simulation.spec.demand:
             if entry.worker is not None and entry.target is not None and entry.target.kind == "ScaledJob":
                 # A pod handles one message. It takes work only once the kubelet has seen it run, up to a relist later.

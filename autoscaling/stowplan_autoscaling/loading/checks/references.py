@@ -11,10 +11,9 @@ from typing import Final
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.inputs.keys import BATCH, LONG_RUNNING
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
-from stowplan_autoscaling.loading.freezing import is_kept
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.owners import owner_of
 from stowplan_autoscaling.loading.queue_workers import check_waits
+from stowplan_autoscaling.loading.run_times import check_run_times, without_run_time
 from stowplan_autoscaling.spec.demand import Demand, RunTime
 from stowplan_autoscaling.spec.errors import near, some_of
 from stowplan_autoscaling.spec.metrics import MetricsSpec
@@ -115,12 +114,8 @@ def _check_tasks(spec: SimulationSpec, objects: Sequence[Manifest], known: Known
     for index, task in enumerate(spec.workloads.tasks):
         known.need(task.target, BATCH, f"spec.workloads.tasks[{index}].target")
         _check_run_time(task.run_time, f"spec.workloads.tasks[{index}].runTime")
-    said = {str(task.target) for task in spec.workloads.tasks}
-    said |= {str(entry.target) for entry in spec.demand if entry.worker is not None}
-    # The Jobs of a CronJob go by its name.
-    jobs = [each for each in objects if each.kind in BATCH and owner_of(each) not in said]
-    unsaid = [each.described for each in jobs if each.described not in said and not is_kept(each)]
-    if unsaid:
+    yield from check_run_times(objects)
+    if unsaid := without_run_time(spec, objects):
         yield f"{some_of(unsaid)}: spec.workloads.tasks does not say how long its pods run: a minute is assumed"
 
 
