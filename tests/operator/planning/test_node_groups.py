@@ -163,3 +163,13 @@ def test_planning_the_patches_again_names_the_part_that_they_lack(tmp_path):
 def test_an_assumed_boot_time_is_stated_if_a_node_is_launched(tmp_path, setting, is_stated):
     text = plan(tmp_path, two_groups(), "--set", f"nodepool/work-a:{setting}", "--details")
     assert ("A new node is assumed to register 22 s after its launch" in " ".join(text.split())) == is_stated
+
+
+def test_the_undo_of_a_threshold_cannot_show_the_saving_under_steady_load(tmp_path):
+    """No node comes back when the threshold is lowered again. The answer was that the change made no difference."""
+    plan(tmp_path, half_full(), "--set", "autoscaler/default:threshold=0.7")
+    flags = ["--scale-down-utilization-threshold=0.7"]
+    applied = grouped([("work-a", 3, 1, 5)], flags=flags).deployment("web", 20, cpu="540m")
+    text = plan(tmp_path, applied, "--patch", tmp_path / "out/undo/proposed")
+    assert "Whether the change paid is not known: both runs start from the nodes that the change has left" in text
+    assert "saving that was predicted: 292 USD" in text

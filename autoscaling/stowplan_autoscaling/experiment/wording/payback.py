@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from math import isclose
 from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Block, Cell, Listing, Paragraph
@@ -15,6 +16,10 @@ from . import counted, money, parts, share_of
 
 _MONTH: Final = HOURS_PER_MONTH * 3600
 _SAME_START: Final = "Both runs start from the same nodes, so waste that builds up slowly shows only in a long history."
+_NO_SCALE_DOWN: Final = (
+    "both runs start from the nodes that the change has left, and neither removes one. Plan the undo on a history in "
+    "which the load rises and falls"
+)
 
 
 def payback_blocks(report: ComparisonReport, undo: UndoReport, rollback: Sequence[Block]) -> list[Block]:
@@ -29,7 +34,10 @@ def payback_blocks(report: ComparisonReport, undo: UndoReport, rollback: Sequenc
         return [Paragraph(text, "headline", badge=Cell("not applied", "doubtful")), *left]
     current, without = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
     cost = next((found for found in report.differences if found.metric == parts.MONTHLY), None)
-    if obstacle := _obstacle(report, without, cost):
+    obstacle = _obstacle(report, without, cost)
+    if cost is not None and not obstacle and _had_no_chance(undo, current, without, cost):
+        obstacle = _NO_SCALE_DOWN
+    if obstacle:
         cost = None
     if cost is None:
         text, badge = f"Whether the change paid is not known: {obstacle}.", Cell("not known", "doubtful")
@@ -62,6 +70,21 @@ def _obstacle(report: ComparisonReport, without: CandidateReport, cost: Differen
     if not report.seeds:
         return "its undo was not simulated"
     return "no node has a price" if cost is None else ""
+
+
+def _had_no_chance(undo: UndoReport, current: CandidateReport, without: CandidateReport, cost: Difference) -> bool:
+    """Return whether the change was to save nodes for the same requests, and the run removes none either way."""
+    if cost.outcome != "no difference" or (undo.predicted_saving or 0) <= 0:
+        return False
+    if _median(current, "nodesEnded") or _median(without, "nodesEnded"):
+        return False
+    requests = ("requested.cpu", "requested.memory")
+    return all(isclose(_median(current, metric), _median(without, metric), rel_tol=0.01) for metric in requests)
+
+
+def _median(candidate: CandidateReport, metric: str) -> float:
+    band = candidate.predicted(metric)
+    return 0.0 if band is None else band.median
 
 
 def _result(report: ComparisonReport, current: CandidateReport, cost: Difference) -> tuple[str, Cell]:
