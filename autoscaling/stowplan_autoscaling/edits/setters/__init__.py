@@ -5,9 +5,10 @@ from __future__ import annotations
 from difflib import get_close_matches
 from typing import Final
 
-from stowplan_autoscaling.edits.edit import Object
+from stowplan_autoscaling.edits.edit import Object, written_key
 from stowplan_autoscaling.edits.field_paths import assign, parse_path
-from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.inputs.errors import AbsentError, FieldError, shown
+from stowplan_autoscaling.inputs.rollouts import ROLLOUT, workload_ref
 from stowplan_autoscaling.loading.group_objects import is_group_object
 from stowplan_autoscaling.loading.owners import at
 
@@ -29,7 +30,8 @@ ALIASES: Final = {
     "consolidation": "consolidationPolicy",
     "scoringStrategy": "scoring",
 }
-_WITH_NAME: Final = frozenset({"cpu", "memory", "cpuLimit", "memoryLimit", "target"})
+OF_CONTAINERS: Final = frozenset({"cpu", "memory", "cpuLimit", "memoryLimit"})
+_WITH_NAME: Final = OF_CONTAINERS | {"target"}
 
 
 def set_key(value: Object, key: str, text: str) -> None:
@@ -37,6 +39,8 @@ def set_key(value: Object, key: str, text: str) -> None:
     setters = {word: setter for setters_of in _SETTERS for word, setter in setters_of(value).items()}
     word, _, name = key.partition("@")
     word = ALIASES.get(word, word)
+    if word in OF_CONTAINERS:
+        _refuse_referenced_template(value)
     if word in setters:
         if name and word not in _WITH_NAME:
             raise FieldError("", f"{word} takes no @{name}")
@@ -45,6 +49,8 @@ def set_key(value: Object, key: str, text: str) -> None:
     if is_group_object(value):
         raise node_groups.unknown_key(value, key)
     steps = parse_path(key)
+    if steps[0] == "template" or steps[:2] == ["spec", "template"]:
+        _refuse_referenced_template(value)
     if steps[0] in {"apiVersion", "kind", "status"} or steps in (["metadata", "name"], ["metadata", "namespace"]):
         raise FieldError(key, "cannot be changed")
     if steps[0] in at(value, "spec") and steps[0] not in value:
@@ -57,3 +63,11 @@ def set_key(value: Object, key: str, text: str) -> None:
         hint = f"did you mean {close[0]}?" if close else f"a {value['kind']} takes {allowed}"
         raise FieldError("", f"unknown key {shown(key)}; {hint}")
     assign(value, steps, text)
+
+
+def _refuse_referenced_template(value: Object) -> None:
+    """Raise AbsentError for a Rollout whose pod template is in another object."""
+    if value["kind"] == ROLLOUT and (ref := workload_ref(value)):
+        kind = "deploy" if ref.kind == "Deployment" else ref.kind.lower()
+        holder = f"{kind}/{written_key(value).namespace}/{ref.name}"
+        raise AbsentError("", f"this Rollout takes its pod template from its workloadRef: edit {holder}")

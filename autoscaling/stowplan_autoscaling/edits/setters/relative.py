@@ -15,12 +15,11 @@ from stowplan_autoscaling.inputs.leaves import Leaf, changed_leaves
 from stowplan_autoscaling.loading.owners import at, entries, template_in
 from stowplan_scheduler.quantity import NANOS, QuantityError, format_bytes, format_cpu, parse_quantity
 
-from . import ALIASES, set_key
+from . import ALIASES, OF_CONTAINERS, set_key
 
 _NUMBER: Final = r"[0-9]{1,6}(?:\.[0-9]{1,6})?"
 _MIB: Final = 2**20
-_OF_CONTAINERS: Final = frozenset({"cpu", "memory", "cpuLimit", "memoryLimit"})
-_NEVER_NEGATIVE: Final = _OF_CONTAINERS | {"replicas", "min", "max", "target"}
+_NEVER_NEGATIVE: Final = OF_CONTAINERS | {"replicas", "min", "max", "target"}
 """For these keys a sign can only mean a difference. Other fields, such as a priority, may be negative."""
 _DEFAULTS: Final = {"spec.replicas": 1, "spec.minReplicas": 1, "spec.minReplicaCount": 0, "spec.maxReplicaCount": 100}
 _MARKERS: Final = ("987653", "987654323")
@@ -41,7 +40,7 @@ def set_amount(value: Object, key: str, text: str) -> None:
     word, _, name = key.partition("@")
     word = ALIASES.get(word, word)
     is_factor = factor_of(text) is not None
-    if is_factor and word in _OF_CONTAINERS and not name and template_in(value):
+    if is_factor and word in OF_CONTAINERS and not name and template_in(value):
         _scale_containers(value, word, text)
     elif is_factor or (word in _NEVER_NEGATIVE and text.startswith(("+", "-"))):
         set_key(value, key, _absolute(value, key, text))

@@ -20,7 +20,7 @@ from stowplan_autoscaling.loading.change_records import LOAD
 from stowplan_autoscaling.loading.checks.api_fields import check_fields
 from stowplan_autoscaling.loading.fields import RULES
 from stowplan_autoscaling.loading.kinds import WITHHELD, kind_of
-from stowplan_autoscaling.loading.owners import RECORDED_POD, at, controller_in, target_in, template_in
+from stowplan_autoscaling.loading.owners import RECORDED_POD, at, controller_in, target_in
 from stowplan_autoscaling.loading.showing import is_stored
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_operator.planning.base import is_read
@@ -31,7 +31,7 @@ from stowplan_scheduler.config.schema import CONFIGURATION_KIND
 from .assignments import Assignment
 from .hpa_versions import needs_v1_target, with_v1_target, without_v1_target
 from .job_groups import check_template, group_of
-from .lookup import Lookup, Reference, Selection, spelled
+from .lookup import Lookup, Reference, Selection, is_workload, spelled
 from .merging import DIRECTIVE, json_patched, strategically_merged
 from .patch_files import ObjectPatch
 from .withheld import WithheldFields
@@ -206,6 +206,9 @@ class Editor:
             check_template(new, leaves)
             row = kind_of("Job", "batch/v1")
         for leaf in leaves:
+            if leaf.old == {} and edit.withheld.overlaps(leaf.keys):
+                # The snapshot says only that this mapping is set, so the undo could not restore it.
+                raise FieldError(leaf.shown, _NOT_STORED)
             if leaf.new is not None and leaf.shown in edit.assigned:
                 raise FieldError("", "is set twice: for alternatives, separate the values with commas")
             if row and leaf.new not in (None, {}, []) and not is_stored(leaf.new, leaf, row.kept):
@@ -260,7 +263,7 @@ def _workload_of(value: Object) -> Key:
     """Return the workload that an object is or scales, by its name in a run."""
     if value["kind"] == RECORDED_POD:
         return group_of(value)
-    if template_in(value):
+    if is_workload(value):
         return key_of(value)
     if value["kind"] not in SCALER_GROUPS:
         raise FieldError("", f"a {value['kind']} has no load: name a workload")

@@ -14,6 +14,7 @@ from stowplan_autoscaling.edits.edit import Identity, written_key
 from stowplan_autoscaling.fitting.snapshot import Object
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.inputs.keys import BATCH
+from stowplan_autoscaling.inputs.rollouts import ROLLOUT
 from stowplan_autoscaling.loading.change_records import SCHEDULER
 from stowplan_autoscaling.loading.fields import RULES
 from stowplan_autoscaling.loading.group_objects import AUTOSCALER, GROUP
@@ -94,9 +95,14 @@ class Selection(NamedTuple):
         ):
             if expression and not re.fullmatch(expression, text):
                 return False
-        if self.only_workloads and not template_in(value):
+        if self.only_workloads and not is_workload(value):
             return False
         return self.labels is None or self.labels.matches(at(value, "metadata", "labels"))
+
+
+def is_workload(value: Object) -> bool:
+    """Return whether an object runs pods. A Rollout with a workloadRef does, without a template of its own."""
+    return value["kind"] == ROLLOUT or bool(template_in(value))
 
 
 def parse_target(text: str) -> Reference | Selection:
