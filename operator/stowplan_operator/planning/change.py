@@ -280,7 +280,8 @@ class ProposedChange:
         return schedulers.added_to(change, cluster)
 
     def _resolve_namespaces(self, cluster: Sequence[Object]) -> None:
-        namespaces = Namespaces(cluster, self._old.files if self._proposal.base else self._new.files)
+        deployed = self._old.files if self._proposal.base else self._new.files
+        namespaces = Namespaces(cluster, deployed, self._edits.neighbours(cluster))
         needed = [each for pair in self._pairs for each in (pair.old, pair.new) if each is not None]
         chosen = namespaces.resolve(self._new.files, needed) | namespaces.resolve(self._old.files, needed)
         if chosen - {"default"}:

@@ -41,15 +41,21 @@ class Namespaces:
     """Finds missing namespaces by the names of the cluster's objects.
 
     `deployed` are the manifests that the cluster should have. A new object says nothing about its namespace, since a
-    namesake in the cluster belongs to someone else.
+    namesake in the cluster belongs to someone else. `patched` are the objects of the cluster that the same change
+    patches, and count as deployed.
     """
 
-    def __init__(self, cluster: Sequence[Object], deployed: Files) -> None:
+    def __init__(self, cluster: Sequence[Object], deployed: Files, patched: Iterable[Object] = ()) -> None:
         self._live: dict[tuple[str, str], set[str]] = defaultdict(set)
         for each in cluster:
             self._live[_name(each)].add(key_of(each).namespace)
         bare = [each for objects in deployed.values() for each in objects if _lacks_namespace(each)]
         self._deployed = {name: self._live[name] for name in map(_name, bare) if name in self._live}
+        targets: dict[tuple[str, str], set[str]] = defaultdict(set)
+        for each in patched:
+            if namespace := dig(each, "metadata", "namespace"):
+                targets[_name(each)].add(namespace)
+        self._deployed = targets | self._deployed
 
     def resolve(self, files: Files, needed: Iterable[Object]) -> set[str]:
         """Set the namespaces in place, and return them. Raises InputError if that of a `needed` object is ambiguous."""

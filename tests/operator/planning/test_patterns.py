@@ -137,3 +137,67 @@ def test_a_kustomize_target_selects_by_namespace_label_or_expression(tmp_path, t
 def test_an_unusable_target_is_refused(tmp_path, target, message):
     with pytest.raises(InputError, match=message):
         proposed(CLUSTER, patches=component(tmp_path, **target))
+
+
+BY_REFERENCE = {
+    "apiVersion": "argoproj.io/v1alpha1",
+    "kind": "Rollout",
+    "metadata": {"name": "front", "namespace": "shop"},
+    "spec": {"replicas": 2, "workloadRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "bare"}},
+}
+TEMPLATE_EDITS = ["cpu=500m", "requests.cpu@app=2x", "memoryLimit=1Gi", "spec.template.spec.priorityClassName=high"]
+
+
+@pytest.mark.parametrize("edit", TEMPLATE_EDITS)
+def test_a_pattern_leaves_out_a_rollout_whose_template_is_in_a_deployment(edit):
+    proposal, _ = proposed([*CLUSTER, BY_REFERENCE], sets=[f"ro/shop/*:{edit}"])
+    assert [change.name for change in proposal.review("diff").diff_of("proposed")] == ["canary"]
+    assert proposal.warnings[0].startswith("--set leaves out ro/shop/front")
+
+
+@pytest.mark.parametrize("edit", [*TEMPLATE_EDITS, "template.spec.priorityClassName=high"])
+def test_an_edit_of_such_a_rollout_alone_names_the_deployment(edit):
+    with pytest.raises(InputError, match="workloadRef: edit deploy/shop/bare"):
+        proposed([*CLUSTER, BY_REFERENCE], sets=[f"ro/front:{edit}"])
+
+
+@pytest.mark.parametrize("target", ["ro/front", "ro/shop/*", "*/shop/*"])
+def test_such_a_rollout_has_its_own_load_and_replicas(target):
+    _, change = proposed([*CLUSTER, BY_REFERENCE], sets=[f"{target}:load=2x", f"{target}:replicas=5"])
+    assert change.load_factors["Deployment shop/front"] == 2
+    assert [value["spec"]["replicas"] for value in change.objects if value["metadata"]["name"] == "front"] == [5]
+
+
+def with_resource(folder, *targets):
+    """Write a component that patches the targets, and adds a Deployment without a namespace."""
+    patch = json.dumps([{"op": "replace", "path": "/spec/replicas", "value": 7}])
+    patches = [{"target": {"kind": "Deployment", **target}, "patch": patch} for target in targets]
+    (folder / "new.yaml").write_text(json.dumps(workload("collector")))
+    kustomization = {"kind": "Component", "resources": ["new.yaml"], "patches": patches}
+    (folder / "kustomization.yaml").write_text(json.dumps(kustomization))
+    return [str(folder)]
+
+
+@pytest.mark.parametrize(
+    ("targets", "namespace", "expected"),
+    [
+        ([{"name": "worker"}, {"name": "bare"}], None, "shop"),
+        ([{"name": "worker"}, {"name": "collector"}], None, "shop"),
+        ([{"name": "web", "namespace": "dev"}], None, "dev"),
+        ([{"labelSelector": "tier=test"}], None, "dev"),
+        ([{"name": "worker", "namespace": "shop"}], "dev", "dev"),
+        ([], None, "default"),
+    ],
+)
+def test_a_new_object_of_a_component_joins_those_that_it_patches(tmp_path, targets, namespace, expected):
+    proposal, change = proposed(CLUSTER, patches=with_resource(tmp_path, *targets), namespace=namespace)
+    namespaces = {value["metadata"]["name"]: value["metadata"]["namespace"] for value in change.objects}
+    assert namespaces["collector"] == expected
+    if targets and not namespace:
+        assert f"objects without a namespace were matched by name, in {expected}" in proposal.warnings
+
+
+def test_a_component_that_patches_several_namespaces_must_say_where_its_new_object_goes(tmp_path):
+    patches = with_resource(tmp_path, {"name": "worker"}, {"name": "web", "namespace": "dev"})
+    with pytest.raises(InputError, match=r"could be any of dev.* shop; pass --namespace"):
+        proposed(CLUSTER, patches=patches)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 from stowplan_autoscaling.edits.candidate import candidate_patches
@@ -12,7 +13,7 @@ from stowplan_autoscaling.edits.groups.instructions import instructions_for
 from stowplan_autoscaling.edits.groups.settings import group_edits_of
 from stowplan_autoscaling.fitting.simulation import PROPOSED
 from stowplan_autoscaling.fitting.snapshot import Object
-from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.loading.change_records import SCHEDULER
 from stowplan_autoscaling.loading.group_objects import AUTOSCALER, GROUP, group_objects, is_group_object
 from stowplan_autoscaling.loading.owners import RECORDED_POD
@@ -106,6 +107,18 @@ class Edits:
             )
         self.used_namespace = lookup.used_namespace
         return result
+
+    def neighbours(self, cluster: Sequence[Object]) -> list[Object]:
+        """Return the cluster's objects that are patched by a component which also adds objects."""
+        if not self.files.resources:
+            return []
+        lookup = Lookup(cluster, self._namespace)
+        found: list[Object] = []
+        for patch in self.files.patches:
+            # The target may be one of the new objects. Other faults are reported when the patch is applied.
+            with suppress(FieldError):
+                found += lookup.find_all(patch.target)
+        return found
 
     def _node_groups(self, cluster: Sequence[Object]) -> list[Object]:
         kinds = {assignment.target.kind for assignment in self.alternatives[0].assignments}
