@@ -177,15 +177,25 @@ def _room(loaded: LoadedSimulation) -> object:
 def _finding(releases: Releases, name: str, holdup: Holdup) -> StaticFinding:
     size = f" at {counted(releases.peaks[name], 'replica')}" if name in releases.peaks else ""
     fault = f"{name} cannot finish a rollout" if holdup.hangs else f"slows the rollouts of {name}"
-    fix = "leave room in the quota for one more pod" if holdup.is_refused else "make room for one more pod"
-    if releases.workloads[name].kind != "StatefulSet" and holdup.hangs:
-        fix += ", or let an old pod go first with maxSurge: 0 and maxUnavailable: 1"
-        if releases.usual.get(name) == 1:
-            fix += ", which means downtime for a single replica"
     return StaticFinding(
         candidate=releases.loaded.candidate,
         check="rollout",
         workload=name,
         message=f"{fault}{size}: {holdup.message}",
-        fix=fix,
+        fix=_fix(releases, name, holdup),
     )
+
+
+def _fix(releases: Releases, name: str, holdup: Holdup) -> str:
+    """Return the advice for a rollout that is held up."""
+    workload = releases.workloads[name]
+    room = "leave room in the quota" if holdup.is_refused else "make room"
+    if at(workload.value, "spec", "strategy").get("keepsOldPods"):
+        pods = counted(releases.peaks[name], "more pod")
+        return f"{room} for {pods}, since Argo Rollouts keeps all old pods until all new ones are available"
+    fix = f"{room} for one more pod"
+    if workload.kind != "StatefulSet" and holdup.hangs:
+        fix += ", or let an old pod go first with maxSurge: 0 and maxUnavailable: 1"
+        if releases.usual.get(name) == 1:
+            fix += ", which means downtime for a single replica"
+    return fix

@@ -51,6 +51,12 @@ class _Strategy(msgspec.Struct, rename="camel"):
     canary: dict[str, Any] = {}
     blue_green: dict[str, Any] | None = None
 
+    @property
+    def keeps_old_pods(self) -> bool:
+        """Return whether the stable ReplicaSet stays at full size until the new one is available."""
+        is_routed = "trafficRouting" in self.canary
+        return self.blue_green is not None or (is_routed and not self.canary.get("dynamicStableScale"))
+
 
 class _Spec(msgspec.Struct, rename="camel"):
     workload_ref: WorkloadRef | None = None
@@ -112,7 +118,7 @@ def deployment_of(rollout: Mapping[str, Any], referenced: Mapping[str, Any] | No
         if isinstance(amount, str) and not _PERCENT.fullmatch(amount):
             message = f"{shown(amount)}: must be an integer or a percentage such as 25%"
             raise FieldError(f"spec.strategy.canary.{name}", message)
-    if own.strategy.blue_green is not None:
-        rolling = {"maxSurge": "100%", "maxUnavailable": 0}
     spec["strategy"] = {"type": "RollingUpdate", "rollingUpdate": rolling}
+    if own.strategy.keeps_old_pods:
+        spec["strategy"] |= {"rollingUpdate": {"maxSurge": "100%", "maxUnavailable": 0}, "keepsOldPods": True}
     return {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": rollout.get("metadata"), "spec": spec}

@@ -67,6 +67,11 @@ def _annotation(key: str, text: Any) -> Any:
     return text if is_in_snapshots(key, text) else None
 
 
+def _presence(_key: str, _value: Any) -> dict[str, Any]:
+    """Return an empty mapping, which says only that the field is set."""
+    return {}
+
+
 def _trigger_value(key: str, text: Any) -> Any:
     """Redact a trigger value, as KEDA allows inline credentials. A URL keeps its scheme, RabbitMQ's protocol."""
     if SECRET_NAME.search(key):
@@ -158,7 +163,9 @@ WORKLOAD: Final = fields(
 # The steps of an analysis carry arguments in plain text.
 ROLLOUT: Final = WORKLOAD | fields(
     "workloadRef restartAt rollbackWindow progressDeadlineAbort",
-    strategy=fields(canary=fields("maxSurge maxUnavailable"), blueGreen=fields()),
+    strategy=fields(
+        canary=fields("maxSurge maxUnavailable dynamicStableScale", trafficRouting=_presence), blueGreen=fields()
+    ),
 )
 JOB: Final = fields(
     "parallelism completions completionMode activeDeadlineSeconds backoffLimit backoffLimitPerIndex maxFailedIndexes "

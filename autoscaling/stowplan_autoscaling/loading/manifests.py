@@ -59,6 +59,8 @@ class Manifest:
     dumped: bool = False
     live_replicas: int = 0
     """The replicas of a running workload before a candidate changed them; 0 if none did."""
+    is_rollout: bool = False
+    """Whether this Deployment was made from an Argo Rollout."""
 
     @property
     def key(self) -> str:

@@ -78,7 +78,7 @@ def _converted(rollout: Manifest, known: Mapping[str, Manifest], *, strict: bool
         if rollout.dumped and not strict:
             return None
         raise rollout.error(error.field, error.message) from None
-    return replace(rollout, kind="Deployment", api_version="apps/v1", value=value)
+    return replace(rollout, kind="Deployment", api_version="apps/v1", value=value, is_rollout=True)
 
 
 def _stable_sets(objects: Sequence[Manifest]) -> dict[str, Manifest]:

@@ -27,6 +27,7 @@ from stowplan_autoscaling.loading.checks.objects import check_object
 from stowplan_autoscaling.loading.checks.pods import check_pod
 
 from .manifests import Manifest
+from .owners import put
 
 TYPES: Final[Mapping[str, type[Any]]] = {
     "Node": Node,
@@ -75,9 +76,13 @@ def typed_object(manifest: Manifest) -> Any:
 
 def check_manifest(manifest: Manifest) -> None:
     """Raises InputError for an object that a run cannot read, or that `kubectl apply` would refuse."""
+    value = manifest.value
+    if manifest.is_rollout:
+        # Its strategy was written by the conversion, with a field that Deployments do not have.
+        value = put(value, ("spec", "strategy"), {})
     try:
         if not manifest.dumped:
-            check_fields(manifest.kind, manifest.value)
+            check_fields(manifest.kind, value)
     except FieldError as error:
         raise InputError.of(manifest.place, manifest.described, error) from None
     if manifest.kind in TYPES or manifest.kind in KINDS:

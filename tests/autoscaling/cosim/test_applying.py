@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from autoscaling.cosim.scenes import daemon_set, deployment, hpa, play, scene
@@ -119,6 +121,42 @@ def test_requests_of_a_dumped_rollout_change_in_its_workload_ref(tmp_path):
     document = dump.simulation(duration="2m", candidates=[{"name": "x", "requests": requests}])
     assert [row.end for row in play(tmp_path, document).rows(PodRecord)] == ["Running"] * 2
     assert play(tmp_path, document, "x").run.assembly.book.workload("Deployment shop/web").cpu == 200
+
+
+BLUE_GREEN = {"blueGreen": {"activeService": "web"}}
+
+
+def test_blue_green_keeps_its_stable_pods_through_rollouts_that_find_no_room(tmp_path):
+    """Five pods fit. The second rollout takes the place of the first, and the stable pods outlast both."""
+    web = rollout(**deployment(replicas=3)["spec"], strategy=BLUE_GREEN)
+    changes = [{"op": "rollout", "at": at, "workload": "Deployment shop/web"} for at in (60, 180)]
+    (tmp_path / "day.json").write_text(json.dumps({"start": "2026-01-05T00:00:00Z", "changes": changes}))
+    played = play(tmp_path, scene(web, cpu="5", duration="6m", timeline={"file": "day.json"}))
+    ends = [row.end for row in played.pods("Deployment shop/web")]
+    assert ends[:6] == ["Running"] * 3 + ["Deleted"] * 3
+    assert sorted(ends[6:]) == ["Pending", "Running", "Running"]
+
+
+@pytest.mark.parametrize("replicas", [2, 6, 20])
+def test_a_dumped_blue_green_rollout_finishes_at_another_size_under_a_node_autoscaler(tmp_path, replicas):
+    """Its ReplicaSet lacks the annotation by which the Deployment controller notices a scaling."""
+    dump = Dump(1)
+    live = workload("Rollout", "web", 6)
+    live["spec"]["strategy"] = BLUE_GREEN
+    dump.running(live)
+    new = from_git("Rollout", image="example/web:2")
+    new["spec"] |= {"replicas": replicas, "strategy": BLUE_GREEN}
+    document = dump.simulation(duration="5m", candidates=[{"name": "x", "objects": [new]}])
+    running = [row.pod for row in play(tmp_path, document, "x").rows(PodRecord) if row.end == "Running"]
+    assert len(running) == replicas
+    assert not any("7d9c" in name for name in running)
+
+
+def test_a_deployment_cannot_ask_to_keep_its_old_pods(tmp_path):
+    web = deployment()
+    web["spec"]["strategy"] = {"keepsOldPods": True}
+    with pytest.raises(InputError, match="keepsOldPods: unknown field"):
+        load_simulation(write(tmp_path, scene(web)))
 
 
 def test_a_rollout_in_a_manifest_is_checked_strictly(tmp_path):

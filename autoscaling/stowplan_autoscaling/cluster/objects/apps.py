@@ -34,6 +34,8 @@ class DeploymentStrategy(ApiStruct, frozen=True, kw_only=True):
 
     type: str = ROLLING_UPDATE
     rolling_update: RollingUpdateDeployment = RollingUpdateDeployment()
+    keeps_old_pods: bool = False
+    """Not in the API: set for an Argo Rollout whose old pods all stay until all new ones are available."""
 
 
 class DeploymentSpec(ApiStruct, frozen=True, kw_only=True):

@@ -323,6 +323,8 @@ class DeploymentSync:
         """Take old pods away: those that are not available first, then as many as may be missing."""
         if not old:
             return False
+        if self._d.spec.strategy.keeps_old_pods:
+            return (yield from self._switch_over(old, new))
         least = self._d.spec.replicas - arithmetic.max_unavailable(self._d)
         unavailable = new.spec.replicas - new.status.available_replicas
         most = arithmetic.total(everyone) - least - unavailable
@@ -335,6 +337,23 @@ class DeploymentSync:
             # Upstream reports no progress here and goes on with the status; the next event brings another try.
             return False
         return cleaned + removed > 0
+
+    def _switch_over(self, old: list[ReplicaSet], new: ReplicaSet) -> Generator[int, None, bool]:
+        """Keep the stable ReplicaSet at full size until the new one is available, and return whether any was resized.
+
+        This follows rollout/bluegreen.go of Argo Rollouts, without its pauses and delays. Deployments never get here.
+        """
+        replicas = self._d.spec.replicas
+        stable = None
+        if new.status.available_replicas < replicas:
+            # The later revisions are rollouts that never finished.
+            stable = min(old, key=revisions.revision_of)
+        is_resized = False
+        for each in old:
+            size = replicas if each is stable else 0
+            is_resized |= size != each.spec.replicas
+            yield from self._resize(each, size)
+        return is_resized
 
     def _remove_unavailable(self, old: list[ReplicaSet], most: int) -> Generator[int, None, int]:
         removed = 0
