@@ -10,6 +10,7 @@ from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Any, Final
 
 from stowplan_autoscaling.cosim.observers.pods import (
+    DONE,
     PENDING,
     READY,
     STARTING,
@@ -17,7 +18,7 @@ from stowplan_autoscaling.cosim.observers.pods import (
     PodLife,
     Workload,
 )
-from stowplan_autoscaling.inputs.keys import REPLICATED
+from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.inputs.needs import ONE_POD
 from stowplan_autoscaling.loading.owners import owner_of
 from stowplan_autoscaling.results.outages import Outage
@@ -83,14 +84,30 @@ class Availability:
         """Record each workload's risk, and give each outage that lasts to the end the cause that keeps it going."""
         for name, risk in self._redundancy.finish(self._world.seconds):
             self._world.recorder.loss_risk(name, risk)
-        waiting = {life.workload: life for life in self._book.lives.values() if life.state in {PENDING, STARTING}}
+        waiting = {
+            life.workload: life
+            for life in self._book.lives.values()
+            if life.state in {PENDING, STARTING} and self._faults.is_alive(life.node)
+        }
         for workload, outage in self._open.items():
             if outage.is_cold_start or outage.seconds(self._world.seconds) >= STUCK:
                 life = waiting.get(workload)
                 if life is not None:
                     self._blame(outage, life, was_pending=life.state == PENDING)
+                elif self.stranded_pod(workload.name) is not None:
+                    outage.cause, outage.detail = "node-lost", ""
                 elif not workload.active:
                     outage.cause, outage.detail = "not-created", self._clues.refusal_of(workload.name)
+
+    def stranded_pod(self, name: str) -> PodLife | None:
+        """Return a pod of the workload that is on a lost node, and that its controller does not replace."""
+        for life in self._book.lives.values():
+            is_its_pod = life.workload is not None and life.workload.name == name
+            if not is_its_pod or life.state == DONE or self._faults.is_alive(life.node):
+                continue
+            if life.state != TERMINATING or Key.parse(name).kind == "StatefulSet":
+                return life
+        return None
 
     # ---- serving pods ------------------------------------------------------------------------
 

@@ -19,6 +19,7 @@ from stowplan_autoscaling.loading.owners import at, target_of
 from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.results.findings import finding, merged
 from stowplan_autoscaling.results.hpa_history import Spans
+from stowplan_autoscaling.results.supply_findings import STUCK
 from stowplan_autoscaling.supply.karpenter.claims import NO_TYPE
 from stowplan_autoscaling.supply.karpenter.disruption.budgets import UNLIMITED, allowed
 from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
@@ -147,6 +148,10 @@ class Reasons:
             evidence = self._why_pending(name)
             if name in self._clues.preempted:
                 evidence = {"reason": "preempted", "by": self._clues.preempted[name][0].by}
+        elif found.code == "replicas-not-created" and not found.evidence["detail"]:
+            evidence = self._why_not_replaced(name)
+        elif (found.code, found.cause) == ("no-ready-pod", "node-lost") and found.cost.outage_seconds >= STUCK:
+            evidence = self._why_not_replaced(name)
         elif workload and (found.code == "replicas-not-ready" or found.cause in {"not-started", "pods-not-ready"}):
             evidence = self._why_late(workload)
         elif workload and found.code == "requests-failed" and found.cause in _SHORT_OF_REPLICAS:
@@ -181,6 +186,11 @@ class Reasons:
         if refusal or part == "supply":
             return refusal
         return {"reason": _BY_PART[part], "delay": split[part]} if split.get(part, 0.0) >= _SLOW else {}
+
+    def _why_not_replaced(self, name: str) -> Evidence:
+        """Return the lost node that still holds a pod of the workload, if there is one."""
+        life = self._assembly.availability.stranded_pod(name)
+        return {} if life is None else {"reason": "on-lost-node", "by": f"Pod {life.key}", "said": life.node}
 
     def _why_pending(self, name: str) -> Evidence:
         for key, life in self._assembly.book.lives.items():

@@ -265,6 +265,10 @@ _SCALE_EARLIER: Final = "keep spare replicas with a higher minReplicas or a lowe
 
 REASONS: Final[Mapping[str, Cause]] = {
     "preempted": Cause("{by} had preempted its pods", _OUTRANK),
+    "on-lost-node": Cause(
+        "{by} is not replaced while it is bound to the lost node {said}",
+        "have dead nodes deleted or tainted node.kubernetes.io/out-of-service, and run replicas in other zones",
+    ),
     "scaler-paused": Cause("{by} is paused, so no replica is added", "remove its annotation {said}"),
     "replicas-reset": Cause(
         "spec.replicas in its manifest had reset the replicas that its autoscaler chose", _NO_REPLICAS

@@ -159,3 +159,33 @@ def test_a_preempted_last_pod_is_named(tmp_path):
     demand = [visits(steps(("0s", 1), ("1m", 700)), "urgent")]
     simulation = scene(high, urgent, hpa("urgent", most=2), deployment(), demand=demand, settle="1m", duration="4m")
     assert outage(play(tmp_path, simulation)).cause == "preemption"
+
+
+def on_a_lost_node(kind, lost, duration="18m"):
+    web = deployment() | {"kind": kind}
+    faults = [{"at": "1m", "nodeLost": {"names": lost}}]
+    web["spec"]["template"]["spec"]["nodeSelector"] = {"kubernetes.io/hostname": "node-1"}
+    return scene(web, nodes=2, faults=faults, duration=duration)
+
+
+@pytest.mark.parametrize(
+    ("kind", "lost", "codes"),
+    [
+        ("StatefulSet", ["node-1"], ["no-ready-pod", "replicas-not-created"]),
+        ("StatefulSet", ["node-1", "node-2"], ["no-ready-pod"]),
+        ("Deployment", ["node-1", "node-2"], ["no-ready-pod"]),
+    ],
+)
+def test_a_pod_that_stays_on_a_lost_node_is_blamed_on_that_node(tmp_path, kind, lost, codes):
+    """A StatefulSet waits for its Terminating pod, and no pod is evicted while all nodes are down."""
+    played = play(tmp_path, on_a_lost_node(kind, lost))
+    assert (played.codes, outage(played).cause) == (codes, "node-lost")
+    for found in played.report.finding_details:
+        assert "the lost node node-1" in found.message
+        assert "ResourceQuota" not in found.fix
+
+
+@pytest.mark.parametrize(("duration", "cause"), [("3m", "node-lost"), ("18m", "unschedulable")])
+def test_a_lost_node_does_not_hold_a_pod_that_is_or_will_be_replaced(tmp_path, duration, cause):
+    found = outage(play(tmp_path, on_a_lost_node("Deployment", ["node-1"], duration)))
+    assert (found.cause, found.evidence.get("reason")) == (cause, None)
