@@ -49,6 +49,8 @@ class GroupOrigin(msgspec.Struct, frozen=True, kw_only=True):
     zones: tuple[str, ...] = ()
     """For a GKE node pool with several zones, the name of its group in each."""
     is_one_zone: bool = False
+    has_own_autoscaler: bool = False
+    """Whether the autoscaler runs in the cluster, in place of the provider's."""
 
 
 class AutoscalerOrigin(msgspec.Struct, frozen=True, kw_only=True):
@@ -79,7 +81,7 @@ def group_objects(manifests: Sequence[Manifest]) -> list[Object]:
     if not groups:
         return []
     taken = {manifest.name for manifest in manifests if manifest.kind == GROUP}
-    pools = [value for value in _pools(groups, flags or {}) if value["metadata"]["name"] not in taken]
+    pools = [value for value in _pools(groups, flags) if value["metadata"]["name"] not in taken]
     in_force = flags_in_force(manifests)
     present = {name: in_force.get(name, default) for name, default in default_flags().items()}
     return [*pools, _object(AUTOSCALER, AUTOSCALER_NAME, present, _autoscaler_origin(manifests, _service(groups[0])))]
@@ -90,8 +92,8 @@ def _object(kind: str, name: str, spec: Object, origin: GroupOrigin | Autoscaler
     return {"apiVersion": VERSION, "kind": kind, "metadata": {"name": name}, "spec": spec, "origin": plain}
 
 
-def _pools(groups: Sequence[DumpedGroup], flags: Mapping[str, str]) -> Iterator[Object]:
-    flagged = {entry.split(":", 2)[-1] for entry in flags.get("nodes", "").split(",")}
+def _pools(groups: Sequence[DumpedGroup], flags: Mapping[str, str] | None) -> Iterator[Object]:
+    flagged = {entry.split(":", 2)[-1] for entry in (flags or {}).get("nodes", "").split(",")}
     for group in groups:
         pool = group.pool
         spec: Object = {"instanceType": pool.instance_types[0], "capacityType": pool.capacity_types[0]}
@@ -105,6 +107,7 @@ def _pools(groups: Sequence[DumpedGroup], flags: Mapping[str, str]) -> Iterator[
             region=labels_of_node(group.example).get(REGION_LABEL, ""),
             nodes=group.size,
             is_in_flags=not flagged.isdisjoint(group.ids),
+            has_own_autoscaler=flags is not None,
         )
         yield _object(GROUP, pool.name, spec, msgspec.structs.replace(origin, is_one_zone=len(zones) > 1))
         if len(zones) > 1 and pool.name == zones[0]:

@@ -129,6 +129,23 @@ def test_a_script_that_only_describes_the_change_fails(tmp_path):
     assert (result.returncode, "not complete" in result.stderr) == (1, True)
 
 
+@pytest.mark.parametrize("label", [EKS, GKE, AKS])
+@pytest.mark.parametrize(("setting", "step"), [("max=8", "--nodes=2:8:work"), ("max=0", "--nodes flag")])
+def test_a_change_of_bounds_that_a_flag_sets_is_marked_incomplete(tmp_path, label, setting, step):
+    """The autoscaler ignores the cloud's bounds of such a group, so no command makes the change."""
+    proposal = written(tmp_path, grouped(WORK, label, ["--nodes=2:5:work"]), f"nodepool/work:{setting}")
+    assert any(step in warning for warning in proposal.warnings)
+    assert (tmp_path / "patches/proposed/node-groups.sh").read_text().endswith("exit 1\n")
+
+
+@pytest.mark.parametrize(("label", "is_complete"), [(EKS, True), (GKE, False), (AKS, False)])
+def test_a_provider_s_autoscaler_is_not_configured_beside_the_cluster_s_own(tmp_path, label, is_complete):
+    """The CLI of Azure refuses that, and that of Google would start a second autoscaler."""
+    proposal = written(tmp_path, grouped(WORK, label), "nodepool/work:max=8")
+    script = (tmp_path / "patches/proposed/node-groups.sh").read_text()
+    assert (not proposal.warnings, "not complete" not in script, "update" in script) == (is_complete,) * 3
+
+
 def test_names_stay_text_in_the_shell():
     name = "a b'; echo $(echo c)"
     script = script_of([Note("one\necho two"), command("printf %s/%s", name, CLUSTER)])

@@ -46,7 +46,7 @@ class Instructions:
 
     @property
     def limits(self) -> list[str]:
-        """Return what the provider does not offer."""
+        """Return what the provider does not offer, and what is left to do by hand."""
         return list(dict.fromkeys(step.text for step in self.steps if isinstance(step, Note) and step.is_limit))
 
 

@@ -23,6 +23,9 @@ def group_steps(edit: ObjectEdit) -> list[Step]:
 class _Group:
     """A group of a provider without a known command line."""
 
+    has_managed_autoscaler = False
+    """Whether `resize` configures the provider's autoscaler, which is off in a cluster that runs its own."""
+
     def __init__(self, edit: ObjectEdit) -> None:
         self.origin, self.changed = origin_of(edit), changed_values(edit)
         self.name = self.origin.name
@@ -35,7 +38,9 @@ class _Group:
             yield Note(f"Create the node group {self.name} again, with {self._instances}.")
         elif self.new.get("max") == 0:
             if self.origin.is_in_flags:
-                yield Note(f"First remove the Cluster Autoscaler's --nodes flag for {self.name}.")
+                yield Note(
+                    f"First remove the Cluster Autoscaler's --nodes flag for {self.name}, by hand.", is_limit=True
+                )
             yield from self.remove()
         else:
             if self.changed.keys() & {"min", "max"}:
@@ -55,10 +60,22 @@ class _Group:
     def _change_bounds(self) -> Iterator[Step]:
         if self.size < self.origin.nodes:
             yield Note(f"First drain and remove all but {self.size} of the nodes of {self.name}, as the run did.")
-        yield from self.resize()
+        if not (self.has_managed_autoscaler and self.origin.has_own_autoscaler):
+            yield from self.resize()
+        elif not self.origin.is_in_flags:
+            yield Note(
+                f"The cluster runs its own autoscaler: set the bounds of {self.name} by hand, where its "
+                "--node-group-auto-discovery finds them.",
+                is_limit=True,
+            )
         if self.origin.is_in_flags:
+            # A snapshot does not say where the flag stands, and on AWS the first flag for a group wins over a second.
             flag = f"--nodes={self.least}:{self.most}:{self.origin.ids[0]}"
-            yield Note(f"The Cluster Autoscaler takes these bounds from its Deployment: change its flag to {flag}.")
+            yield Note(
+                f"No patch or command completes the change of {self.name}: in the Cluster Autoscaler's Deployment, "
+                f"change its flag to {flag}.",
+                is_limit=True,
+            )
 
     def resize(self) -> Iterator[Step]:
         bounds = " and ".join(f"{end} {self.changed[end]}" for end in ("min", "max") if end in self.changed)
@@ -148,6 +165,8 @@ class _Eks(_AutoScalingGroup):
 
 
 class _Gke(_Group):
+    has_managed_autoscaler = True
+
     def steps(self) -> Iterator[Step]:
         if self.origin.is_one_zone:
             yield Note(f"GKE has no settings for one zone of a node pool: plan nodepool/{self.name}.", is_limit=True)
@@ -180,6 +199,8 @@ class _Gke(_Group):
 
 
 class _Aks(_Group):
+    has_managed_autoscaler = True
+
     def _command(self, verb: str, *arguments: str | Variable) -> Step:
         cluster = ("--resource-group", RESOURCE_GROUP, "--cluster-name", CLUSTER)
         return command("az aks nodepool", verb, *cluster, "--name", self.name, *arguments)

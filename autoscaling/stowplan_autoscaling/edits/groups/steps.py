@@ -25,7 +25,7 @@ class Command(NamedTuple):
 
 
 class Note(NamedTuple):
-    """A step without a command. With `is_limit`, it says what the provider does not offer."""
+    """A step without a command. With `is_limit`, it says what the commands cannot do, and the script fails."""
 
     text: str
     is_limit: bool = False
