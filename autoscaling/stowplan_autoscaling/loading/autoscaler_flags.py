@@ -20,7 +20,7 @@ from .manifests import Manifest
 _IMAGE: Final = re.compile(r"(^|/)cluster-autoscaler(?!-operator)(-\w+)?([:@]|$)")
 _QUOTES: Final = "'\""
 _RENAMED: Final = {"ignore-taint": "startup-taint", "max-empty-bulk-delete": "max-scale-down-parallelism"}
-_REPEATABLE: Final = re.compile(r"nodes|.*-(label|taint|prefix)")
+_REPEATABLE: Final = re.compile(r"nodes|gpu-total|.*-(label|taint|prefix)")
 _NOT_MODELLED: Final = frozenset(
     "gpu-total drain-priority-config enable-proactive-scaleup enable-provisioning-requests "
     "capacity-buffer-pod-injection-enabled capacity-quotas-enabled bypassed-scheduler-names".split()
@@ -45,19 +45,26 @@ def is_autoscaler(container: Mapping[str, Any]) -> bool:
     return container.get("name") == "cluster-autoscaler" or is_autoscaler_image(str(container.get("image")))
 
 
+def words_of(arguments: Any) -> list[str]:
+    """Return the words of a command line. Splitting also finds the flags of `sh -c "./cluster-autoscaler ..."`."""
+    if not isinstance(arguments, list | tuple):
+        return []
+    return [word.strip(_QUOTES) for argument in arguments for word in str(argument).split()]
+
+
+def is_read_flag(name: str) -> bool:
+    """Return whether a flag is known to change decisions, so that snapshots keep it."""
+    return name in FLAGS or name in _RENAMED or name in _NOT_MODELLED or name == "nodes"
+
+
 def autoscaler_arguments(container: Mapping[str, Any]) -> list[str]:
     """The flags of a container that change decisions, each as --name=value."""
-    # Splitting also finds the flags of `sh -c "./cluster-autoscaler ..."`.
-    words = [
-        word.strip(_QUOTES)
-        for each in (*(container.get("command") or ()), *(container.get("args") or ()))
-        for word in str(each).split()
-    ]
+    words = words_of(container.get("command")) + words_of(container.get("args"))
     found = []
     for word, following in zip(words, [*words[1:], "-"], strict=False):
         name, equals, text = word.lstrip("-").partition("=")
         name = _RENAMED.get(name, name)
-        if word.startswith("-") and (name in FLAGS or name in _NOT_MODELLED or name == "nodes"):
+        if word.startswith("-") and is_read_flag(name):
             if not equals:
                 text = "true" if FLAGS.get(name, name != "nodes") else following
             found.append(f"--{name}={text.strip(_QUOTES)}")
@@ -72,12 +79,27 @@ def running_flags(objects: Sequence[Manifest]) -> dict[str, str] | None:
             continue
         for container in ((spec.get("template") or {}).get("spec") or {}).get("containers") or ():
             if is_autoscaler(container):
-                flags: dict[str, str] = {}
-                for argument in autoscaler_arguments(container):
-                    name, _, text = argument[2:].partition("=")
-                    flags[name] = f"{flags[name]},{text}" if name in flags and is_repeatable(name) else text
-                return flags
+                return autoscaler_flags(container)
     return None
+
+
+def autoscaler_flags(container: Mapping[str, Any]) -> dict[str, str]:
+    """Return the flags of a container that change decisions, with repeated ones joined by commas."""
+    flags: dict[str, str] = {}
+    for argument in autoscaler_arguments(container):
+        name, _, text = argument[2:].partition("=")
+        flags[name] = f"{flags[name]},{text}" if name in flags and is_repeatable(name) else text
+    return flags
+
+
+def is_autoscaler_flag_in_force(spec: ClusterAutoscalerSpec, flag: str, text: str | None) -> bool:
+    """Return whether a run with these settings follows a flag. A `text` of None stands for its absence."""
+    wanted, warnings = with_flags(ClusterAutoscalerSpec(), {} if text is None else {flag: text})
+    if warnings or not is_read_flag(flag):
+        return False
+    if flag in _FIELDS:
+        return bool(getattr(spec, _FIELDS[flag]) == getattr(wanted, _FIELDS[flag]))
+    return spec.flags.get(flag) == wanted.flags.get(flag)
 
 
 def with_flags(own: ClusterAutoscalerSpec, flags: Mapping[str, str]) -> tuple[ClusterAutoscalerSpec, list[str]]:

@@ -29,6 +29,7 @@ from stowplan_scheduler.names import ZONE_LABEL
 from .autoscaler_flags import check_new_flags, running_flags, with_flags
 from .checks.known import labels_of_node
 from .cluster_settings import ClusterSettings
+from .flag_checksums import node_autoscaler_in, withheld_flags
 from .group_edits import AKS_POOL, OUTDATED, edited, outdated_members, with_provider_marks
 from .manifests import Manifest
 from .node_groups import GROUP_LABEL
@@ -111,6 +112,27 @@ def flags_in_force(objects: Sequence[Manifest]) -> Mapping[str, str]:
     return next((defaults for label, defaults in _MANAGED_FLAGS.items() if label in labels), {})
 
 
+def may_discover_groups(objects: Sequence[Manifest]) -> bool:
+    """Return whether the autoscaler may also scale groups that no --nodes flag names."""
+    flags = (
+        withheld_flags(each.value) for each in objects if each.kind == "Deployment" and node_autoscaler_in(each.value)
+    )
+    return any(names is None or "--node-group-auto-discovery" in names for names in flags)
+
+
+def pool_of_flag(objects: Sequence[Manifest], group_id: str) -> str | None:
+    """Return the name of the pool that a --nodes flag names, or None if no node is in it."""
+    groups = _groups(objects, ClusterSettings(), {group_id: (0, 0)}, whole=set())
+    return next((name for name, group in groups.items() if group.ids), None)
+
+
+def has_priorities(config_map: Manifest) -> bool:
+    """Return whether a run can read priorities from a version of the priority expander's ConfigMap."""
+    settings = ClusterSettings()
+    settings.take(config_map.value, config_map.kind, config_map.api_version)
+    return bool(_priorities(settings))
+
+
 def group_limits(status: str) -> dict[str, Limits]:
     """Return each group's minimum and maximum from the status ConfigMap (YAML since version 1.30, text before)."""
     found: dict[str, Limits] = {}
@@ -124,15 +146,21 @@ def group_limits(status: str) -> dict[str, Limits]:
 
 
 def with_node_groups(
-    spec: SimulationSpec, base: SimulationSpec, objects: list[Manifest], settings: ClusterSettings, *, may_select: bool
+    spec: SimulationSpec,
+    base: SimulationSpec,
+    objects: list[Manifest],
+    settings: ClusterSettings,
+    *,
+    may_select: bool,
+    base_objects: Sequence[Manifest],
 ) -> tuple[SimulationSpec, list[Manifest], list[str]]:
     """Return the spec with the dump's Cluster Autoscaler and node groups, nodes that name their pool, and warnings.
 
-    `base` is the spec without a candidate's changes. `may_select` says that no other node autoscaler is among the
-    objects. Raises FieldError.
+    `base` and `base_objects` are without a candidate's changes. `may_select` says that no other node autoscaler is
+    among the objects. Raises FieldError.
     """
     flags = running_flags(objects)
-    limits = _limits(flags or {}, settings)
+    limits, dropped = _changed_limits(objects, base_objects, settings)
     own, edits = spec.supply.cluster_autoscaler, spec.group_edits or GroupEdits()
     if own is None:
         runs = bool(limits) or flags is not None
@@ -167,7 +195,8 @@ def with_node_groups(
                 warnings.append(f"node group {name} keeps its size: its nodes have no instance type label")
                 continue
             nodes = [] if group.empty_zone else group.nodes
-            if pool is not None and not is_autoscaled:
+            is_dropped = bool(group.ids) and dropped.issuperset(group.ids)
+            if pool is not None and (is_dropped or not is_autoscaled):
                 pool = pool.model_copy(update={"min": len(nodes), "max": len(nodes)})
             pools[name] = edited(_overlaid(pool, pools.get(name)), edits.groups.get(name, GroupEdit()))
             if pool is not None:
@@ -218,10 +247,34 @@ def _yaml(text: str) -> Any:
         return None
 
 
+def _flagged_limits(flags: Mapping[str, str]) -> dict[str, Limits]:
+    """Return the limits that --nodes flags state. Of two flags for one group the first counts, as on AWS."""
+    flagged = re.findall(r"([0-9]{1,9}):([0-9]{1,9}):([^,]+)", flags.get("nodes", ""))
+    limits: dict[str, Limits] = {}
+    for least, most, name in flagged:
+        limits.setdefault(name, (int(least), int(most)))
+    return limits
+
+
+def _changed_limits(
+    objects: Sequence[Manifest], base_objects: Sequence[Manifest], settings: ClusterSettings
+) -> tuple[dict[str, Limits], set[str]]:
+    """Return the limits after a change of the flags, and the groups that the autoscaler no longer scales."""
+    flags, base_flags = running_flags(objects), running_flags(base_objects) or {}
+    if flags is None:
+        return _limits({}, settings), set()
+    old, new = _flagged_limits(base_flags), _flagged_limits(flags)
+    # The status lists the groups as they were before the change.
+    limits = _limits(base_flags, settings) | {name: bounds for name, bounds in new.items() if bounds != old.get(name)}
+    dropped = old.keys() - new.keys()
+    if dropped and may_discover_groups(objects):
+        return limits, set()
+    return limits, dropped
+
+
 def _limits(flags: Mapping[str, str], settings: ClusterSettings) -> dict[str, Limits]:
     """Return the groups' limits from the status, or else from annotations. A flag wins, since a change may edit it."""
-    flagged = re.findall(r"([0-9]{1,9}):([0-9]{1,9}):([^,]+)", flags.get("nodes", ""))
-    found = {name: (int(least), int(most)) for least, most, name in flagged}
+    found = _flagged_limits(flags)
     if in_force := group_limits(settings.data(AUTOSCALER_STATUS).get("status", "")):
         return {name: found.get(name, limits) for name, limits in in_force.items()}
     for kind, meta in settings.machine_groups:

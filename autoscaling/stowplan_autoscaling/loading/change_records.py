@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final, Literal
 
+from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_PRIORITIES, AUTOSCALER_STATUS
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Leaf, Object, changed_leaves
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
@@ -17,7 +18,7 @@ from .changed_settings import changed_profiles, changed_routes, changed_settings
 from .fields import ARGUMENTS, CONTROLLERS, RULES, SCALERS, Use, has_no_bearing, use_of
 from .kept_fields import SCHEDULER as SCHEDULER_FIELDS
 from .kept_fields import Shape, everything
-from .kinds import WITHHELD, ObjectKind, kind_of
+from .kinds import FLAG_CHECKSUM, WITHHELD, ObjectKind, kind_of
 from .manifests import Manifest
 from .owners import RECORDED_POD, at, image_names, is_selected_by, owner_of, target_of, template_of
 from .typed import OWN_READERS
@@ -139,8 +140,6 @@ def records_between(before: LoadedSimulation, after: LoadedSimulation) -> list[C
     records: list[ChangeRecord] = []
     of_groups: dict[tuple[str, str, str], ChangeRecord] = {}
     old, new = ({_identity(manifest): manifest for manifest in loaded.written} for loaded in (before, after))
-    # The Cluster Autoscaler's flags and priorities are read into spec.supply and the sizes of its node groups.
-    is_read = before.spec.supply != after.spec.supply or _group_sizes(before) != _group_sizes(after)
     of_node_groups = f"{before.source}: spec.cluster.nodeGroups"
     has_other_groups = before.spec.cluster.node_groups != after.spec.cluster.node_groups
     by_namespace: dict[str, list[Manifest]] = defaultdict(list)
@@ -159,11 +158,11 @@ def records_between(before: LoadedSimulation, after: LoadedSimulation) -> list[C
                 of_groups.setdefault((record.name, repr(record.leaf.old), repr(record.leaf.new)), record)
         elif row is None or row.key not in RULES:
             # Only the name of such an object may be stored, so it counts as changed if the candidate has its own copy.
-            use = _use_of_unread(latest, is_read=is_read)
+            use = _use_of_unread(whole, before, after)
             records.append(replace(whole, use=use, action="applied" if now else "deleted"))
         elif was is None or now is None or was.value != now.value:
             whole = replace(whole, workloads=_workloads(whole.versions, by_namespace[latest.namespace]))
-            records += _object_records(whole, row, is_read=is_read)
+            records += _object_records(whole, row, before, after)
     records += of_groups.values()
     records += _load_records(before.spec.load_factors, after.spec.load_factors)
     for target, leaf in changed_groups(before, after):
@@ -214,9 +213,17 @@ def _identity(manifest: Manifest) -> tuple[str, str]:
     return manifest.api_version.rpartition("/")[0] if row is None else "", manifest.described
 
 
-def _use_of_unread(manifest: Manifest, *, is_read: bool) -> Use:
-    if is_read and manifest.kind == "ConfigMap" and "cluster-autoscaler" in manifest.name:
-        return Use.PLACEMENT
+def _use_of_unread(whole: ChangeRecord, before: LoadedSimulation, after: LoadedSimulation) -> Use:
+    from .autoscaler_groups import has_priorities
+
+    was, now, manifest = whole.was, whole.now, whole.versions[-1]
+    if now and now.kind == "ConfigMap" and now.name in {AUTOSCALER_PRIORITIES, AUTOSCALER_STATUS}:
+        if was and at(was.value, "data") == at(now.value, "data"):
+            return Use.NO_BEARING
+        if now.name == AUTOSCALER_STATUS and _group_sizes(before) != _group_sizes(after):
+            return Use.PLACEMENT
+        if after.spec.supply.cluster_autoscaler is not None and has_priorities(now):
+            return Use.PLACEMENT
     return Use.NO_BEARING if has_no_bearing(manifest.kind, manifest.api_version, manifest.name) else Use.UNKNOWN
 
 
@@ -233,8 +240,12 @@ def _workloads(versions: Sequence[Manifest], objects: Sequence[Manifest]) -> tup
     return tuple(sorted(selected))
 
 
-def _object_records(whole: ChangeRecord, row: ObjectKind, *, is_read: bool) -> Iterator[ChangeRecord]:
+def _object_records(
+    whole: ChangeRecord, row: ObjectKind, before: LoadedSimulation, after: LoadedSimulation
+) -> Iterator[ChangeRecord]:
     """Yield the records of an object of a simulated kind."""
+    from .flag_changes import split_flags, use_of_flag
+
     was, now = whole.was, whole.now
     if was is None or now is None:
         whole = replace(whole, action="added" if now else "deleted")
@@ -245,10 +256,14 @@ def _object_records(whole: ChangeRecord, row: ObjectKind, *, is_read: bool) -> I
     old, new = (version.value if version else None for version in (was, now))
     fields = [replace(whole, leaf=leaf, printable=row.kept) for leaf in changed_fields(old, new, ignores_order=True)]
     fields += [replace(whole, leaf=leaf) for leaf in changed_checksums(old, new)]
+    if old and new and (split := split_flags(old, new, [record.leaf for record in fields])):
+        flags, others = split
+        yield from (replace(whole, leaf=flag.leaf, use=use_of_flag(flag, before, after)) for flag in flags)
+        fields = [record for record in fields if record.leaf in others]
     for record in fields:
         use: Use | None = use_of(RULES[row.key], record.leaf.path)
         if was and now and ARGUMENTS.search(record.leaf.path) and CONTROLLERS.search(images):
-            use = Use.ROLLOUT if is_read else Use.AS_RECORDED
+            use = Use.AS_RECORDED
         elif was and now and use:
             use = _use_of_edit(record, was, use)
         if use is not None:
@@ -304,7 +319,9 @@ def changed_fields(old: Object | None, new: Object | None, *, ignores_order: boo
 def changed_checksums(old: Object | None, new: Object | None) -> list[Leaf]:
     """Return the withheld fields that differ between two stored versions of an object. Their values are checksums."""
     leaves = changed_leaves(at(old, WITHHELD), at(new, WITHHELD))
-    return [leaf._replace(keys=tuple(leaf.path.split("."))) for leaf in leaves]
+    return [
+        leaf._replace(keys=tuple(leaf.path.split("."))) for leaf in leaves if not FLAG_CHECKSUM.fullmatch(leaf.path)
+    ]
 
 
 def _is_changed(path: str, old: Any, new: Any) -> bool:

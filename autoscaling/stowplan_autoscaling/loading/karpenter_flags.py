@@ -20,12 +20,13 @@ from .manifests import Manifest
 from .owners import at, entries, template_of
 
 _IMAGE: Final = re.compile(r"(^|/)karpenter(/controller|-provider-\w+(/\w+)?|-\w*controller)?([:@]|$)")
-_GATES: Final = "feature-gates"
+GATES: Final = "feature-gates"
 _FIELDS: Final = ("batch-idle-duration", "batch-max-duration", "preference-policy", "min-values-policy")
 _NOT_MODELLED: Final = {"reserved-enis": "0", "vm-memory-overhead-percent": "0.075", "ignore-dra-requests": "true"}
 """These flags, given with their defaults, change decisions and are not simulated."""
+_SPOT_TO_SPOT: Final = "SpotToSpotConsolidation"
 _QUEUE: Final = "interruption-queue"
-_FLAGS: Final = (_GATES, *_FIELDS, *_NOT_MODELLED)
+_FLAGS: Final = (GATES, *_FIELDS, *_NOT_MODELLED)
 
 
 def is_karpenter(container: Mapping[str, Any]) -> bool:
@@ -38,7 +39,7 @@ def karpenter_arguments(container: Mapping[str, Any]) -> list[str]:
     """Return the settings of a Karpenter container that change decisions, each as --name=value."""
     if not is_karpenter(container):
         return []
-    found = {str(each.get("name")).lower().replace("_", "-"): each.get("value") for each in entries(container, "env")}
+    found = {flag_of_variable(str(each.get("name"))): each.get("value") for each in entries(container, "env")}
     words = [str(each) for part in map(container.get, ("command", "args")) if isinstance(part, list) for each in part]
     for word, following in zip(words, [*words[1:], ""], strict=False):
         if word.startswith("-"):
@@ -48,6 +49,37 @@ def karpenter_arguments(container: Mapping[str, Any]) -> list[str]:
     if any(_QUEUE in word for word in words) and found.get(_QUEUE):
         arguments.append(f"--{_QUEUE}=redacted")
     return arguments
+
+
+def flag_of_variable(name: str) -> str:
+    """Return the name of the flag for which an environment variable stands."""
+    return name.lower().replace("_", "-")
+
+
+def karpenter_flags(container: Mapping[str, Any]) -> dict[str, str]:
+    """Return the settings of a Karpenter container whose values a snapshot keeps."""
+    pairs = (argument[2:].partition("=") for argument in karpenter_arguments(container))
+    return {name: text for name, _, text in pairs if name != _QUEUE}
+
+
+def gates_in(gates: str) -> dict[str, bool]:
+    """Return whether each gate in a value of --feature-gates is on."""
+    pairs = (each.partition("=") for each in gates.split(",") if each)
+    return {name.strip(): text.strip().lower() in {"true", "t", "1"} for name, _, text in pairs}
+
+
+def is_karpenter_flag_in_force(spec: KarpenterSpec, flag: str, text: str | None) -> bool:
+    """Return whether a run with these settings follows a flag or a gate. A `text` of None stands for its absence."""
+    if flag == _SPOT_TO_SPOT:
+        return spec.spot_to_spot_consolidation == (text == "true")
+    if flag not in _FIELDS:
+        return flag in _NOT_MODELLED and text in (None, _NOT_MODELLED[flag])
+    name = flag.replace("-", "_")
+    try:
+        wanted = KarpenterSpec.model_validate({} if text is None else {to_camel(name): text})
+    except ValidationError:
+        return False
+    return bool(getattr(spec, name) == getattr(wanted, name))
 
 
 def lacks_interruption_queue(karpenter: Manifest) -> bool:
@@ -73,8 +105,7 @@ class KarpenterFlags:
         arguments = next(filter(None, map(karpenter_arguments, own)), [])
         self._names_gates = any(entry.get("name") == "FEATURE_GATES" for each in own for entry in entries(each, "env"))
         self._flags = {name: text for name, _, text in (each[2:].partition("=") for each in arguments)}
-        pairs = (each.partition("=") for each in self._flags.get(_GATES, "").split(",") if each)
-        self._gates = {name.strip(): text.strip().lower() in {"true", "t", "1"} for name, _, text in pairs}
+        self._gates = gates_in(self._flags.get(GATES, ""))
 
     def allows(self, gate: str) -> bool:
         """Return whether a feature is on. If the gates are not known, a feature that is used counts as on."""
@@ -82,7 +113,7 @@ class KarpenterFlags:
 
     def applied_to(self, own: KarpenterSpec, notices: Notices) -> KarpenterSpec:
         """Return the settings with the flags that they do not set themselves."""
-        changes: dict[str, Any] = {"spot_to_spot_consolidation": self._gates.get("SpotToSpotConsolidation", False)}
+        changes: dict[str, Any] = {"spot_to_spot_consolidation": self._gates.get(_SPOT_TO_SPOT, False)}
         ignored = [name for name, usual in _NOT_MODELLED.items() if self._flags.get(name, usual) != usual]
         for flag in filter(self._flags.get, _FIELDS):
             name = flag.replace("-", "_")

@@ -6,6 +6,7 @@ and which reader gets the object. Of a kind without a row, only the name is stor
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import KW_ONLY, dataclass, field
 from enum import Enum
@@ -21,6 +22,8 @@ from .kept_fields import CONDITIONS, METADATA, STATUS, Keep, Shape, everything, 
 
 WITHHELD: Final = "withheld"
 """This top-level key of a stored object has the checksums of its withheld fields, by path without list indexes."""
+FLAG_CHECKSUM: Final = re.compile(r"spec\.template\.spec\.containers\.(flags|(args|command|env\.value)\.(?P<flag>.+))")
+"""These paths in `withheld` are no fields. They tell the flags of a node autoscaler apart (see `flag_checksums`)."""
 
 
 class Role(Enum):

@@ -358,6 +358,7 @@ def _loaded(
         first, _ = with_running_profiles(first, base, running, third_party)
     reader = TimelineReader(spec, files, manifests.objects)
     manifests.objects += reader.templates()
+    base_objects = manifests.objects
     ready = prepared(manifests, Setting(spec=spec, scheduler=scheduler), Setting(spec=base, scheduler=first), candidate)
     manifests.objects, timeline = reader.resolved(ready.objects)
     spec, scheduler = ready.spec, ready.scheduler
@@ -366,7 +367,12 @@ def _loaded(
         manifests.objects, running.routes | spec.scheduler_profiles.routes, profile_names(scheduler), warnings
     )
     spec, manifests.objects, notes = with_node_groups(
-        spec, base, manifests.objects, manifests.settings, may_select=not manifests.pool_objects.has_karpenter
+        spec,
+        base,
+        manifests.objects,
+        manifests.settings,
+        may_select=not manifests.pool_objects.has_karpenter,
+        base_objects=base_objects,
     )
     warnings += [*notes, *more]
     supply = node_supply(

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
+from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_PRIORITIES
 from stowplan_autoscaling.inputs.frozen import Frozen
 from stowplan_autoscaling.inputs.needs import Need
 from stowplan_autoscaling.spec.candidates import Candidate, without_effect
@@ -78,6 +79,7 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
     written = [*given, *manifests.pool_objects.all, *unknown]
     if candidate is not None:
         field = f"spec.candidates[{spec.candidates.index(candidate)}]"
+        priorities_before = manifests.settings.data(AUTOSCALER_PRIORITIES)
         changes = manifests.apart()
         changes.add_inline(candidate.objects, f"{field}.objects")
         changes.add_files(candidate.files, f"{field}.files")
@@ -98,6 +100,7 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
         objects = with_live_replicas(objects, live)
         is_same = base.spec == spec and [each.value for each in live] == [each.value for each in objects]
         is_same = is_same and pools_before == [each.value for each in pools.all]
+        is_same = is_same and priorities_before == manifests.settings.data(AUTOSCALER_PRIORITIES)
         warnings.extend(without_effect(spec.candidates, candidate, is_same=is_same))
         warnings.extend(other_work(candidate, spec.workloads, field))
 

@@ -18,6 +18,7 @@ from stowplan_autoscaling.inputs.scaler_metrics import ARRIVAL_METRICS, scaler_m
 from stowplan_autoscaling.loading import kept_fields
 from stowplan_autoscaling.loading.autoscaler_flags import autoscaler_arguments, is_autoscaler
 from stowplan_autoscaling.loading.downward import READS, reads_of
+from stowplan_autoscaling.loading.flag_checksums import flag_checksums
 from stowplan_autoscaling.loading.heaps import HEAPS, heaps_of
 from stowplan_autoscaling.loading.karpenter_flags import karpenter_arguments
 from stowplan_autoscaling.loading.kept_fields import OTHERS, SECRET_NAME, Keep, Shape, fields
@@ -43,6 +44,8 @@ def redact(value: Object) -> Object:
     if row is not None and meta.get("uid"):
         derived[ARRIVAL_METRICS] = [metric.index for metric in scaler_metrics(value) if metric.is_arrival_rate]
     earlier = value.pop(WITHHELD, None)
+    # A stored object no longer shows the flags that were withheld.
+    of_flags = {} if earlier and meta.get("uid") else flag_checksums(value)
     walk = _Walk(is_manifest=row is not None and not meta.get("uid"))
     kept = walk.kept(value, row.kept if row else _NAME_ONLY, "")
     value.clear()
@@ -56,7 +59,7 @@ def redact(value: Object) -> Object:
         if isinstance(earlier, dict) and meta.get("uid"):
             # The arguments of a stored object are derived flags, which its manifest may have elsewhere.
             checksums = {path: text for path, text in checksums.items() if path not in walk.derived}
-        if checksums := checksums | (earlier if isinstance(earlier, dict) else {}):
+        if checksums := checksums | of_flags | (earlier if isinstance(earlier, dict) else {}):
             value[WITHHELD] = checksums
     return value
 

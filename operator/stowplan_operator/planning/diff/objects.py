@@ -168,10 +168,19 @@ class Diff:
         if pair.old["apiVersion"] != pair.new["apiVersion"]:
             version = Leaf(("apiVersion",), "apiVersion", pair.old["apiVersion"], pair.new["apiVersion"])
             yield shown_field(version, "capacity", row.kept)
+        checksums = changed_checksums(pair.old, pair.new)
+        if any(map(CONTROLLERS.search, (Identity.of(pair.new).name, *image_names(template_in(pair.new))))):
+            # Most reviews need not import the node autoscalers.
+            from stowplan_autoscaling.loading.flag_changes import split_flags
+
+            if split := split_flags(pair.old, pair.new, [*leaves, *checksums]):
+                flags, others = split
+                yield from (hidden_field(flag.leaf, "release" if flag.has_no_bearing else "capacity") for flag in flags)
+                leaves, checksums = ([leaf for leaf in part if leaf in others] for part in (leaves, checksums))
         for leaf in leaves:
             bearing = self._bearing_of_field(pair, leaf, use_of(RULES[row.key], leaf.path))
             yield shown_field(leaf, bearing, row.kept)
-        for leaf in changed_checksums(pair.old, pair.new):
+        for leaf in checksums:
             yield hidden_field(leaf, self._bearing_of_field(pair, leaf, use_of(RULES[row.key], leaf.path)))
 
     def _bearing_of_field(self, pair: ObjectEdit, leaf: Leaf, use: Use) -> Bearing:

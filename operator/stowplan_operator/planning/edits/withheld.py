@@ -75,7 +75,7 @@ class WithheldFields:
     def note_merge(self, patch: Object) -> None:
         """Record what a strategic merge patch does."""
         for leaf in changed_leaves(None, patch):
-            if leaf.new is None:
+            if leaf.new is None or leaf.path in {_ARGS, _COMMAND}:
                 self._overwrite(leaf.path)
             elif leaf.keys[-1] == "$patch" and leaf.new != "merge" and len(leaf.keys) - 2 not in leaf.lists:
                 self._overwrite(".".join(leaf.keys[:-1]))
@@ -93,7 +93,9 @@ class WithheldFields:
                     holder = holder[int(step)]
                 continue
             path = ".".join(part for part in steps[: depth + 1] if not _is_index(part))
-            if depth == len(steps) - 1 and verb != "test":
+            # Setting one variable leaves the values of the others as they are.
+            sets_variable = verb != "remove" and path.endswith(_VARIABLES)
+            if depth == len(steps) - 1 and verb != "test" and not sets_variable:
                 self._overwrite(path)
             if not isinstance(holder, dict):
                 return False
