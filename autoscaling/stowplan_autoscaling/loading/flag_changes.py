@@ -66,13 +66,16 @@ def split_flags(old: Object, new: Object, leaves: list[Leaf]) -> tuple[list[Flag
         for name, item in before | after
         if before.get((name, item)) != after.get((name, item))
     ]
-    flags = [*_withheld_changes(old, new), *flags]
+    flags = [*_withheld_changes(old, new, has_kept_changes=bool(flags)), *flags]
     return flags or [FlagChange(_NO_FLAG, HIDDEN, HIDDEN, is_withheld=True)], others
 
 
-def _withheld_changes(old: Object, new: Object) -> list[FlagChange]:
+def _withheld_changes(old: Object, new: Object, *, has_kept_changes: bool) -> list[FlagChange]:
     before, after = withheld_flags(old), withheld_flags(new)
     if before is None or after is None:
+        # An older snapshot has one checksum for all flags. It keeps all that are known to change decisions.
+        if has_kept_changes:
+            return []
         return [FlagChange(_NOT_TOLD_APART, HIDDEN, HIDDEN, is_withheld=True)]
     return [
         FlagChange(name, HIDDEN if name in before else None, HIDDEN if name in after else None, is_withheld=True)

@@ -120,9 +120,9 @@ def test_a_new_flag_makes_a_group_scale(folder):
     assert (sizes(candidate)["b"], gaps(changes)) == ((1, 3), [])
 
 
-@pytest.mark.parametrize(("more", "count"), [([], 0), ([KNOWN], 1)])
+@pytest.mark.parametrize(("more", "count"), [([], 0), ([KNOWN], 0), (["--new-flag=1"], 1)])
 def test_an_older_snapshot_cannot_tell_which_flag_changed(folder, more, count):
-    """It has one checksum for the whole command, so a known flag could hide another."""
+    """It has one checksum for the whole command. A simulated flag is answered, as in earlier versions."""
     cluster = grouped(GROUPS, flags=FLAGS)
     [live] = cluster.of("Deployment")
     new = manifest(live, command=["./cluster-autoscaler", *FLAGS, *more])
