@@ -44,3 +44,15 @@ def test_a_long_estimate_leaves_out_reused_runs_and_start_up_and_says_once_how_t
         "stowplan: this step needs about 20 min more; to shorten it, add cores",
         "stowplan: comparing (1 of 2 runs done), about 19 min left",
     ]
+
+
+def test_a_run_that_reports_nothing_gets_no_growing_estimate(monkeypatch, capsys):
+    """While a transition was priced, the time left rose by half a minute with each line."""
+    now = 0
+    monkeypatch.setattr(progress, "monotonic", lambda: now)
+    display = progress.Display(None, 1, lambda: 0.0, quiet=False)
+    for now in (20, 80):
+        display.progress(Cell(0, "current", 0), now / 200)
+    now = 240
+    display.tick()
+    assert capsys.readouterr().err.splitlines() == ["stowplan: comparing (0 of 1 runs done), 4 min so far"]

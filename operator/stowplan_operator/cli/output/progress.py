@@ -26,6 +26,7 @@ Report = Callable[[str, int, int], None]
 _SILENCE: Final = 30.0
 _REDRAW: Final = 0.1
 _TICK: Final = 1.0
+_STALLED: Final = 90.0
 _LONG: Final = 300.0
 """With more seconds left, the ways to shorten a step are named."""
 
@@ -102,7 +103,7 @@ class Display:
         self._has_steps = not runs
         self._title = "comparing"
         self._shares: dict[Cell, float] = {}
-        self._began = self._logged = monotonic()
+        self._began = self._logged = self._last_progress = monotonic()
         self._drawn = 0.0
         self.seeds: Sequence[int] = ()
         """The seeds that a comparison may run, if it adds them as it needs them."""
@@ -126,6 +127,9 @@ class Display:
         since, first_share = self._under_way or (self._began, 0.0)
         watched, gained = monotonic() - since, self._share - first_share
         left = watched / gained * (1 - self._share) if gained > 0 else 0.0
+        if self._count is None and monotonic() - self._last_progress > _STALLED:
+            # A run reports nothing while its transition is priced, and the estimate would only grow.
+            left = 0.0
         timing = f"about {seconds(round(left))} left" if left >= 1 else f"{seconds(round(elapsed))} so far"
         if (count := self._count) is not None:
             self._draw(*count, timing)
@@ -151,6 +155,8 @@ class Display:
         if has_ended and is_among_first and not self._has_steps:
             # Reused runs are reported first, all at once. They took no time, so they say nothing about the pace.
             self._reused, self._began = self._reused + 1, monotonic()
+        if share > self._shares.get(cell, 0):
+            self._last_progress = monotonic()
         self._shares[cell] = min(share, 1.0)
         self._runs = max(self._runs, len(self._shares))
         count = f"{sum(each >= 1 for each in self._shares.values())} of {self._runs}"
@@ -169,7 +175,7 @@ class Display:
     def simulated(self, name: str, duration: float, reached: float) -> None:
         """Show the virtual seconds that a single run has reached, and its speed."""
         now = monotonic()
-        self._status, self._share = name, reached / duration
+        self._status, self._share, self._last_progress = name, reached / duration, now
         if self._bar is not None and (now - self._drawn >= _REDRAW or reached >= duration):
             self._drawn = now
             speed = reached / max(now - self._began, _REDRAW)
