@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
@@ -41,11 +40,35 @@ def write_directory(root: str, files: Mapping[str, bytes]) -> str:
         _check(root)
         # An interrupted write leaves no Simulation that would run on half of its data.
         simulation.write_bytes(HEADER)
-        shutil.rmtree(Path(root, DATA), ignore_errors=True)
-        write_files(Path(root), {name: data for name, data in files.items() if name != SIMULATION_FILE})
+        present = {SIMULATION_FILE, *_keep_unchanged(Path(root), DATA, files)}
+        write_files(Path(root), {name: data for name, data in files.items() if name not in present})
         with replacing(simulation) as file:
             file.write(files[SIMULATION_FILE])
     return str(simulation)
+
+
+def _keep_unchanged(root: Path, name: str, files: Mapping[str, bytes]) -> list[str]:
+    """Empty a folder of all but the files that have their new contents already, and return those.
+
+    A second question about a large cluster has thousands of them.
+    """
+    folder = root / name
+    if folder.is_symlink() or not folder.is_dir():
+        return []
+    unchanged = []
+    for path in sorted(folder.iterdir()):
+        inner = f"{name}/{path.name}"
+        if path.is_symlink():
+            path.unlink()
+        elif path.is_dir():
+            unchanged += _keep_unchanged(root, inner, files)
+        elif inner in files and path.read_bytes() == files[inner]:
+            unchanged.append(inner)
+        else:
+            path.unlink()
+    if not unchanged:
+        folder.rmdir()
+    return unchanged
 
 
 def write_files(root: Path, files: Mapping[str, bytes]) -> None:
