@@ -206,8 +206,9 @@ class Editor:
             check_template(new, leaves)
             row = kind_of("Job", "batch/v1")
         for leaf in leaves:
-            if leaf.old == {} and edit.withheld.overlaps(leaf.keys):
+            if leaf.old == {} and not leaf.lists and edit.withheld.overlaps(leaf.keys):
                 # The snapshot says only that this mapping is set, so the undo could not restore it.
+                # Within a list, the withheld field may be that of another item.
                 raise FieldError(leaf.shown, _NOT_STORED)
             if leaf.new is not None and leaf.shown in edit.assigned:
                 raise FieldError("", "is set twice: for alternatives, separate the values with commas")
