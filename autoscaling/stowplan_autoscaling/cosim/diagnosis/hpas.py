@@ -6,7 +6,7 @@ import math
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.demand import Service
+from stowplan_autoscaling.demand import Service, WorkQueue
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.hpa_history import AT_MIN, HpaHistory
@@ -29,6 +29,8 @@ _METRIC_AGE: Final = 120
 """An HPA's metrics can reflect the load of up to this many seconds before a sync."""
 _FLAT: Final = 0.05
 """A metric that changes by less than this while the replicas grow by half does not depend on them."""
+_QUEUE_RESERVE: Final = 1.5
+"""Workers need this many times the capacity for the arrivals, so that they also work off a backlog."""
 
 
 class HpaDiagnosis:
@@ -129,10 +131,27 @@ class HpaDiagnosis:
             unit=unit,
             metric_unit=unit,
             replicas=row.desired,
-            wanted=history.most_proposed,
+            wanted=self._needed(row),
             useful=row.desired if useful is None else min(useful, row.desired),
             seconds=history.at_max.seconds,
         )
+
+    def _needed(self, row: AutoscalerSample) -> int:
+        """Return the replicas that the load needed at its peak.
+
+        A backlog grows for as long as the maximum holds, so its metric asks for far more than the arrivals need.
+        """
+        proposed, keeping_up = self._history.most_proposed, 0.0
+        if row.metric in {"cpu", "memory"}:
+            return proposed
+        queues = [model for model in self._models if isinstance(model, WorkQueue)]
+        for queue in queues:
+            pieces = queue.load.pieces(0.0, self._world.seconds)
+            peak = max(max(value, value + slope * (end - start)) for start, end, value, slope in pieces)
+            seconds_per_message = queue.model.cpu_per_message + queue.model.wait_per_message
+            keeping_up = max(keeping_up, peak * seconds_per_message / queue.model.concurrency)
+        needed = math.ceil(keeping_up * _QUEUE_RESERVE)
+        return needed if row.desired < needed < proposed else proposed
 
     def _is_percent(self, metric: str) -> bool:
         sources = (each.resource or each.container_resource for each in self._hpa.spec.metrics)

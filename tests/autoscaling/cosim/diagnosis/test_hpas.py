@@ -3,6 +3,7 @@
 import pytest
 
 from autoscaling.cosim.scenes import deployment, hpa, play, scene, steps, visits
+from autoscaling.cosim.test_keda_runs import keda, queued
 
 
 def resource(name, **target):
@@ -39,6 +40,19 @@ def test_load_that_needs_more_replicas_says_how_many(tmp_path):
     """Three cores at 50% of one core each."""
     found = only(tmp_path, deployment(replicas=4), hpa(most=4), rate=300)
     assert (found.cause, found.evidence["wanted"], found.fix) == ("load", 6, "raise maxReplicas")
+
+
+@pytest.mark.parametrize(("rate", "backlog", "wanted"), [(10, 0, 15), (4, 1000, 6)], ids=["arrivals", "an old backlog"])
+def test_a_queue_needs_replicas_for_its_arrivals_and_a_reserve(tmp_path, rate, backlog, wanted):
+    """A pod finishes one message a second. The metric asks for far more, because the maximum lets messages pile up."""
+    trigger = {"type": "rabbitmq", "metadata": {"queueName": "mail", "mode": "QueueLength", "value": "10"}}
+    scaler = keda("ScaledObject", trigger, minReplicaCount=4, maxReplicaCount=4)
+    document = queued(deployment(replicas=4), scaler, rate=steps(("0s", rate)), worker={"initialBacklog": backlog})
+    # A fitted worker also has a service, which holds what its pods use while idle.
+    document["spec"]["demand"].append(visits(steps(("0s", 0))))
+    (found,) = [found for found in play(tmp_path, document).report.finding_details if found.code == "hpa-at-max"]
+    assert found.cause == "load"
+    assert found.evidence["wanted"] == wanted
 
 
 def test_more_replicas_do_not_help_while_pods_are_pending(tmp_path):
