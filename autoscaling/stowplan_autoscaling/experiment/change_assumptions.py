@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.owners import at, entries, template_of
 from stowplan_autoscaling.loading.run_times import RUN_TIME, without_run_time
 from stowplan_autoscaling.prices.hardware import traits_of_name
 from stowplan_autoscaling.spec.errors import some_of
@@ -89,8 +89,25 @@ def _of_workloads(change: Changes, loaded: LoadedSimulation) -> Iterator[str]:
             f"The pods of {some_of(guessed)} are assumed to run for a minute, and the cost depends on that; "
             f"state the real time with the annotation {RUN_TIME}."
         )
+    if unsized := _without_requests(change, loaded):
+        yield f"The new pods of {some_of(unsized)} have no requests, so they take no room and cost nothing in the run."
     if change.releases and loaded.spec.recording is not None:
         yield "Usage stays as recorded, whatever new code or configuration does."
+
+
+def _without_requests(change: Changes, loaded: LoadedSimulation) -> list[str]:
+    """Return the started workloads that get no requests from their containers, their pod or a LimitRange."""
+    started, names = set(change.started), []
+    with_defaults = {manifest.namespace for manifest in loaded.of("LimitRange")}
+    for manifest in loaded.objects if started else ():
+        if manifest.described not in started or manifest.namespace in with_defaults:
+            continue
+        pod = at(template_of(manifest), "spec")
+        containers = entries(pod, "containers")
+        sizes = (at(part, "resources", kind) for part in (pod, *containers) for kind in ("requests", "limits"))
+        if containers and not any(sizes):
+            names.append(manifest.described)
+    return names
 
 
 def _spot(loaded: LoadedSimulation, before: Mapping[str, float], after: Mapping[str, float]) -> Iterator[str]:

@@ -158,7 +158,7 @@ class Freezer:
             # With fixed replicas under the recorded load, the run would show harm or a saving that is not there.
             self._owners.objects.setdefault(former.described, former)
             return
-        if is_changed:
+        if is_changed and scaler.kind != "ScaledJob":
             self.warnings.append(f"{scaler.described}{ONLY_MINIMUM}{problem}")
         spec = at(scaler.value, "spec")
         least = spec.get("minReplicas") or spec.get("minReplicaCount")

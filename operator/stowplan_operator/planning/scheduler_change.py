@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.edits.edit import ObjectEdit
 from stowplan_autoscaling.fitting.snapshot import Object, controller_key, key_of
@@ -13,7 +13,7 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.managed_schedulers import provider_of
 from stowplan_autoscaling.loading.changes import not_simulated_gap
 from stowplan_autoscaling.loading.deleting import not_deleted
-from stowplan_autoscaling.loading.owners import at, template_in
+from stowplan_autoscaling.loading.owners import at, entries, template_in
 from stowplan_autoscaling.loading.routing import profile_label
 from stowplan_autoscaling.loading.running_profiles import sharing_a_queue
 from stowplan_autoscaling.loading.running_schedulers import STOCK_PROFILE, RunningSchedulers, running_schedulers
@@ -29,6 +29,9 @@ from .scheduler_documents import SchedulerDocument, documents_in
 if TYPE_CHECKING:
     from stowplan_autoscaling.fitting import Change
     from stowplan_scheduler.framework.handle import PluginFactory
+
+_OF_PROCESS: Final = frozenset({"leaderElection", "clientConnection"})
+"""These fields of a second scheduler's configuration say nothing about kube-scheduler, or about any decision."""
 
 
 class SchedulerChange:
@@ -57,6 +60,29 @@ class SchedulerChange:
         if scheduler_for and not self._profiles:
             raise InputError("--scheduler-for", "", "", "needs a scheduler profile in -f")
         self.notes = [note for document in self._new for note in document.notes]
+        self._serves_application = not scheduler_for and self._comes_with_application()
+        if self._serves_application and not self._old:
+            self.notes += [
+                f"the scheduler {name} takes only the pods that name it; try it on others with --scheduler-for"
+                for name in self._profiles
+                if name != DEFAULT_SCHEDULER_NAME
+            ]
+
+    def _comes_with_application(self) -> bool:
+        """Return whether the configuration is a ConfigMap among workloads that do not mount it, as in a chart."""
+        objects = [pair.new for pair in self._pairs if pair.new is not None]
+        holders = [
+            key_of(value).name
+            for value in objects
+            if value["kind"] == "ConfigMap" and documents_in(value, "", self._third_party)
+        ]
+        if not holders:
+            return False
+        for template in filter(None, map(template_in, objects)):
+            mounted = {at(volume, "configMap").get("name") for volume in entries(at(template, "spec"), "volumes")}
+            if mounted.isdisjoint(holders):
+                return True
+        return False
 
     def added_to(self, change: Change, cluster: Sequence[Object]) -> Change:
         """Return the change of the other objects with the scheduler's part. Raises InputError."""
@@ -93,8 +119,11 @@ class SchedulerChange:
     def _configuration(self, running: RunningSchedulers, profiles: dict[str, Object]) -> Object:
         settings = running.kube_scheduler or {"apiVersion": API_VERSION, "kind": CONFIGURATION_KIND}
         if self._whole is not None and self._whole.configuration is not None:
-            is_replacement = bool(self._old or self._whole.provider)
-            settings = self._whole.configuration if is_replacement else settings | self._whole.configuration
+            given = self._whole.configuration
+            if self._old or self._whole.provider:
+                settings = given
+            else:
+                settings = settings | {name: value for name, value in given.items() if name not in _OF_PROCESS}
         default = {DEFAULT_SCHEDULER_NAME: STOCK_PROFILE} if running.profiles else {}
         return {**settings, "profiles": sharing_a_queue({**default, **running.profiles, **profiles}.values())}
 
@@ -122,7 +151,7 @@ class SchedulerChange:
                 taken.update(document.profiles)
         unused = [name for name in own if name not in taken]
         if not self._scheduler_for:
-            return unused[0] if len(unused) == 1 else ""
+            return unused[0] if len(unused) == 1 and not self._serves_application else ""
         if len(unused or own) != 1:
             message = "needs exactly one profile with a schedulerName of its own in -f"
             raise InputError("--scheduler-for", "", "", message)

@@ -158,7 +158,9 @@ def cost_sentence(report: ComparisonReport, current: CandidateReport, proposed: 
         title = "Node-hours (no node has a price)"
         before, after = (amount(value, "h") for value in values)
     if before == after:
-        return f"{title}: unchanged at {before}."
+        # A change that the run leaves out has no effect on its cost.
+        has_gaps = bool(report.coverage and report.coverage.gaps_of(proposed.name))
+        return "" if has_gaps else f"{title}: unchanged at {before}."
     remarks = [] if cost.share is None else [percent(cost.share)]
     if doubt := _doubt(report, cost):
         remarks.append(doubt)
