@@ -76,6 +76,15 @@ def rewound(
     ]
 
 
+def no_longer_rebuilt(rebuilt: Mapping[Key, Object], first: Sequence[Object], owners: Owners) -> dict[Key, Object]:
+    """Return the workloads that a partial dump lacks, and that the objects at the start would not bring back.
+
+    Loading rebuilds a DaemonSet only if it has a pod on every node, and a copied node has no pods.
+    """
+    controllers = {owners.top(owner) for value in first if (owner := controller_key(value))}
+    return {key: value for key, value in rebuilt.items() if key.kind == "DaemonSet" or key not in controllers}
+
+
 def _surplus(objects: Sequence[Object], counts: Mapping[Key, int]) -> set[Key]:
     """Return the pods beyond the replica count: the newest of a ReplicaSet, the highest ordinals of a StatefulSet."""
     pods: dict[Key, list[Object]] = defaultdict(list)

@@ -20,6 +20,7 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 from stowplan_autoscaling.inputs.rollouts import ROLLOUT
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
+from stowplan_autoscaling.loading.rebuilding import LACKING
 from stowplan_autoscaling.loading.recording import COST, NODES, SECONDS
 from stowplan_autoscaling.loading.running_schedulers import snapshot_data
 from stowplan_autoscaling.results.survey import SURVEY_FILE
@@ -55,7 +56,7 @@ from .pod_names import with_owners
 from .pod_runs import pod_runs
 from .prices import price_specs
 from .replayed import measure_replayed
-from .rewind import pinned_nodes, rewound
+from .rewind import no_longer_rebuilt, pinned_nodes, rewound
 from .snapshot import Object, Owners, dig, key_of
 from .startups import SANDBOX, kubelet_spec, provider_spec, recorded_starts
 from .timeline import timeline_spec
@@ -415,6 +416,11 @@ def _of_history(
     one_offs.rename_nodes(node_names)
     if loaded.pools and not settings.keeps_placement:
         first = placed_as_recorded(first, node_names, history, loaded, owners)
+    dumped = set(map(key_of, objects))
+    rebuilt = {workload.key: workload.value for workload in workloads if workload.key not in dumped}
+    for key, value in no_longer_rebuilt(rebuilt, first, owners).items():
+        out.warn(LACKING, key)
+        first.append(value)
     out.add(_CLUSTER, _list([*first, *sample_nodes(objects, node_names, nodes, loaded.pools)]))
     provider = node_startup | losses.shutdown_spec() | _spot(losses.spot_rate)
     tasks = job_tasks(runs, simulated, owners, history, SANDBOX + delay)

@@ -33,7 +33,7 @@ from .observed import observed_loads
 from .owners import Owners, at, template_of, with_template
 from .patching import other_work, patched
 from .providers import gke, kueue
-from .rebuilding import rebuilt, with_live_replicas
+from .rebuilding import LACKING, rebuilt, with_live_replicas
 from .rollouts import as_deployments
 from .runtime_classes import RuntimeClasses
 from .typed import check_manifest
@@ -138,7 +138,7 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
     needs, ignored = needs_of(freezer.objects, live, manifests.objects)
     warnings += ignored
     notes = {
-        "the snapshot lacks {}: rebuilt from their pods and ReplicaSets; `stowplan snapshot` writes a whole one": made,
+        LACKING: made,
         "snapshot: pods of {} have containers that their template lacks: new pods get them, too": [
             name for name, each in mutations.items() if each.injected
         ],
