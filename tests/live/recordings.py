@@ -20,6 +20,7 @@ STOPPED = 3
 RESOURCES = {
     *("namespaces", "nodes", "pods", "deployments", "replicasets", "jobs", "priorityclasses", "poddisruptionbudgets"),
     *("horizontalpodautoscalers", "nodepools", "nodeclaims", "schedulerprofiles"),
+    *("daemonsets", "controllerrevisions", "configmaps"),
 }
 
 
