@@ -79,8 +79,8 @@ class SchedulerChange:
         if not holders:
             return False
         for template in filter(None, map(template_in, objects)):
-            mounted = {at(volume, "configMap").get("name") for volume in entries(at(template, "spec"), "volumes")}
-            if mounted.isdisjoint(holders):
+            volumes = entries(at(template, "spec"), "volumes")
+            if not any(at(volume, "configMap").get("name") in holders for volume in volumes):
                 return True
         return False
 
