@@ -28,6 +28,12 @@ _STEP: Final = 5 * SECOND
 _PATIENCE: Final = 20 * MINUTE
 """This outlasts a controller's longest backoff of 1000 s, and the launch of a node."""
 _LONGEST: Final = 7 * 24 * 60 * MINUTE
+_MOST_FAILED_ATTEMPTS: Final = 1_000_000
+"""Pending pods are tried again throughout every wait. On thousands of full nodes, this many attempts take minutes."""
+
+
+class CongestedError(Exception):
+    """So many pods stay Pending that the rehearsal would not end in a useful time."""
 
 
 class Holdup(NamedTuple):
@@ -56,6 +62,7 @@ class ReleaseRehearsal(NullSink):
         """Start the cluster with the given replicas, by workload."""
         self._patience = _PATIENCE + simulation.spec.settle
         self._holdups: dict[str, Holdup] = {}
+        self._failed_attempts = 0
         quiet = _without_load(simulation, replicas)
         self._assembly = Assembly(quiet, Recorder(RunHeader.of(quiet, loop_reports(quiet)), self), lambda _: None)
         self._server, self._kernel = self._assembly.server, self._assembly.kernel
@@ -64,6 +71,7 @@ class ReleaseRehearsal(NullSink):
     def event(self, event: EventRecord) -> None:
         """Remember the latest reason why each workload lacks a pod."""
         if event.reason == "FailedScheduling":
+            self._failed_attempts += 1
             pod = self._server.find("Pod", Key.parse(event.object).path)
             if pod is not None and (workload := self._assembly.book.name_of(pod)):
                 self._holdups[workload] = Holdup(event.message.partition(". ")[0], is_refused=False)
@@ -74,14 +82,14 @@ class ReleaseRehearsal(NullSink):
             self._holdups[str(key)] = Holdup(event.message.rpartition("forbidden: ")[2], is_refused=True)
 
     def settle(self, workload: Key) -> None:
-        """Wait for a rollout that is under way, as that of the change itself is."""
+        """Wait for a rollout that is under way, as that of the change itself is. Raises CongestedError."""
         if self._server.find(workload.kind, workload.path) is not None:
             self._wait(workload)
 
     def restart(self, workload: Key, replicas: int | None) -> Holdup | None:
         """Replace a workload's pods at that many replicas, and return what held that up, if anything.
 
-        Waiting for a new node does not count. The workload gets its former replicas back.
+        Waiting for a new node does not count. The workload gets its former replicas back. Raises CongestedError.
         """
         found = self._server.find(workload.kind, workload.path)
         if found is None:
@@ -121,6 +129,8 @@ class ReleaseRehearsal(NullSink):
         seen: set[_Progress] = set()
         deadline = 0
         while True:
+            if self._failed_attempts > _MOST_FAILED_ATTEMPTS:
+                raise CongestedError
             self._kernel.run(self._kernel.now + _STEP)
             progress = self._progress(workload)
             if progress not in seen:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from stowplan_autoscaling.cosim.next_release import Holdup, ReleaseRehearsal
+from stowplan_autoscaling.cosim.next_release import CongestedError, Holdup, ReleaseRehearsal
 from stowplan_autoscaling.loading.checks.pool_use import pod_of, problem_of
 from stowplan_autoscaling.loading.limits import rolls_out
 from stowplan_autoscaling.loading.owners import at, template_of
@@ -71,18 +72,20 @@ class Releases:
         # Without a surge, the controller takes down at least one pod.
         return unavailable >= replicas or (not surge and replicas == 1)
 
-    def rehearse(self, names: Sequence[str]) -> dict[str, Holdup]:
-        """Return what holds up the next rollout of these workloads."""
+    def rehearse(self, names: Sequence[str]) -> dict[str, Holdup | None]:
+        """Return what holds up the next rollout of each workload. Those that congestion left no time for are absent."""
         workloads = [self.workloads[name] for name in names if name in self.workloads]
         if not workloads:
             return {}
         rehearsal = ReleaseRehearsal(self.loaded, self.usual)
-        for workload in workloads:
-            rehearsal.settle(workload.ref)
-        holdups = {}
-        for workload in workloads:
-            holdup = rehearsal.restart(workload.ref, self.peaks.get(workload.described))
-            if holdup and (holdup.is_refused or not may_get_unknown_nodes(self.loaded, workload.described)):
+        holdups: dict[str, Holdup | None] = {}
+        with suppress(CongestedError):
+            for workload in workloads:
+                rehearsal.settle(workload.ref)
+            for workload in workloads:
+                holdup = rehearsal.restart(workload.ref, self.peaks.get(workload.described))
+                if holdup and not holdup.is_refused and may_get_unknown_nodes(self.loaded, workload.described):
+                    holdup = None
                 holdups[workload.described] = holdup
         return holdups
 
@@ -91,10 +94,11 @@ def rollout_findings(before: Releases, after: Releases, changed: Sequence[str]) 
     """Return the rollouts that a change of the workloads `changed` holds up."""
     affected = _affected(before, after, changed)
     names = affected[:_MOST_REHEARSED]
-    holdups = after.rehearse(names)
+    rehearsed = after.rehearse(names)
+    holdups = {name: holdup for name, holdup in rehearsed.items() if holdup}
     # The same rollouts in the same order, since each one moves pods.
-    earlier = before.rehearse(names) if holdups else {}
-    findings = RolloutFindings([], [], skipped=affected[_MOST_REHEARSED:])
+    earlier = before.rehearse(list(rehearsed)) if holdups else {}
+    findings = RolloutFindings([], [], skipped=[name for name in affected if name not in rehearsed])
     for name, holdup in holdups.items():
         was = earlier.get(name)
         if holdup.hangs and not (was and was.hangs):

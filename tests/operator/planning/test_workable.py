@@ -189,6 +189,14 @@ def test_the_answer_names_rollouts_that_were_not_rehearsed(change, monkeypatch):
     assert any(text.startswith("Deployment default/small can still roll out") for text in report.premises)
 
 
+def test_a_rehearsal_ends_when_too_many_pods_fail_to_be_scheduled(change, monkeypatch):
+    """With 2,000 Pending pods on 2,500 full nodes, each rollout that it waited for took minutes."""
+    monkeypatch.setattr("stowplan_autoscaling.cosim.next_release._MOST_FAILED_ATTEMPTS", 0)
+    before, after = loaded(change([], [workload()], [workload(cpu="5")]))
+    found = rollout_findings(Releases(before, {}), Releases(after, {}), ["Deployment default/web"])
+    assert (found.hanging, found.skipped) == ([], ["Deployment default/web"])
+
+
 def test_a_rollout_is_rehearsed_at_the_peak(change):
     peak = {"Deployment default/web": Footprint(peak_replicas=3)}
     before, after = (Releases(side, peak) for side in loaded(change([WEB, HPA], [quota("4")], [quota("3")])))
