@@ -34,7 +34,7 @@ _PHRASES: Final = {
 _FIELDS: Final = r"(?:spec\.(?:demand|workloads|provider|supply|nodePools|settle|prices)|usage\.memoryPerCore)\b"
 _ADVICE: Final = re.compile(
     rf"(?:^|[;:] |, or )(?:otherwise |if [^,;]{{1,40}}, )?(?:set|add|give|model|describe) [^,;:]{{0,80}}{_FIELDS}"
-    r"[^;]*?(?=;|\.?$)"
+    r"(?:[^;()]|\([^()]*\))*?(?=[;)]|\.?$)"
 )
 """Advice to set a field for which there is no option."""
 _PHRASE: Final = re.compile(rf"(?<![\w./=-])(?:{'|'.join(map(re.escape, _PHRASES))})(?:(?<= )|(?![\w/=-]|\.\w))")

@@ -13,6 +13,8 @@ from stowplan_autoscaling.spec.option_terms import in_option_terms
         ("An assumed rate; set spec.provider.spot.interruptionsPerHour.", "An assumed rate."),
         ("no NodePool: add the NodePools, or set spec.supply.none", "no NodePool: add the NodePools"),
         ("it is unknown: add it to spec.demand; b is frozen", "it is unknown; b is frozen"),
+        ("a is frozen (it is unknown: add it to spec.demand)", "a is frozen (it is unknown)"),
+        ("it is unknown: set spec.provider.boot (a duration)", "it is unknown"),
         ("give its run time in spec.workloads.tasks", ""),
         ("raise the target; otherwise set usage.memoryPerCore", "raise the target"),
     ],
