@@ -103,7 +103,7 @@ def _without_requests(change: Changes, loaded: LoadedSimulation) -> list[str]:
         if manifest.described not in started or manifest.namespace in with_defaults:
             continue
         pod = at(template_of(manifest), "spec")
-        containers = entries(pod, "containers")
+        containers = [*entries(pod, "containers"), *entries(pod, "initContainers")]
         sizes = (at(part, "resources", kind) for part in (pod, *containers) for kind in ("requests", "limits"))
         if containers and not any(sizes):
             names.append(manifest.described)

@@ -66,5 +66,8 @@ def test_what_is_not_simulated_is_not_called_free(tmp_path):
 
 
 def test_new_pods_without_requests_are_an_assumption(tmp_path):
-    text = install(tmp_path, [deployment("server", containers=[{"name": "app", "image": "app"}]), deployment("cache")])
+    bare = [{"name": "app", "image": "app"}]
+    sidecar = {"name": "proxy", "image": "proxy", "restartPolicy": "Always", "resources": {"requests": {"cpu": "1"}}}
+    meshed = deployment("meshed", containers=bare, initContainers=[sidecar])
+    text = install(tmp_path, [deployment("server", containers=bare), meshed, deployment("cache")])
     assert "The new pods of Deployment shop/server have no requests" in text.partition("This assumes")[2]
