@@ -59,7 +59,7 @@ from .measuring import Measures
 from .monthly.seeds import median_transition, shrinkage, transition_gaps, with_settled_nodes
 from .placeholders import placeholders_of
 from .plan import Plan
-from .reviewing import review_of, rulings_of, with_rollouts
+from .reviewing import rehearsal_gaps, review_of, rulings_of, with_rollouts
 from .settings import Settings, changes, effects_of, settings_of_all, settings_report
 from .unknown_effects import UnknownEffects
 from .wording.sizes import requests_sentence
@@ -130,7 +130,11 @@ def report_of(
     gains = [each for each in differences.values() if each.baseline == plan.baseline and each.outcome == "better"]
     saving = {each.candidate for each in gains if each.metric in {*COSTS, FOOTPRINT}}
     of_runs = {
-        name: [*unknown.gaps.get(name, ()), *transition_gaps(plan.loaded[name], runs[name], runs[plan.baseline])]
+        name: [
+            *unknown.gaps.get(name, ()),
+            *transition_gaps(plan.loaded[name], runs[name], runs[plan.baseline]),
+            *rehearsal_gaps(plan, name),
+        ]
         for name in changed
     }
     footprints = {name: [run.footprints or {} for run in own] for name, own in runs.items()}

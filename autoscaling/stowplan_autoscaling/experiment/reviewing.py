@@ -13,6 +13,7 @@ from stowplan_autoscaling.results.diff import diff_of, with_workloads
 from stowplan_autoscaling.results.report import KUBERNETES
 from stowplan_autoscaling.results.review import ObjectChange, Review
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_scheduler import __version__
 from stowplan_scheduler.timestamps import format_time
 
@@ -69,6 +70,15 @@ def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], fo
             findings += rollouts.hanging
             slowed += rollouts.slowed
     return msgspec.structs.replace(review, findings=tuple(findings), slowed=tuple(slowed))
+
+
+def rehearsal_gaps(plan: Plan, candidate: str) -> list[Gap]:
+    """Return a gap if the rehearsal of the candidate's rollouts was cut short."""
+    rollouts = plan.rehearsed.get((plan.first.digest, plan.loaded[candidate].digest, candidate))
+    if rollouts is None or not rollouts.unfinished:
+        return []
+    reason = f"too many pods stay Pending to rehearse the next rollout of {some_of(rollouts.unfinished, 1)}"
+    return [new_gap("rollout-not-rehearsed", reason, workloads=rollouts.unfinished)]
 
 
 def rulings_of(review: Review) -> list[Ruling]:

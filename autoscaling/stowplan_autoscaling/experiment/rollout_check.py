@@ -36,6 +36,8 @@ class RolloutFindings(NamedTuple):
     slowed: list[StaticFinding]
     skipped: list[str]
     """The affected workloads that were too many to rehearse."""
+    unfinished: list[str]
+    """The workloads whose rehearsal congestion cut short, with the change or without it."""
 
 
 class Releases:
@@ -98,8 +100,12 @@ def rollout_findings(before: Releases, after: Releases, changed: Sequence[str]) 
     holdups = {name: holdup for name, holdup in rehearsed.items() if holdup}
     # The same rollouts in the same order, since each one moves pods.
     earlier = before.rehearse(list(rehearsed)) if holdups else {}
-    findings = RolloutFindings([], [], skipped=[name for name in affected if name not in rehearsed])
+    unfinished = [name for name in names if name not in rehearsed]
+    unfinished += [name for name in holdups if name in before.workloads and name not in earlier]
+    findings = RolloutFindings([], [], skipped=affected[_MOST_REHEARSED:], unfinished=unfinished)
     for name, holdup in holdups.items():
+        if name in unfinished:
+            continue
         was = earlier.get(name)
         if holdup.hangs and not (was and was.hangs):
             findings.hanging.append(_finding(after, name, holdup))

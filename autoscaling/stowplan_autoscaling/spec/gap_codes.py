@@ -43,6 +43,12 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         part="change",
         bears_on="Always",
     ),
+    "rollout-not-rehearsed": GapCode(
+        "The rehearsal of the next rollouts ended after a million failed scheduling attempts",
+        remedy="add room for the Pending pods, or change fewer workloads at once",
+        part="change",
+        bears_on="Always",
+    ),
     "transition-unfinished": GapCode(
         "The old nodes of a changed node group cannot be drained, or a [transition](../rules/monthly-cost.md) leaves "
         "pods without a node after the window",

@@ -189,12 +189,13 @@ def test_the_answer_names_rollouts_that_were_not_rehearsed(change, monkeypatch):
     assert any(text.startswith("Deployment default/small can still roll out") for text in report.premises)
 
 
-def test_a_rehearsal_ends_when_too_many_pods_fail_to_be_scheduled(change, monkeypatch):
+@pytest.mark.slow
+@pytest.mark.parametrize(("cpu", "codes"), [("5", ["rollout-not-rehearsed"]), ("500m", [])])
+def test_a_rehearsal_that_pending_pods_cut_short_withholds_the_verdict(change, monkeypatch, cpu, codes):
     """With 2,000 Pending pods on 2,500 full nodes, each rollout that it waited for took minutes."""
     monkeypatch.setattr("stowplan_autoscaling.cosim.next_release._MOST_FAILED_ATTEMPTS", 0)
-    before, after = loaded(change([], [workload()], [workload(cpu="5")]))
-    found = rollout_findings(Releases(before, {}), Releases(after, {}), ["Deployment default/web"])
-    assert (found.hanging, found.skipped) == ([], ["Deployment default/web"])
+    report = plan(*change([], [workload()], [workload(cpu=cpu)]), seeds=1)
+    assert [gap.code for gap in report.coverage.gaps_of("proposed") if gap.code.startswith("rollout")] == codes
 
 
 def test_a_rollout_is_rehearsed_at_the_peak(change):
