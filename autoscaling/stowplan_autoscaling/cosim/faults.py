@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.cluster.drain import Drain
 from stowplan_autoscaling.cluster.errors import NotFoundError
-from stowplan_autoscaling.loading.autoscaler_groups import GROUP_LABELS
 from stowplan_autoscaling.loading.checks.faults import fault_nodes
-from stowplan_autoscaling.loading.pool_members import offering_of
+from stowplan_autoscaling.loading.pools.autoscaler_groups import GROUP_LABELS
+from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.supply.machines import INITIAL
 from stowplan_autoscaling.supply.pools import POOL_LABEL, SPOT
 from stowplan_scheduler.names import ZONE_LABEL

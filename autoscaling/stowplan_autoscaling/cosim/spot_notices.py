@@ -7,10 +7,10 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from stowplan_autoscaling.cluster.drain import Drain
-from stowplan_autoscaling.loading.autoscaler_groups import GROUP_LABELS
 from stowplan_autoscaling.loading.components import workloads_running
-from stowplan_autoscaling.loading.karpenter_flags import is_karpenter, lacks_interruption_queue
 from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.pools.autoscaler_groups import GROUP_LABELS
+from stowplan_autoscaling.loading.pools.karpenter_flags import is_karpenter, lacks_interruption_queue
 from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, POOL_LABEL
 
 from .components import is_ready

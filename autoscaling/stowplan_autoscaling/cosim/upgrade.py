@@ -19,8 +19,8 @@ from stowplan_autoscaling.cluster.int_or_percent import scaled_value
 from stowplan_autoscaling.cluster.kubelet.kubelets import EVICTED
 from stowplan_autoscaling.cluster.objects.nodes import Node
 from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.loading.autoscaler_groups import GROUP_LABELS
-from stowplan_autoscaling.loading.pool_members import offering_of
+from stowplan_autoscaling.loading.pools.autoscaler_groups import GROUP_LABELS
+from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
 from stowplan_autoscaling.supply.loops.node_taints import add_taint, set_unschedulable
 from stowplan_autoscaling.supply.machines import REPLACEMENT

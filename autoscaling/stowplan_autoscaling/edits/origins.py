@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Final
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.rollouts import ROLLOUT, ROLLOUT_HASH_LABEL, TWIN_SUFFIX
 from stowplan_autoscaling.loading.checks.autoscalers import scaled_object_of
-from stowplan_autoscaling.loading.group_objects import editable_groups
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import target_of
+from stowplan_autoscaling.loading.pools.group_objects import editable_groups
 from stowplan_autoscaling.loading.rollouts import referenced
 
 if TYPE_CHECKING:

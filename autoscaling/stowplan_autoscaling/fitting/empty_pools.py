@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.loading.node_groups import MAX_PODS
 from stowplan_autoscaling.loading.owners import at, entries, put
-from stowplan_autoscaling.loading.sample_nodes import SAMPLE
+from stowplan_autoscaling.loading.pools.node_groups import MAX_PODS
+from stowplan_autoscaling.loading.pools.sample_nodes import SAMPLE
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.node_pools import NodePool

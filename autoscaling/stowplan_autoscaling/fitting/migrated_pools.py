@@ -8,11 +8,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from copy import deepcopy
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.loading.autoscaler_groups import shared_taints
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.checks.pool_use import pod_of
 from stowplan_autoscaling.loading.owners import at
-from stowplan_autoscaling.loading.pool_members import offering_of
+from stowplan_autoscaling.loading.pools.autoscaler_groups import shared_taints
+from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.supply.karpenter.labels import WELL_KNOWN, normalized
 from stowplan_autoscaling.supply.pools import (
     ARCH_LABEL,

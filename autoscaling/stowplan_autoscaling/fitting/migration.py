@@ -14,14 +14,14 @@ from typing import TYPE_CHECKING, Any, Final
 import yaml
 
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.loading.autoscaler_groups import GROUP_LABELS, pool_name_of
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.components import workloads_running
-from stowplan_autoscaling.loading.karpenter_flags import is_karpenter
 from stowplan_autoscaling.loading.owners import at, entries, is_selected_by, owner_of, template_of
-from stowplan_autoscaling.loading.pool_members import offering_of
+from stowplan_autoscaling.loading.pools.autoscaler_groups import GROUP_LABELS, pool_name_of
+from stowplan_autoscaling.loading.pools.karpenter_flags import is_karpenter
+from stowplan_autoscaling.loading.pools.members import offering_of
+from stowplan_autoscaling.loading.pools.sample_nodes import SAMPLE
 from stowplan_autoscaling.loading.rebuilding import replicas_of
-from stowplan_autoscaling.loading.sample_nodes import SAMPLE
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.supply.pools import (
     HOSTNAME_LABEL,

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from stowplan_autoscaling.loading.pool_members import POOL_LABELS, offering_of
+from stowplan_autoscaling.loading.pools.members import POOL_LABELS, offering_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, INSTANCE_TYPE_LABEL, MachineType, Pool
 from stowplan_scheduler.names import ZONE_LABEL
 

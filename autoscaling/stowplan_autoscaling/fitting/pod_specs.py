@@ -15,7 +15,7 @@ import msgspec
 
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
-from stowplan_autoscaling.loading.pool_members import POOL_LABELS
+from stowplan_autoscaling.loading.pools.members import POOL_LABELS
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.objects import NodeAffinity
 from stowplan_scheduler.selectors import required_node_affinity_matches

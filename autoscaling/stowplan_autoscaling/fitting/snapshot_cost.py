@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from stowplan_autoscaling.cosim.diagnosis.kept_nodes import HOURS_A_MONTH
 from stowplan_autoscaling.experiment.wording import counted, money
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.loading.pool_objects import is_pool_kind
+from stowplan_autoscaling.loading.pools.objects import is_pool_kind
 
 from .history import History
 from .output import Output

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
-from stowplan_autoscaling.loading.pool_members import POOL_LABELS
+from stowplan_autoscaling.loading.pools.members import POOL_LABELS
 from stowplan_autoscaling.supply.pools import CAPACITY_TYPE_LABEL
 
 from .snapshot import Object, dig

@@ -135,7 +135,7 @@ class ChangeRecord:
 def records_between(before: LoadedSimulation, after: LoadedSimulation) -> list[ChangeRecord]:
     """Return what `after` changes of `before`: the objects first, then the settings."""
     # A review of the diff alone need not import the node autoscalers.
-    from .group_objects import changed_groups
+    from .pools.group_objects import changed_groups
 
     records: list[ChangeRecord] = []
     of_groups: dict[tuple[str, str, str], ChangeRecord] = {}
@@ -214,7 +214,7 @@ def _identity(manifest: Manifest) -> tuple[str, str]:
 
 
 def _use_of_unread(whole: ChangeRecord, before: LoadedSimulation, after: LoadedSimulation) -> Use:
-    from .autoscaler_groups import has_priorities
+    from .pools.autoscaler_groups import has_priorities
 
     was, now, manifest = whole.was, whole.now, whole.versions[-1]
     if now and now.kind == "ConfigMap" and now.name in {AUTOSCALER_PRIORITIES, AUTOSCALER_STATUS}:
@@ -244,7 +244,7 @@ def _object_records(
     whole: ChangeRecord, row: ObjectKind, before: LoadedSimulation, after: LoadedSimulation
 ) -> Iterator[ChangeRecord]:
     """Yield the records of an object of a simulated kind."""
-    from .flag_changes import split_flags, use_of_flag
+    from .pools.flag_changes import split_flags, use_of_flag
 
     was, now = whole.was, whole.now
     if was is None or now is None:

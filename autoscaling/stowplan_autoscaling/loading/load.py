@@ -49,7 +49,6 @@ from stowplan_scheduler.config import (
 )
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 
-from .autoscaler_groups import not_simulated, with_node_groups
 from .checks import references, totals
 from .checks.annotations import ignored_annotations
 from .components import pod_webhooks
@@ -57,16 +56,17 @@ from .devices import device_warnings, given_devices
 from .extenders import with_extenders
 from .loads import Clock, Load, job_of
 from .manifests import Files, Manifest, Manifests
-from .node_groups import nodes_of
 from .plugin_code import code_digests
-from .pool_supply import node_supply
-from .pool_types import Estimate
+from .pools.autoscaler_groups import not_simulated, with_node_groups
+from .pools.instance_types import Estimate
+from .pools.node_groups import nodes_of
+from .pools.sample_nodes import without_samples
+from .pools.supply import node_supply
 from .preparing import Setting, prepared
 from .recording import Recorded, recorded_of
 from .routing import namespace_routes
 from .running_profiles import with_running_profiles
 from .running_schedulers import running_schedulers
-from .sample_nodes import without_samples
 from .schedulers import profile_names
 from .storage import storage_of
 from .timeline import Timeline, TimelineReader

@@ -27,7 +27,7 @@ from stowplan_scheduler.objects import DEFAULT_NAMESPACE
 
 from . import kinds
 from .cluster_settings import ClusterSettings
-from .pool_objects import PoolObjects, is_pool_kind
+from .pools.objects import PoolObjects, is_pool_kind
 
 MORE_KINDS: Final[Mapping[str, tuple[str, ...]]] = {
     row.kind: tuple(map(row.api_version, row.versions)) for row in kinds.KINDS if row.role is kinds.Role.CLUSTER

@@ -11,9 +11,9 @@ from pydantic import ValidationError
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.loading.checks.node_labels import check_labels
-from stowplan_autoscaling.loading.own_pools import KWOK_KEY as KWOK_KEY  # noqa: PLC0414 - also imported from here
-from stowplan_autoscaling.loading.pool_loading import pools_of
-from stowplan_autoscaling.loading.pool_types import Catalog, InstanceTypes
+from stowplan_autoscaling.loading.pools.from_spec import pools_of
+from stowplan_autoscaling.loading.pools.instance_types import Catalog, InstanceTypes
+from stowplan_autoscaling.loading.pools.own import KWOK_KEY as KWOK_KEY  # noqa: PLC0414 - also imported from here
 from stowplan_autoscaling.prices import NO_PRICES
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.errors import field_error

@@ -15,7 +15,7 @@ from stowplan_autoscaling.fitting.simulation import PROPOSED
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.load import LoadedSimulation
-from stowplan_autoscaling.loading.pool_members import offering_of
+from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.loading.schedulers import users_of
 from stowplan_autoscaling.results.records import TABLES, AttemptRecord, PodRecord
 from stowplan_operator.planning.gate import NO_BACKTEST, NOT_EVALUATED, statuses_of, tripped

@@ -16,15 +16,15 @@ import msgspec
 from stowplan_autoscaling.inputs.config_maps import NAMES
 from stowplan_autoscaling.inputs.scaler_metrics import ARRIVAL_METRICS, scaler_metrics
 from stowplan_autoscaling.loading import kept_fields
-from stowplan_autoscaling.loading.autoscaler_flags import autoscaler_arguments, is_autoscaler
 from stowplan_autoscaling.loading.downward import READS, reads_of
-from stowplan_autoscaling.loading.flag_checksums import flag_checksums
 from stowplan_autoscaling.loading.heaps import HEAPS, heaps_of
-from stowplan_autoscaling.loading.karpenter_flags import karpenter_arguments
 from stowplan_autoscaling.loading.kept_fields import OTHERS, SECRET_NAME, Keep, Shape, fields
 from stowplan_autoscaling.loading.kinds import KINDS, WITHHELD, kind_of
-from stowplan_autoscaling.loading.own_pools import NO_KWOK_TAINT
 from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.pools.autoscaler_flags import autoscaler_arguments, is_autoscaler
+from stowplan_autoscaling.loading.pools.flag_checksums import flag_checksums
+from stowplan_autoscaling.loading.pools.karpenter_flags import karpenter_arguments
+from stowplan_autoscaling.loading.pools.own import NO_KWOK_TAINT
 from stowplan_autoscaling.loading.providers.new_nodes import address_settings
 
 Object = dict[str, Any]

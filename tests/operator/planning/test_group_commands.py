@@ -7,7 +7,7 @@ import yaml
 
 from stowplan_autoscaling.edits.groups.steps import CLUSTER, Note, command, script_of
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.loading.autoscaler_flags import check_new_flags
+from stowplan_autoscaling.loading.pools.autoscaler_flags import check_new_flags
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions, default_flags
 from support.edits import proposed
 from support.priced_clusters import AKS, EKS, GKE, grouped

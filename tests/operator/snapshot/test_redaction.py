@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from stowplan_autoscaling.inputs.needs import MIN_READY
-from stowplan_autoscaling.loading.autoscaler_groups import group_limits
 from stowplan_autoscaling.loading.checks.annotations import _HEEDED, _RETIRED
+from stowplan_autoscaling.loading.pools.autoscaler_groups import group_limits
 from stowplan_operator.snapshot.anonymizer import Anonymizer
 from stowplan_operator.snapshot.redaction import redact, redacted_configuration
 

@@ -21,7 +21,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.needs import ONE_POD
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.operators import OPERATORS
-from stowplan_autoscaling.loading.pool_members import offering_of
+from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.loading.queue_workers import accepted_waits
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.report import DrainBlocker, NodeShare, Recovery, RecoveryPoint, WorkloadHarm

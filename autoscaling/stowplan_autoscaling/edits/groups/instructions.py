@@ -11,8 +11,8 @@ import msgspec
 from stowplan_autoscaling.edits.edit import Object, ObjectEdit
 from stowplan_autoscaling.edits.patches import Patch
 from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.loading.autoscaler_flags import is_repeatable
-from stowplan_autoscaling.loading.group_objects import AUTOSCALER, AutoscalerOrigin
+from stowplan_autoscaling.loading.pools.autoscaler_flags import is_repeatable
+from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, AutoscalerOrigin
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
 
 from .providers import group_steps

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from stowplan_autoscaling.edits.edit import ObjectEdit
-from stowplan_autoscaling.loading.group_edits import AKS_POOL, EKS_GROUP, GKE_POOL
+from stowplan_autoscaling.loading.pools.group_edits import AKS_POOL, EKS_GROUP, GKE_POOL
 
 from .settings import changed_values, origin_of
 from .steps import CLUSTER, KUBE_CONTEXT, LOCATION, RESOURCE_GROUP, Command, Note, SizeCheck, Step, Variable, command

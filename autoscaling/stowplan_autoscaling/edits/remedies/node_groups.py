@@ -7,7 +7,7 @@ from math import ceil
 from typing import Final
 
 from stowplan_autoscaling.kernel import MINUTE
-from stowplan_autoscaling.loading.group_objects import AUTOSCALER, AUTOSCALER_NAME, GROUP
+from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, AUTOSCALER_NAME, GROUP
 from stowplan_autoscaling.spec.node_pools import NodePool
 from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec
 

@@ -9,8 +9,8 @@ from stowplan_autoscaling.edits.edit import Object, written_key
 from stowplan_autoscaling.edits.field_paths import assign, parse_path
 from stowplan_autoscaling.inputs.errors import AbsentError, FieldError, shown
 from stowplan_autoscaling.inputs.rollouts import ROLLOUT, workload_ref
-from stowplan_autoscaling.loading.group_objects import is_group_object
 from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.pools.group_objects import is_group_object
 
 from . import autoscalers, node_groups, node_pools, scheduler, workloads
 

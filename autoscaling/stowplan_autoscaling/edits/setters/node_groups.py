@@ -12,7 +12,7 @@ from pydantic.alias_generators import to_camel
 from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.edits.field_paths import NULL
 from stowplan_autoscaling.inputs.errors import AbsentError, FieldError, shown
-from stowplan_autoscaling.loading.group_objects import AUTOSCALER, is_group_object
+from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, is_group_object
 from stowplan_autoscaling.supply.cluster_autoscaler.options import default_flags
 from stowplan_autoscaling.supply.pools import ON_DEMAND, SPOT
 

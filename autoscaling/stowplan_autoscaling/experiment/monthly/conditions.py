@@ -12,7 +12,7 @@ import numpy as np
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.owners import at
-from stowplan_autoscaling.loading.pool_members import offering_of
+from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.spec.node_pools import duration_of
 from stowplan_autoscaling.spec.timeline import Scale
 from stowplan_scheduler.quantity import parse_quantity

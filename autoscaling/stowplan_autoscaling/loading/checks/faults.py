@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.node_groups import node_names
+from stowplan_autoscaling.loading.pools.node_groups import node_names
 from stowplan_autoscaling.spec.errors import near
 from stowplan_autoscaling.spec.faults import Fault, Nodes
 from stowplan_autoscaling.spec.simulation import SimulationSpec

@@ -7,7 +7,7 @@ from typing import Final
 
 from stowplan_autoscaling.inputs.decode import field_path
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.loading.node_groups import GROUP_LABEL
+from stowplan_autoscaling.loading.pools.node_groups import GROUP_LABEL
 from stowplan_autoscaling.spec.cluster import NodeGroup, Taint
 from stowplan_autoscaling.supply.pools import ARCH_LABEL, HOSTNAME_LABEL, INSTANCE_TYPE_LABEL, OS_LABEL, POOL_LABEL
 from stowplan_scheduler.names import ZONE_LABEL, label_key_errors, label_value_errors

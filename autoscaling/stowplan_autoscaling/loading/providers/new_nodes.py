@@ -13,7 +13,7 @@ from stowplan_autoscaling.inputs.config_maps import CILIUM
 from stowplan_autoscaling.loading.cluster_settings import ClusterSettings
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of
-from stowplan_autoscaling.loading.pool_types import InstanceTypes
+from stowplan_autoscaling.loading.pools.instance_types import InstanceTypes
 from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.prices.reservations import PODS, capacity_of
 from stowplan_autoscaling.spec.errors import some_of

@@ -77,7 +77,7 @@ class Observer:
 
     async def sample(self, watch: Watch) -> dict[str, float]:
         """Sample the cluster. The cost needs a price for every node, and the pending time needs a new pod."""
-        from stowplan_autoscaling.loading.pool_members import offering_of
+        from stowplan_autoscaling.loading.pools.members import offering_of
 
         prices = await self._prices(watch.uid)
         offerings = [offering_of(node.metadata.labels) async for node in self._list("nodes")]

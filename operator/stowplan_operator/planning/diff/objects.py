@@ -171,7 +171,7 @@ class Diff:
         checksums = changed_checksums(pair.old, pair.new)
         if any(map(CONTROLLERS.search, (Identity.of(pair.new).name, *image_names(template_in(pair.new))))):
             # Most reviews need not import the node autoscalers.
-            from stowplan_autoscaling.loading.flag_changes import split_flags
+            from stowplan_autoscaling.loading.pools.flag_changes import split_flags
 
             if split := split_flags(pair.old, pair.new, [*leaves, *checksums]):
                 flags, others = split

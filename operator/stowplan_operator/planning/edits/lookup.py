@@ -17,9 +17,9 @@ from stowplan_autoscaling.inputs.keys import BATCH
 from stowplan_autoscaling.inputs.rollouts import ROLLOUT
 from stowplan_autoscaling.loading.change_records import SCHEDULER
 from stowplan_autoscaling.loading.fields import RULES
-from stowplan_autoscaling.loading.group_objects import AUTOSCALER, GROUP
 from stowplan_autoscaling.loading.kinds import KINDS, Role
 from stowplan_autoscaling.loading.owners import RECORDED_POD, at, controller_in, target_in, template_in
+from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, GROUP
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.selectors import LabelQuery

@@ -16,6 +16,7 @@ from typing import Final, NamedTuple
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.checks.node_labels import check_labels, check_value
+from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.prices import PriceBook, generic, reservations
 from stowplan_autoscaling.prices.book import DEFAULT_CURRENCY
 from stowplan_autoscaling.prices.hardware import GPU_RESOURCES, KWOK_PREFIX, TYPE_PREFIXES, Cloud, Hardware, cloud_of
@@ -27,7 +28,6 @@ from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.pools import ARCH_LABEL, INSTANCE_TYPE_LABEL, ON_DEMAND, OS_LABEL, SPOT, MachineType
 from stowplan_scheduler.quantity import NANOS, parse_quantity, quantity_text
 
-from .manifests import Manifest
 from .node_groups import MAX_PODS, allocatable_of
 
 Estimate = tuple[str, str, float]

@@ -14,6 +14,7 @@ from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.checks.node_labels import check_key, check_taints, check_value
 from stowplan_autoscaling.loading.checks.pool_use import pods_of, wants_windows
+from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.errors import field_error, some_of
 from stowplan_autoscaling.spec.gaps import Notices
@@ -26,15 +27,14 @@ from stowplan_autoscaling.supply.karpenter.requirements import Requirements
 from stowplan_autoscaling.supply.pools import ON_DEMAND, POOL_LABEL, SPOT, WINDOWS_ONLY, Pool, picked
 from stowplan_scheduler.quantity import parse_quantity
 
+from .from_spec import given_nodes, machines_of
+from .instance_types import InstanceTypes, NodeClass
 from .karpenter_flags import KarpenterFlags
-from .manifests import Manifest
-from .pool_classes import class_of
-from .pool_loading import given_nodes, machines_of
-from .pool_members import completed, members_of
-from .pool_objects import CLAIM, KARPENTER, PoolObjects, group_of
-from .pool_reservations import with_reservations, with_reserved_nodes
-from .pool_selection import ZONE_ID, allowed_types, allowed_zones, is_about_types, satisfies
-from .pool_types import InstanceTypes, NodeClass
+from .members import completed, members_of
+from .node_classes import class_of
+from .objects import CLAIM, KARPENTER, PoolObjects, group_of
+from .reservations import with_reservations, with_reserved_nodes
+from .selection import ZONE_ID, allowed_types, allowed_zones, is_about_types, satisfies
 
 _VERSIONS: Final = (f"{KARPENTER}/v1", f"{KARPENTER}/v1beta1")
 _TEMPLATE: Final = "spec.template"

@@ -6,15 +6,15 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from stowplan_autoscaling.inputs.leaves import HIDDEN, Leaf, Object
+from stowplan_autoscaling.loading.fields import Use
 
 from .autoscaler_flags import autoscaler_flags, is_autoscaler, is_autoscaler_flag_in_force
 from .autoscaler_groups import may_discover_groups, pool_of_flag
-from .fields import Use
 from .flag_checksums import node_autoscaler_in, withheld_flags
 from .karpenter_flags import GATES, flag_of_variable, gates_in, is_karpenter_flag_in_force, karpenter_flags
 
 if TYPE_CHECKING:
-    from .load import LoadedSimulation
+    from stowplan_autoscaling.loading.load import LoadedSimulation
 
 _NO_BEARING: Final = frozenset(
     "v vmodule stderrthreshold logtostderr alsologtostderr logging-format log-flush-frequency log-level "

@@ -15,6 +15,7 @@ from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.inputs.json_reader import json_documents
 from stowplan_autoscaling.inputs.sources import Format
 from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.manifests import Files, Manifest
 from stowplan_autoscaling.prices import CatalogType, read_catalog
 from stowplan_autoscaling.prices.catalog_csv import read_csv_catalog
 from stowplan_autoscaling.prices.catalog_json import read_json_catalog
@@ -23,8 +24,7 @@ from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.pools import MachineType, Offer
 from stowplan_scheduler.names import REGION_LABEL
 
-from .manifests import Files, Manifest
-from .pool_types import Catalog
+from .instance_types import Catalog
 
 _FIELD: Final = "spec.instanceTypesFile"
 _KWOK_RESERVED: Final = {"cpu": "100m", "memory": "10Mi"}

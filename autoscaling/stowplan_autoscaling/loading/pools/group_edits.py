@@ -8,6 +8,9 @@ from fnmatch import fnmatchcase
 from typing import Any, Final
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.prices.generic import inferred
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.errors import near
@@ -16,11 +19,8 @@ from stowplan_autoscaling.spec.node_pools import NodePool
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.pools import SPOT, Pool
 
-from .checks.known import labels_of_node
-from .manifests import Manifest
-from .owners import at
-from .pool_members import offering_of
-from .pool_types import InstanceTypes
+from .instance_types import InstanceTypes
+from .members import offering_of
 
 OUTDATED: Final = "stowplan.io/outdated"
 """A run drains the nodes with this annotation, and replaces them as far as their group's maximum allows."""

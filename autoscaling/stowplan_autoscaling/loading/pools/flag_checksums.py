@@ -8,12 +8,13 @@ from collections.abc import Iterator, Mapping
 from hashlib import sha256
 from typing import Any, Final
 
+from stowplan_autoscaling.loading.fields import CONTROLLERS
+from stowplan_autoscaling.loading.kept_fields import SECRET_NAME
+from stowplan_autoscaling.loading.kinds import FLAG_CHECKSUM, WITHHELD
+from stowplan_autoscaling.loading.owners import at, entries, template_in
+
 from .autoscaler_flags import is_autoscaler, is_read_flag, words_of
-from .fields import CONTROLLERS
 from .karpenter_flags import flag_of_variable, is_karpenter, karpenter_flags
-from .kept_fields import SECRET_NAME
-from .kinds import FLAG_CHECKSUM, WITHHELD
-from .owners import at, entries, template_in
 
 UNNAMED: Final = "an argument"
 """This stands for the words that are no flag, and for the flags that are named like a secret."""

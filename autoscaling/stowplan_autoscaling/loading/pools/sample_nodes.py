@@ -9,10 +9,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.supply.pools import Pool
-
-from .manifests import Manifest
-from .owners import at
 
 SAMPLE: Final = "stowplan.io/sample"
 """The annotation of a sample node."""

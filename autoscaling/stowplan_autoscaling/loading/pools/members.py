@@ -7,6 +7,7 @@ from typing import Final
 
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.checks.node_labels import SET_ELSEWHERE
+from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.prices import Offering
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.node_pools import NodePool
@@ -21,7 +22,6 @@ from stowplan_autoscaling.supply.pools import (
 )
 from stowplan_scheduler.names import REGION_LABEL, ZONE_LABEL
 
-from .manifests import Manifest
 from .node_groups import GROUP_LABEL
 
 POOL_LABELS: Final = (

@@ -15,7 +15,7 @@ from stowplan_autoscaling.supply.karpenter.requirement import Requirement
 from stowplan_autoscaling.supply.pools import MachineType, Offer, Pool
 from stowplan_scheduler.quantity import parse_quantity, quantity_text
 
-from .pool_types import InstanceTypes
+from .instance_types import InstanceTypes
 
 _Target = tuple[str, str, Offer | str]
 """A target is a pool, an instance type, and either one of its offers or one of its resources."""

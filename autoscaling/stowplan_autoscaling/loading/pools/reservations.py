@@ -12,14 +12,14 @@ from dataclasses import replace
 from typing import Final
 
 from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.prices import Offering, PriceBook
 from stowplan_autoscaling.prices.book import Commitment
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import Notices, new_gap
 from stowplan_autoscaling.supply.pools import CAPACITY_TYPE_LABEL, ON_DEMAND, RESERVED, Offer, Pool
 
-from .manifests import Manifest
-from .pool_types import InstanceTypes
+from .instance_types import InstanceTypes
 
 _NEARLY_FREE: Final = 1e-7
 

@@ -16,6 +16,10 @@ from typing import Any, Final, NamedTuple
 from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_PRIORITIES, AUTOSCALER_STATUS
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.inputs.yaml_reader import read_yaml
+from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.cluster_settings import ClusterSettings
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.errors import near, some_of
 from stowplan_autoscaling.spec.group_edits import GroupEdit, GroupEdits
@@ -27,14 +31,10 @@ from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, POOL_LABEL
 from stowplan_scheduler.names import ZONE_LABEL
 
 from .autoscaler_flags import check_new_flags, running_flags, with_flags
-from .checks.known import labels_of_node
-from .cluster_settings import ClusterSettings
 from .flag_checksums import node_autoscaler_in, withheld_flags
 from .group_edits import AKS_POOL, OUTDATED, edited, outdated_members, with_provider_marks
-from .manifests import Manifest
+from .members import completed, offering_of
 from .node_groups import GROUP_LABEL
-from .owners import at
-from .pool_members import completed, offering_of
 
 Limits = tuple[int, int]
 

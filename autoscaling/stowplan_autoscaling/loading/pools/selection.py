@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.prices import generic
 from stowplan_autoscaling.prices.hardware import GKE_FAMILY, TYPE_PREFIXES
 from stowplan_autoscaling.spec.errors import near, some_of
@@ -15,8 +16,7 @@ from stowplan_autoscaling.supply.karpenter.requirement import Requirement
 from stowplan_autoscaling.supply.karpenter.requirements import Requirements
 from stowplan_autoscaling.supply.pools import ON_DEMAND
 
-from .manifests import Manifest
-from .pool_types import InstanceTypes, NodeClass
+from .instance_types import InstanceTypes, NodeClass
 
 ZONE_ID: Final = "topology.k8s.aws/zone-id"
 _DEFAULT_ZONES: Final = ("zone-a", "zone-b", "zone-c")

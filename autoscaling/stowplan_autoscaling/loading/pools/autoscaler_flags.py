@@ -10,12 +10,11 @@ from pydantic import ValidationError
 from pydantic.alias_generators import to_camel
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.spec.errors import field_error, near
 from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec
 from stowplan_autoscaling.spec.values import format_duration
 from stowplan_autoscaling.supply.cluster_autoscaler.options import FLAGS, AutoscalingOptions, FlagError, default_flags
-
-from .manifests import Manifest
 
 _IMAGE: Final = re.compile(r"(^|/)cluster-autoscaler(?!-operator)(-\w+)?([:@]|$)")
 _QUOTES: Final = "'\""

@@ -12,12 +12,11 @@ from typing import Any, Final
 from pydantic import ValidationError
 from pydantic.alias_generators import to_camel
 
+from stowplan_autoscaling.loading.kinds import WITHHELD
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at, entries, template_of
 from stowplan_autoscaling.spec.gaps import Notices, new_gap
 from stowplan_autoscaling.spec.supply import KarpenterSpec
-
-from .kinds import WITHHELD
-from .manifests import Manifest
-from .owners import at, entries, template_of
 
 _IMAGE: Final = re.compile(r"(^|/)karpenter(/controller|-provider-\w+(/\w+)?|-\w*controller)?([:@]|$)")
 GATES: Final = "feature-gates"

@@ -10,6 +10,13 @@ from typing import Any
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.loading.checks.price_use import doubtful_prices, unused_prices
+from stowplan_autoscaling.loading.cluster_settings import ClusterSettings
+from stowplan_autoscaling.loading.manifests import Files, Manifest
+from stowplan_autoscaling.loading.providers.buffers import placeholders
+from stowplan_autoscaling.loading.providers.fargate import FARGATE_WARNING, fargate_prices
+from stowplan_autoscaling.loading.providers.gke import autopilot_gap, with_class_pools
+from stowplan_autoscaling.loading.providers.new_nodes import address_gaps, with_cilium_taint, with_static_pods
+from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.prices import PriceBook
 from stowplan_autoscaling.prices.generic import inferred
 from stowplan_autoscaling.spec.errors import some_of
@@ -21,22 +28,15 @@ from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.supply import SupplySpec
 from stowplan_autoscaling.supply.pools import ON_DEMAND, Offer, Pool
 
-from .cluster_settings import ClusterSettings
+from .catalogs import catalog_of
+from .from_spec import check_stock_outs, node_offers, pool_of, pools_of
 from .group_edits import assume_new_types
+from .instance_types import Estimate, InstanceTypes
 from .karpenter_flags import KarpenterFlags
-from .manifests import Files, Manifest
-from .own_pools import OPERATOR, OwnPool, as_operated, beside_karpenter, check_running, with_members
-from .pool_catalogs import catalog_of
-from .pool_loading import check_stock_outs, node_offers, pool_of, pools_of
-from .pool_members import strangers
-from .pool_objects import CLAIM, KARPENTER, POOL, STOWPLAN, PoolObjects
-from .pool_reservations import with_commitments
-from .pool_types import Estimate, InstanceTypes
-from .providers.buffers import placeholders
-from .providers.fargate import FARGATE_WARNING, fargate_prices
-from .providers.gke import autopilot_gap, with_class_pools
-from .providers.new_nodes import address_gaps, with_cilium_taint, with_static_pods
-from .typed import typed_object
+from .members import strangers
+from .objects import CLAIM, KARPENTER, POOL, STOWPLAN, PoolObjects
+from .own import OPERATOR, OwnPool, as_operated, beside_karpenter, check_running, with_members
+from .reservations import with_commitments
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -155,7 +155,7 @@ class _ObjectPools:
             warnings.append(f"spec.supply: with the Cluster Autoscaler, Karpenter's NodePools are left out: {names}")
             self._karpenters = []
         if pool_objects.of(CLAIM, KARPENTER):
-            from .pool_karpenter import launched_nodes
+            from .karpenter import launched_nodes
 
             nodes, self._waiting = launched_nodes(pool_objects, objects)
             for node in nodes:
@@ -179,7 +179,7 @@ class _ObjectPools:
         if not self._karpenters and not self._waiting:
             return found
         # Importing Karpenter's engine takes time that other simulations need not spend.
-        from .pool_karpenter import KarpenterPools, UnusableError
+        from .karpenter import KarpenterPools, UnusableError
 
         maker = KarpenterPools(self.spec, types, self._pool_objects, self._flags, self._notices)
         for claim in self._waiting:
@@ -195,7 +195,7 @@ class _ObjectPools:
 
     def as_karpenter_sees(self, pools: Sequence[Pool], types: InstanceTypes) -> tuple[Pool, ...]:
         """Return the pools with their sliced GPUs and NodeOverlays. Raises InputError."""
-        from .pool_overlays import as_karpenter_sees
+        from .overlays import as_karpenter_sees
 
         overlays = {}
         for manifest in self._gated("NodeOverlay", KARPENTER):

@@ -10,6 +10,8 @@ from typing import Final
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.checks.node_labels import check_labels, check_taints, check_value
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.prices.generic import GENERIC, generic_types
 from stowplan_autoscaling.spec.base import duplicate
 from stowplan_autoscaling.spec.errors import near
@@ -19,11 +21,9 @@ from stowplan_autoscaling.supply.pools import ON_DEMAND, MachineType, Offer, Poo
 from stowplan_scheduler.quantity import parse_quantity
 
 from .group_edits import is_edited, is_outdated, with_outdated_nodes
-from .manifests import Manifest
+from .instance_types import InstanceTypes, NodeClass
+from .members import completed, members_of, offering_of
 from .node_groups import GROUP_LABEL
-from .owners import at
-from .pool_members import completed, members_of, offering_of
-from .pool_types import InstanceTypes, NodeClass
 
 KARPENTER_ZONE: Final = "zone-a"
 """Of machines of a pool without zones: Karpenter knows no machine without one."""

@@ -9,16 +9,16 @@ from typing import Any, Final, NamedTuple
 
 from stowplan_autoscaling.inputs.decode import field_path, without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.prices.hardware import AUTO_MODE_PREFIX, AWS_PREFIX, AZURE_PREFIX, GCP_PREFIX, Cloud
 from stowplan_autoscaling.prices.reservations import BOTTLEROCKET, GIB, WINDOWS, NodeSettings
 from stowplan_autoscaling.spec.errors import fields_of
 from stowplan_autoscaling.spec.karpenter import ClaimSpec, ClassSpec, Kubelet
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
-from .manifests import Manifest
-from .owners import at, entries
-from .pool_objects import PoolObjects, group_of
-from .pool_types import NodeClass
+from .instance_types import NodeClass
+from .objects import PoolObjects, group_of
 
 _PROVIDERS: Final[Mapping[str, tuple[str, Cloud, str]]] = {
     "EC2NodeClass": ("karpenter.k8s.aws", "aws", AWS_PREFIX),

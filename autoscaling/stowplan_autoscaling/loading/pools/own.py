@@ -9,6 +9,9 @@ from typing import Annotated, Any, Final, Literal
 from pydantic import Field
 
 from stowplan_autoscaling.inputs.errors import FieldError
+from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at, changed, entries, template_of
 from stowplan_autoscaling.spec.base import FromList
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.gaps import new_gap
@@ -17,10 +20,6 @@ from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.supply import SupplySpec
 from stowplan_autoscaling.supply.pools import POOL_LABEL
 from stowplan_scheduler.quantity import parse_quantity
-
-from .checks.known import labels_of_node
-from .manifests import Manifest
-from .owners import at, changed, entries, template_of
 
 KWOK_KEY: Final = "kwok.x-k8s.io/node"
 """With the value "fake", this is the annotation by which kwok finds its nodes, and their taint."""

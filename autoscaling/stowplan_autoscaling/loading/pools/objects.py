@@ -14,12 +14,11 @@ from pydantic import BaseModel, ValidationError
 
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError
+from stowplan_autoscaling.loading.kinds import Role, kind_of
 from stowplan_autoscaling.spec.errors import field_error
 
-from .kinds import Role, kind_of
-
 if TYPE_CHECKING:
-    from .manifests import Manifest
+    from stowplan_autoscaling.loading.manifests import Manifest
 
 POOL: Final = "NodePool"
 CLAIM: Final = "NodeClaim"

@@ -9,21 +9,21 @@ import msgspec
 
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Leaf, changed_leaves
+from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.cluster_settings import ClusterSettings
+from stowplan_autoscaling.loading.kinds import WITHHELD
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at, entries, template_of
 from stowplan_autoscaling.spec.group_edits import GroupEdit, GroupEdits
 from stowplan_autoscaling.supply.cluster_autoscaler.options import default_flags
 from stowplan_scheduler.names import REGION_LABEL
 
 from .autoscaler_flags import is_autoscaler, running_flags
 from .autoscaler_groups import DumpedGroup, dumped_groups, flags_in_force, pool_name_of
-from .checks.known import labels_of_node
-from .cluster_settings import ClusterSettings
 from .group_edits import AKS_POOL, EKS_GROUP, GKE_POOL
-from .kinds import WITHHELD
-from .manifests import Manifest
-from .owners import at, entries, template_of
 
 if TYPE_CHECKING:
-    from .load import LoadedSimulation
+    from stowplan_autoscaling.loading.load import LoadedSimulation
 
 Object = dict[str, Any]
 
