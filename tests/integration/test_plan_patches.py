@@ -10,7 +10,7 @@ from integration.control_plane import ControlPlane
 from integration.kubectl import Kubectl
 from stowplan_autoscaling.drills import Settings
 from stowplan_autoscaling.edits.setters import set_key
-from stowplan_autoscaling.loading.change_records import changed_fields
+from stowplan_autoscaling.loading.changed_fields import changed_fields
 from stowplan_operator.planning import drill
 from stowplan_operator.planning.edits.assignments import alternatives_of
 from stowplan_operator.planning.edits.merging import strategically_merged

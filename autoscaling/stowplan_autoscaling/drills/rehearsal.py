@@ -8,12 +8,12 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
+from stowplan_autoscaling.changes.effects import changes_between
 from stowplan_autoscaling.edits.origins import Origins, rollouts_of
 from stowplan_autoscaling.experiment.coverage import report_of
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.changes import changes_between
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation, read_document
 from stowplan_autoscaling.loading.manifests import Files
 from stowplan_autoscaling.loading.owners import owner_of, put

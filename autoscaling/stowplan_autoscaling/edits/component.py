@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.yaml_writer import dumped
-from stowplan_autoscaling.loading.change_records import SCHEDULER
+from stowplan_autoscaling.loading.changed_fields import SCHEDULER
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.pools.group_objects import is_group_object
 from stowplan_autoscaling.one_line import one_line

@@ -8,9 +8,9 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.changes.effects import Changes
 from stowplan_autoscaling.edits.origins import rollouts_of
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.changes import Changes
 from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.results.report import KUBERNETES
 from stowplan_autoscaling.results.survey import read_survey

@@ -17,7 +17,7 @@ from .monthly.weekdays import days_seen
 from .wording import share_of
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.loading.changes import Changes
+    from stowplan_autoscaling.changes.effects import Changes
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
     from .judging.ranking import Bands

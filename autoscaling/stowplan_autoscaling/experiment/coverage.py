@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.loading.change_records import is_running
-from stowplan_autoscaling.loading.changes import Changes, changes_between
+from stowplan_autoscaling.changes.effects import Changes, changes_between
+from stowplan_autoscaling.loading.changed_fields import is_running
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage, GapReport, LoadCoverage
 from stowplan_autoscaling.spec.errors import some_of
@@ -52,7 +52,7 @@ def coverage_of(
     `of_runs` has the gaps that the runs of each candidate showed. Without their `footprints`, any changed workload
     with a poor backtest is a gap.
     """
-    from stowplan_autoscaling.loading.job_gaps import job_limit_gaps
+    from stowplan_autoscaling.changes.job_gaps import job_limit_gaps
     from stowplan_autoscaling.loading.limits import limit_gaps
 
     recording, frozen = plan.first.spec.recording or RecordingSpec(), plan.first.frozen

@@ -10,7 +10,7 @@ from .footprints import Footprint
 from .static_references import replica_bounds
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.loading.changes import Changes
+    from stowplan_autoscaling.changes.effects import Changes
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.results.backtest import BacktestFigure
 

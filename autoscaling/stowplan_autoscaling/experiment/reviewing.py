@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from stowplan_autoscaling.changes.view import diff_of, with_workloads
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage
-from stowplan_autoscaling.results.diff import diff_of, with_workloads
 from stowplan_autoscaling.results.report import KUBERNETES
 from stowplan_autoscaling.results.review import ObjectChange, Review
 from stowplan_autoscaling.spec.errors import some_of
@@ -22,7 +22,7 @@ from .coverage import report_of
 from .judging.judge import static_rulings
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.loading.changes import Changes
+    from stowplan_autoscaling.changes.effects import Changes
     from stowplan_autoscaling.spec.recording import Gap
 
     from .cell import Cell

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.edits.edit import Object, written_key
-from stowplan_autoscaling.loading.change_records import changed_checksums, changed_fields
+from stowplan_autoscaling.loading.changed_fields import changed_checksums, changed_fields
 from stowplan_autoscaling.loading.checks.api_rules import API_RULES, immutable_field
 from stowplan_autoscaling.loading.kinds import WITHHELD
 from stowplan_autoscaling.loading.owners import at

@@ -18,7 +18,7 @@ from .wording import seconds
 from .workload_metrics import member_names
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.loading.changes import Changes
+    from stowplan_autoscaling.changes.effects import Changes
 
     from .cell import Cell
     from .comparison import ComparisonReport

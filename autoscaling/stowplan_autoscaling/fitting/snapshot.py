@@ -13,6 +13,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.managed_schedulers.eks import as_object
 from stowplan_autoscaling.inputs.sources import STDIN, Progress, find_files, open_source
 from stowplan_autoscaling.loading.owners import controller_in, target_in
+from stowplan_autoscaling.loading.owners import dig as dig  # noqa: PLC0414 - the fit imports it from here
 from stowplan_scheduler.quantity import NANOS, QuantityError, parse_quantity
 from stowplan_scheduler.timestamps import TimestampError, parse_time
 
@@ -55,13 +56,6 @@ def _unpacked(value: Any, kind: str, version: str, source: str) -> Iterator[Obje
             yield from _unpacked(item, inner, version if inner else "", source)
     else:
         yield {**value, "apiVersion": version, "kind": kind}
-
-
-def dig(value: Any, *path: str) -> Any:
-    """Return the value at a path of nested mappings, or None if it is absent."""
-    for name in path:
-        value = value.get(name) if isinstance(value, dict) else None
-    return value
 
 
 def key_of(value: Object) -> Key:

@@ -47,7 +47,8 @@ class Leaf(NamedTuple):
 def changed_leaves(old: Object | None, new: Object | None, *, ignores_order: bool = False) -> list[Leaf]:
     """Return the changed fields. A list of plain values is one field.
 
-    Items are matched by name. Items that changed places are matched by index, unless `ignores_order` is set.
+    Items are matched by name. Items that changed places are matched by index; with `ignores_order`, only init
+    containers are.
     """
     return list(_below(Leaf((), "", old, new), ignores_order=ignores_order))
 
@@ -71,7 +72,8 @@ def _below(at: Leaf, *, ignores_order: bool) -> Iterator[Leaf]:
     elif any(given) and all(_is_list_of_mappings(each) for each in given):
         field = "key" if at.keys[-1] == "requirements" else "name"
         old, new = by_name(at.old or [], field), by_name(at.new or [], field)
-        if old is None or new is None or (not ignores_order and _is_reordered(old, new)):
+        is_ordered = not ignores_order or at.keys[-1] == "initContainers"
+        if old is None or new is None or (is_ordered and _is_reordered(old, new)):
             old, new = ({str(index): item for index, item in enumerate(each or [])} for each in (at.old, at.new))
         last = len(at.keys) - 1
         for name in old | new:

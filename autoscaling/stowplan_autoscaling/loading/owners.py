@@ -39,6 +39,13 @@ def at(value: Any, *path: str) -> dict[str, Any]:
     return value if isinstance(value, dict) else {}
 
 
+def dig(value: Any, *path: str) -> Any:
+    """Return the value at a path of nested mappings, or None if it is absent."""
+    for name in path:
+        value = value.get(name) if isinstance(value, dict) else None
+    return value
+
+
 def entries(value: Mapping[str, Any], name: str) -> list[dict[str, Any]]:
     """The mappings in the list of that name."""
     found = value.get(name)

@@ -11,7 +11,7 @@ from stowplan_autoscaling.inputs.scaler_metrics import annotation
 from stowplan_autoscaling.spec.measures import MESSAGE_WAIT
 from stowplan_autoscaling.spec.values import parse_duration
 
-from .change_records import workload_of
+from .changed_fields import workload_of
 from .manifests import Manifest
 
 if TYPE_CHECKING:

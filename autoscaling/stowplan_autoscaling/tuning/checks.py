@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from stowplan_autoscaling.changes.effects import changes_between
 from stowplan_autoscaling.contention.quota import PERIOD
 from stowplan_autoscaling.experiment.assembling import report_of
 from stowplan_autoscaling.experiment.cell import Cell
@@ -22,7 +23,6 @@ from stowplan_autoscaling.experiment.measuring import Measures
 from stowplan_autoscaling.experiment.plan import Plan
 from stowplan_autoscaling.experiment.wording import amount, step
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.changes import changes_between
 from stowplan_autoscaling.loading.limits import NO_THROTTLING
 from stowplan_autoscaling.spec.candidates import Goal
 from stowplan_autoscaling.spec.measures import family_of

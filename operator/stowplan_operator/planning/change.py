@@ -13,6 +13,8 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.changes.manifests import Diff, Entry
+from stowplan_autoscaling.changes.view import by_importance
 from stowplan_autoscaling.edits.edit import ObjectEdit
 from stowplan_autoscaling.experiment.static_updates import refused_update
 from stowplan_autoscaling.fitting.directory import PROPOSED
@@ -22,20 +24,18 @@ from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.sources import STDIN
 from stowplan_autoscaling.loading.kinds import check_spelling
 from stowplan_autoscaling.loading.running_schedulers import running_schedulers
-from stowplan_autoscaling.results.diff import BY_IMPORTANCE
 from stowplan_autoscaling.results.review import ObjectChange, Review, Stage, StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_scheduler.framework.handle import PluginFactory
 
 from .base import is_read, rebased
-from .diff.objects import Diff, Entry
-from .diff.review import entries_in_cluster, gaps_of
-from .diff.stored import stored_edits
 from .manifest_files import Files, read_side
 from .mistakes import refuse_mistakes
 from .namespaces import Namespaces, set_namespace
 from .renames import under_old_names
+from .review import entries_in_cluster, gaps_of
+from .stored import stored_edits, with_heaps
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.comparison import ComparisonReport
@@ -168,8 +168,7 @@ class ProposedChange:
         return self._changes() if self._proposal.base else None
 
     def _changes(self) -> tuple[ObjectChange, ...]:
-        changes = (entry.change for entry in self._entries)
-        return tuple(sorted(changes, key=lambda change: BY_IMPORTANCE.index(change.bearing)))
+        return by_importance(entry.change for entry in self._entries)
 
     def review(self, stage: Stage, findings: Sequence[StaticFinding] = ()) -> Review:
         """Return the review of a change that is answered without a run."""
@@ -273,7 +272,7 @@ class ProposedChange:
         self.warnings += schedulers.notes
         pairs = [pair for pair in pairs if not is_scheduler_document(pair.latest)]
         base = [each.old for each in pairs if each.old is not None]
-        files = rebased(_applied(pairs), base, cluster, self.warnings)
+        files = with_heaps(rebased(_applied(pairs), base, cluster, self.warnings), pairs)
         deleted = [each.latest for each in pairs if each.new is None and is_read(each.latest)]
         delete = [{**key_of(each).target, "kind": each["kind"]} for each in deleted if key_of(each).name]
         change = Change(files=files, delete=delete, migrates=bool(self._proposal.migrate), diff=self.diff)

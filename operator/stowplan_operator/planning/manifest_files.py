@@ -13,14 +13,13 @@ from io import BytesIO
 from pathlib import Path
 from typing import Any, Final
 
+from stowplan_autoscaling.changes.packaged import FILE
 from stowplan_autoscaling.edits.edit import Identity
 from stowplan_autoscaling.fitting.snapshot import Object, dig, read_objects
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.sources import STDIN, Progress, find_files, open_source
 from stowplan_autoscaling.inputs.yaml_reader import MAX_DEPTH, MAX_DOCUMENTS, read_yaml
 from stowplan_autoscaling.loading.owners import at
-
-from .diff.packaged import FILE
 
 Files = dict[str, list[Object]]
 

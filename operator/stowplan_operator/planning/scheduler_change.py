@@ -7,11 +7,11 @@ from dataclasses import replace
 from itertools import chain
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.changes.effects import not_simulated_gap
 from stowplan_autoscaling.edits.edit import ObjectEdit
 from stowplan_autoscaling.fitting.snapshot import Object, controller_key, key_of
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.managed_schedulers import provider_of
-from stowplan_autoscaling.loading.changes import not_simulated_gap
 from stowplan_autoscaling.loading.deleting import not_deleted
 from stowplan_autoscaling.loading.owners import at, entries, template_in
 from stowplan_autoscaling.loading.routing import profile_label

@@ -14,6 +14,7 @@ import yaml
 from benchmarks.typical_cluster import TypicalCluster
 from benchmarks.typical_history import history_of
 from stowplan_autoscaling.answers.markdown import markdown
+from stowplan_autoscaling.changes.effects import changes_between
 from stowplan_autoscaling.experiment import LocalExecutor, compare, plan_of
 from stowplan_autoscaling.experiment.coverage import changes_of, coverage_of
 from stowplan_autoscaling.experiment.footprints import Footprint
@@ -21,8 +22,7 @@ from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.fitting import Change, Settings, Signal, fit, write_directory
 from stowplan_autoscaling.fitting.clock import clock_spec
 from stowplan_autoscaling.inputs.errors import FieldError
-from stowplan_autoscaling.loading import changes as changes_module
-from stowplan_autoscaling.loading.changes import changes_between
+from stowplan_autoscaling.loading import fields as fields_module
 from stowplan_autoscaling.loading.checks.api_fields import check_fields
 from stowplan_autoscaling.loading.fields import RULES, use_of
 from stowplan_autoscaling.loading.kinds import KINDS, Role
@@ -291,7 +291,7 @@ def test_without_history_the_run_has_the_time_of_the_snapshot_and_a_day_for_a_sc
 
 # ---- any field, any kind ---------------------------------------------------------------------------------------------
 
-API = json.loads((Path(changes_module.__file__).parent / "checks/api_fields.json").read_text())
+API = json.loads((Path(fields_module.__file__).parent / "checks/api_fields.json").read_text())
 
 
 def random_path(rng, kind):

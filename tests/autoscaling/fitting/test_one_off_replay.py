@@ -6,12 +6,12 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from stowplan_autoscaling.changes.effects import Changes
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.backtest import backtest_of
 from stowplan_autoscaling.experiment.cell import run_cell
 from stowplan_autoscaling.experiment.coverage import coverage_of
 from stowplan_autoscaling.fitting import History, Series, Settings, Signal, fit, write_directory
-from stowplan_autoscaling.loading.changes import Changes
 from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster, container
 
 LENGTH = 1800

@@ -5,8 +5,8 @@ from copy import deepcopy
 
 import pytest
 
+from stowplan_autoscaling.changes.effects import changes_between
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.loading.changes import changes_between
 from stowplan_operator.planning import Inputs, Proposal, prepared
 from stowplan_operator.planning.change import ProposedChange, storable
 from support.drill_clusters import Cluster

@@ -5,11 +5,15 @@ from copy import deepcopy
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from live.applies.edits import EDITS, draw
 from live.applies.objects import HOST, ZONE, autoscaler, budget, disk, key, make, service, template, workload
-from stowplan_autoscaling.experiment import read_comparison
-from stowplan_operator.planning import Proposal, plan
+from stowplan_autoscaling.changes.loaded import records_between
+from stowplan_autoscaling.changes.view import diff_of
+from stowplan_autoscaling.experiment import plan_of, read_comparison
+from stowplan_operator.planning import Inputs, Proposal, plan, prepared
+from stowplan_operator.planning.change import ProposedChange
 from support.edits import proposed, snapshot_of
 from support.four_ways import options_by_way, outcomes
 from support.pull_requests import NODE
@@ -196,3 +200,40 @@ def test_a_rollout_that_newly_stops_every_pod_is_a_side_effect(write, replicas, 
     report = plan(inputs, results, Proposal(sets=[f"deploy/web:spec.strategy={strategy}"]), seeds=1)
     kinds = [ruling.kind for ruling in report.rulings if "without a ready pod during each rollout" in ruling.text]
     assert kinds == (["price"] if is_down else [])
+
+
+def described_twice(old, new, folder):
+    """Return what the review of an edit says before and after loading, or None if -f cannot express it."""
+    ways = options_by_way(old, new, folder)
+    cluster = {"apiVersion": "v1", "kind": "List", "items": snapshot_of([NODE, *old.values()])}
+    (folder / "cluster.json").write_text(json.dumps(cluster))
+    proposal = Proposal(patches=ways["--patch"][1:]) if "--patch" in ways else Proposal(files=ways["-f"][1:])
+    with prepared(Inputs(snapshot=str(folder / "cluster.json")), str(folder / "out"), proposal) as written:
+        change = ProposedChange(proposal, {})
+        change.against(written.cluster.objects)
+        after = diff_of(records_between(*plan_of(written.source).loaded.values()))
+    before = change.review("diff").diff_of("proposed")
+    return [sorted((replace(entry, workloads=()) for entry in side), key=str) for side in (before, after)]
+
+
+def labelled(**labels):
+    value = web()
+    template(value)["metadata"]["labels"] = template(value)["metadata"]["labels"] | labels
+    return value
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "bearing", "shown"),
+    [
+        (web(), labelled(tier="web"), "capacity", "web"),
+        (web(), labelled(version="1.2"), "release", "1.2"),
+        (web(), web(image="web:2"), "release", "web:2"),
+        (web(), web(cpu=500), "capacity", "500m"),
+        (java("256m"), java("4g"), "unknown", "(hidden)"),
+        (web(), web(args=["--fast"]), "release", "(hidden)"),
+    ],
+)
+def test_an_edit_is_described_alike_before_and_after_loading(tmp_path, old, new, bearing, shown):
+    before, after = described_twice({"one": old}, {"one": new}, tmp_path)
+    assert before == after
+    assert [(change.bearing, change.fields[0].new) for change in after] == [(bearing, shown)]

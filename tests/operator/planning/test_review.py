@@ -4,12 +4,12 @@ from dataclasses import replace
 
 import pytest
 
+from stowplan_autoscaling.changes.effects import changes_between
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.coverage import changes_of
 from stowplan_autoscaling.experiment.reviewing import review_of
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.inputs.needs import MIN_READY
-from stowplan_autoscaling.loading.changes import changes_between
 from stowplan_autoscaling.loading.owners import put
 from stowplan_autoscaling.loading.pod_security import ENFORCE
 from stowplan_operator.planning import prepared

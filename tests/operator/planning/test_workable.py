@@ -4,13 +4,13 @@ from dataclasses import replace
 
 import pytest
 
+from stowplan_autoscaling.changes.effects import changes_between
 from stowplan_autoscaling.edits.edit import ObjectEdit
 from stowplan_autoscaling.experiment import plan_of, rollout_check
 from stowplan_autoscaling.experiment.footprints import Footprint
 from stowplan_autoscaling.experiment.rollout_check import Releases, rollout_findings
 from stowplan_autoscaling.experiment.static_checks import static_findings
 from stowplan_autoscaling.inputs import InputError
-from stowplan_autoscaling.loading.changes import changes_between
 from stowplan_autoscaling.loading.owners import put
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_operator.planning import plan, prepared

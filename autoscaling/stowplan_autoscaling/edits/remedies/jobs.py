@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_autoscaling.loading.change_records import SCHEDULER
+from stowplan_autoscaling.loading.changed_fields import SCHEDULER
 from stowplan_autoscaling.loading.job_groups import runs_by_group
 
 from .remedy import Problem, Remedy, Rows, Setting

@@ -7,7 +7,7 @@ import re
 from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.edits.field_paths import assign
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.loading.change_records import SCHEDULER
+from stowplan_autoscaling.loading.changed_fields import SCHEDULER
 from stowplan_autoscaling.loading.owners import at
 
 from .common import Setter, check_choice

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 from stowplan_autoscaling.experiment.footprints import Footprint
 from stowplan_autoscaling.experiment.workload_metrics import member_names
 from stowplan_autoscaling.inputs.keys import BATCH, JOBS, LONG_RUNNING, Key
-from stowplan_autoscaling.loading.change_records import SIMULATION
+from stowplan_autoscaling.loading.changed_fields import SIMULATION
 from stowplan_autoscaling.loading.queue_workers import accepted_waits
 from stowplan_autoscaling.results.outages import RESTART
 from stowplan_autoscaling.spec.measures import PER_WORKLOAD, family_of, split_metric
@@ -20,8 +20,8 @@ from stowplan_autoscaling.spec.measures import PER_WORKLOAD, family_of, split_me
 from .outcomes import RULES, Accepted
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.changes.effects import Changes
     from stowplan_autoscaling.experiment.measuring import Measures
-    from stowplan_autoscaling.loading.changes import Changes
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
 LEAST_SAVING: Final = 0.05

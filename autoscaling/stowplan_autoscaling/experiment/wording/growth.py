@@ -7,7 +7,7 @@ from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Listing, Paragraph
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding
-from stowplan_autoscaling.loading.change_records import LOAD
+from stowplan_autoscaling.loading.changed_fields import LOAD
 from stowplan_autoscaling.results.findings import identity, rank
 
 from . import parts

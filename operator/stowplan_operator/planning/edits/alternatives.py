@@ -14,7 +14,7 @@ from stowplan_autoscaling.edits.groups.settings import group_edits_of
 from stowplan_autoscaling.fitting.simulation import PROPOSED
 from stowplan_autoscaling.fitting.snapshot import Object
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
-from stowplan_autoscaling.loading.change_records import SCHEDULER
+from stowplan_autoscaling.loading.changed_fields import SCHEDULER
 from stowplan_autoscaling.loading.owners import RECORDED_POD
 from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, GROUP, group_objects, is_group_object
 from stowplan_autoscaling.results.undo import UndoReport

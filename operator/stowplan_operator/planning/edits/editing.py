@@ -16,7 +16,7 @@ from stowplan_autoscaling.inputs.errors import AbsentError, FieldError, InputErr
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import changed_leaves
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
-from stowplan_autoscaling.loading.change_records import LOAD
+from stowplan_autoscaling.loading.changed_fields import LOAD
 from stowplan_autoscaling.loading.checks.api_fields import check_fields
 from stowplan_autoscaling.loading.fields import RULES
 from stowplan_autoscaling.loading.kinds import WITHHELD, kind_of

@@ -9,7 +9,7 @@ from stowplan_autoscaling.fitting.snapshot import Object
 from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Leaf
-from stowplan_autoscaling.loading.change_records import is_lower
+from stowplan_autoscaling.loading.changed_fields import is_lower
 from stowplan_autoscaling.loading.checks.api_fields import check_fields
 from stowplan_autoscaling.loading.owners import at, entries, template_in
 

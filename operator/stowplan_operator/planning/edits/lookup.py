@@ -15,7 +15,7 @@ from stowplan_autoscaling.fitting.snapshot import Object
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.inputs.keys import BATCH
 from stowplan_autoscaling.inputs.rollouts import ROLLOUT
-from stowplan_autoscaling.loading.change_records import SCHEDULER
+from stowplan_autoscaling.loading.changed_fields import SCHEDULER
 from stowplan_autoscaling.loading.fields import RULES
 from stowplan_autoscaling.loading.kinds import KINDS, Role
 from stowplan_autoscaling.loading.owners import RECORDED_POD, at, controller_in, target_in, template_in

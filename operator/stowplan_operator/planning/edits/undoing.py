@@ -8,7 +8,7 @@ from stowplan_autoscaling.edits.component import KUSTOMIZATION
 from stowplan_autoscaling.edits.edit import Identity, Object
 from stowplan_autoscaling.edits.fields import shown_field, value_at
 from stowplan_autoscaling.edits.undo import RECORD_FILE, ObjectRecord, is_as_written, read_record, states_of
-from stowplan_autoscaling.loading.change_records import SCHEDULER
+from stowplan_autoscaling.loading.changed_fields import SCHEDULER
 from stowplan_autoscaling.results.undo import UndoReport
 from stowplan_operator.resources.scheduler_profile import KIND as PROFILE_KIND
 

@@ -7,16 +7,16 @@ from collections.abc import Iterator, Sequence
 from math import inf
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.loading.job_groups import are_measured, runs_by_group
+from stowplan_autoscaling.loading.limits import limits_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.timeline import RunPod
 
-from .job_groups import are_measured, runs_by_group
-from .limits import limits_of
-
 if TYPE_CHECKING:
-    from .changes import Changes
-    from .load import LoadedSimulation
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+
+    from .effects import Changes
 
 _MEMORY_MARGIN: Final = 1.3
 _REMEDY: Final = "try the limit on a few of these pods first"

@@ -7,8 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from stowplan_autoscaling.edits.edit import Identity, ObjectEdit
-from stowplan_autoscaling.fitting.snapshot import Object
-from stowplan_autoscaling.inputs.leaves import changed_leaves
+from stowplan_autoscaling.inputs.leaves import Object, changed_leaves
 from stowplan_autoscaling.loading.owners import at, entries, image_names, template_in
 
 _RENAMED: Final = frozenset({"Deployment", "Rollout", "StatefulSet", "CronJob", "Job"})

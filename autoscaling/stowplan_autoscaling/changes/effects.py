@@ -9,21 +9,21 @@ from typing import TYPE_CHECKING, Any, Final
 
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Leaf
+from stowplan_autoscaling.loading.changed_fields import changed_fields, is_lower, is_running, workload_of
+from stowplan_autoscaling.loading.fields import ARGUMENTS, Use
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at, image_names, template_of
+from stowplan_autoscaling.loading.schedules import idle_schedules, schedules_of
+from stowplan_autoscaling.loading.typed import OWN_READERS
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import applies, new_gap
 from stowplan_autoscaling.spec.recording import Gap
 
-from .change_records import ChangeRecord, changed_fields, is_lower, is_running, records_between, workload_of
-from .fields import ARGUMENTS, Use
-from .manifests import Manifest
-from .owners import at, image_names, template_of
-from .schedules import idle_schedules, schedules_of
-from .typed import OWN_READERS
+from .records import ChangeRecord
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.spec.simulation import SimulationSpec
-
-    from .load import LoadedSimulation
 
 _CLUSTER: Final = ""
 _LEAST_REPLICAS: Final = ("spec.replicas", "spec.minReplicas", "spec.minReplicaCount")
@@ -120,6 +120,9 @@ def _subject(names: Sequence[str]) -> str:
 
 def changes_between(before: LoadedSimulation, after: LoadedSimulation) -> Changes:
     """Return what `after` changes of `before`."""
+    # A review of the manifests alone need not import the node autoscalers.
+    from .loaded import records_between
+
     found = Changes(records=records_between(before, after))
     objects: dict[Key, ChangeRecord] = {}
     for record in found.records:

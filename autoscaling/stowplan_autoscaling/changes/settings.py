@@ -12,9 +12,8 @@ from stowplan_autoscaling.inputs.leaves import Leaf, Object, changed_leaves
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_scheduler.config import KubeSchedulerConfiguration
-
-    from .load import LoadedSimulation
 
 _ELSEWHERE: Final = frozenset({"candidates", "group_edits", "load_factors", "scheduler_profiles", "seed"})
 _SOURCES_OF_OBJECTS: Final = {"objects", "files", "snapshot"}

@@ -12,7 +12,23 @@ from stowplan_autoscaling.loading.fields import RULES
 from stowplan_autoscaling.loading.heaps import HEAPS, heaps_of
 from stowplan_autoscaling.loading.kinds import WITHHELD
 from stowplan_autoscaling.loading.owners import at, put
-from stowplan_operator.planning.base import three_way_merged
+
+from .base import three_way_merged
+from .manifest_files import Files
+
+
+def with_heaps(files: Files, edits: Sequence[ObjectEdit]) -> Files:
+    """Return the redacted manifests with the heap sizes that the edits set, since their flags are withheld."""
+    heaps = {Identity.of(edit.new): heaps_of({**edit.new, "status": None}) for edit in edits if edit.new is not None}
+
+    def with_own(manifest: Object) -> Object:
+        own = heaps.get(Identity.of(manifest), ())
+        if not any(heap.size for heap in own):
+            return manifest
+        sized: Object = put(manifest, ("status", HEAPS), msgspec.to_builtins(own))
+        return sized
+
+    return {source: [with_own(manifest) for manifest in manifests] for source, manifests in files.items()}
 
 
 def stored_edits(edits: Sequence[ObjectEdit], applied: Sequence[Object], cluster: Sequence[Object]) -> list[ObjectEdit]:
@@ -28,10 +44,7 @@ def stored_edits(edits: Sequence[ObjectEdit], applied: Sequence[Object], cluster
         if edit.new is None:
             result.append(edit)
         elif identity in live and identity in manifests and identity[:2] in RULES:
-            new = _after_apply(live[identity], manifests[identity])
-            if heaps := heaps_of({**edit.new, "status": None}):
-                new = put(new, ("status", HEAPS), msgspec.to_builtins(heaps))
-            result.append(ObjectEdit(edit.source, live[identity], new))
+            result.append(ObjectEdit(edit.source, live[identity], _after_apply(live[identity], manifests[identity])))
         else:
             result.append(edit._replace(old=None))
     return result

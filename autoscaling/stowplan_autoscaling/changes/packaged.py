@@ -8,14 +8,13 @@ from pathlib import Path
 from typing import Any, Final
 
 from stowplan_autoscaling.edits.edit import Identity, ObjectEdit, without_hash
-from stowplan_autoscaling.fitting.snapshot import Object, dig
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.key_words import speaks_of_capacity
-from stowplan_autoscaling.inputs.leaves import Leaf, by_name
+from stowplan_autoscaling.inputs.leaves import Leaf, Object, by_name
 from stowplan_autoscaling.inputs.yaml_reader import MAX_DEPTH, read_yaml
 from stowplan_autoscaling.loading.fields import CONTROLLERS, SCALERS, Use, has_no_bearing, use_of
 from stowplan_autoscaling.loading.managers import APPLICATION, HELM_RELEASE, KUSTOMIZATION
-from stowplan_autoscaling.loading.owners import at, entries, put
+from stowplan_autoscaling.loading.owners import at, dig, entries, put
 from stowplan_autoscaling.results.review import Bearing
 
 from .values import bearing_of_chart_version, bearing_of_value, bearing_of_variable

@@ -6,19 +6,16 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from msgspec.structs import replace
-
-from stowplan_autoscaling.edits.edit import Identity, ObjectEdit
+from stowplan_autoscaling.changes.effects import not_simulated_gap
+from stowplan_autoscaling.changes.manifests import Diff, Entry
+from stowplan_autoscaling.edits.edit import ObjectEdit
 from stowplan_autoscaling.experiment.reviewing import field_names
 from stowplan_autoscaling.fitting.snapshot import Object
-from stowplan_autoscaling.loading.changes import not_simulated_gap
-from stowplan_autoscaling.loading.fields import RULES
 from stowplan_autoscaling.loading.owners import controller_in
 from stowplan_autoscaling.results.review import ObjectChange
 from stowplan_autoscaling.spec.recording import Gap
-from stowplan_operator.planning.base import is_read
 
-from .objects import Diff, Entry
+from .base import is_read
 
 _LONGEST_NAME: Final = 300
 
@@ -26,13 +23,7 @@ _LONGEST_NAME: Final = 300
 def entries_in_cluster(edits: Sequence[ObjectEdit], cluster: Sequence[Object]) -> list[Entry]:
     """Describe edits whose base is the cluster itself."""
     written = [value for value in cluster if not controller_in(value)]
-    entries = []
-    for entry in Diff({"": written}, {"": [edit.latest for edit in edits]}, pairs=edits).entries:
-        if entry.pair.old is None and Identity.of(entry.pair.latest)[:2] not in RULES:
-            entries.append(entry._replace(change=replace(entry.change, action="applied")))
-        else:
-            entries.append(entry)
-    return entries
+    return Diff({"": written}, {"": [edit.latest for edit in edits]}, pairs=edits).entries
 
 
 def gaps_of(entries: Iterable[Entry]) -> list[Gap]:

@@ -7,13 +7,12 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from stowplan_autoscaling.edits.edit import Identity, ObjectEdit, without_hash
-from stowplan_autoscaling.fitting.snapshot import Object, dig
 from stowplan_autoscaling.inputs.key_words import speaks_of_capacity, words_of
-from stowplan_autoscaling.inputs.leaves import changed_leaves
+from stowplan_autoscaling.inputs.leaves import Object, changed_leaves
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
 from stowplan_autoscaling.loading.kinds import kind_of
 from stowplan_autoscaling.loading.managers import HELM, managers_of
-from stowplan_autoscaling.loading.owners import at, entries, template_in
+from stowplan_autoscaling.loading.owners import at, dig, entries, template_in
 
 from .packaged import acts_on_others, unfolded
 

@@ -7,11 +7,10 @@ from copy import deepcopy
 from typing import Any, Final, NamedTuple
 
 from stowplan_autoscaling.edits.edit import Identity, ObjectEdit
-from stowplan_autoscaling.fitting.snapshot import Object, dig
-from stowplan_autoscaling.inputs.leaves import Leaf
+from stowplan_autoscaling.inputs.leaves import Leaf, Object
 from stowplan_autoscaling.inputs.needs import MIN_READY
 from stowplan_autoscaling.loading.applying import CONTAINERS, amounts_of
-from stowplan_autoscaling.loading.owners import at, controller_in, entries, put, target_in, template_in
+from stowplan_autoscaling.loading.owners import at, controller_in, dig, entries, put, target_in, template_in
 from stowplan_scheduler.quantity import QuantityError
 
 from .ownership import Ownership

@@ -1,0 +1,132 @@
+"""Find the fields in which two versions of a simulated object differ, apart from what the API server fills in."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any, Final
+
+from stowplan_autoscaling.inputs.leaves import Leaf, Object, changed_leaves
+from stowplan_scheduler.quantity import QuantityError, parse_quantity
+
+from .kinds import FLAG_CHECKSUM, WITHHELD
+from .manifests import Manifest
+from .owners import RECORDED_POD, at, target_of, template_of
+from .typed import OWN_READERS
+
+SIMULATION: Final = "Simulation"
+SCHEDULER: Final = "Scheduler"
+"""The kinds of the records that are about settings. A scheduler's record has the name of its profile."""
+
+LOAD: Final = "load"
+"""The path of a record that multiplies a workload's load, and the key of --set that does so."""
+
+_NOT_SET_BY_USERS: Final = re.compile(
+    rf"(apiVersion|kind|{WITHHELD}|metadata\.(name|namespace)|spec\..*\.status|(.*\.)?metadata\.(creationTimestamp"
+    r"|deletion\w+|generateName|generation|managedFields|ownerReferences|resourceVersion|selfLink|uid))(\..*)?"
+)
+_DEFAULTS: Final[Mapping[str, tuple[object, ...]]] = {
+    "backoffLimit": (6,),
+    "completionMode": ("NonIndexed",),
+    "concurrencyPolicy": ("Allow",),
+    "defaultMode": (420,),
+    "dnsPolicy": ("ClusterFirst",),
+    "failedJobsHistoryLimit": (1,),
+    "failureThreshold": (3,),
+    "hostNetwork": (False,),
+    "initialDelaySeconds": (0,),
+    "minReadySeconds": (0,),
+    "partition": (0,),
+    "periodSeconds": (10,),
+    "podManagementPolicy": ("OrderedReady",),
+    "progressDeadlineSeconds": (600,),
+    "protocol": ("TCP",),
+    "revisionHistoryLimit": (10,),
+    "schedulerName": ("default-scheduler",),
+    "scheme": ("HTTP",),
+    "successfulJobsHistoryLimit": (3,),
+    "successThreshold": (1,),
+    "suspend": (False,),
+    "terminationGracePeriodSeconds": (30,),
+    "terminationMessagePath": ("/dev/termination-log",),
+    "terminationMessagePolicy": ("File",),
+    "timeoutSeconds": (1,),
+    "volumeMode": ("Filesystem",),
+    "whenDeleted": ("Retain",),
+    "whenScaled": ("Retain",),
+    "imagePullPolicy": ("IfNotPresent", "Always"),
+    "spec.restartPolicy": ("Always",),
+    "strategy.type": ("RollingUpdate",),
+    "updateStrategy.type": ("RollingUpdate",),
+    "strategy.rollingUpdate.maxSurge": ("25%",),
+    "strategy.rollingUpdate.maxUnavailable": ("25%",),
+    "updateStrategy.rollingUpdate.maxSurge": (0,),
+    "updateStrategy.rollingUpdate.maxUnavailable": (1,),
+}
+"""The API server fills in these defaults, by path suffix. A manifest that leaves one out changes nothing."""
+_EMPTY_SELECTS: Final = re.compile(r"(\.selector|labelSelector|namespaceSelector)$|\.nodeSelector\.")
+"""In these fields, an empty value is not the same as an absent one."""
+
+
+def workload_of(manifest: Manifest) -> str:
+    """Return the workload that an object is, or scales, by the name that a run gives it, or "" for none."""
+    if manifest.kind in {*OWN_READERS, "VerticalPodAutoscaler"}:
+        return target_of(manifest).replace("Rollout ", "Deployment ", 1)
+    if manifest.kind == RECORDED_POD:
+        return str(manifest.value["workload"])
+    if manifest.kind == "Rollout":
+        return f"Deployment {manifest.key}"
+    return manifest.described if template_of(manifest) else ""
+
+
+def is_running(workload: Manifest | None) -> bool:
+    """Return whether a workload exists, and is neither suspended nor scaled to zero."""
+    if workload is None:
+        return False
+    spec = at(workload.value, "spec")
+    return spec.get("replicas") != 0 and not spec.get("suspend")
+
+
+def changed_fields(old: Object | None, new: Object | None, *, ignores_order: bool = False) -> list[Leaf]:
+    """Return the fields that users set, and that mean different things in two versions of a simulated object."""
+    # A node's capacity is in its status. Any other status is written by a controller.
+    is_node = at(new or old).get("kind") == "Node"
+    return [
+        leaf
+        for leaf in changed_leaves(old, new, ignores_order=ignores_order)
+        if (is_node or leaf.keys[0] != "status") and _is_changed(leaf.path, leaf.old, leaf.new)
+    ]
+
+
+def changed_checksums(old: Object | None, new: Object | None) -> list[Leaf]:
+    """Return the withheld fields that differ between two stored versions of an object. Their values are checksums."""
+    leaves = changed_leaves(at(old, WITHHELD), at(new, WITHHELD))
+    return [
+        leaf._replace(keys=tuple(leaf.path.split("."))) for leaf in leaves if not FLAG_CHECKSUM.fullmatch(leaf.path)
+    ]
+
+
+def _is_changed(path: str, old: Any, new: Any) -> bool:
+    """Return whether two values of a field of a simulated kind mean different things. None stands for no value."""
+    if _NOT_SET_BY_USERS.fullmatch(path):
+        return False
+    if not _EMPTY_SELECTS.search(path) and not path.endswith(".emptyDir"):
+        old, new = (None if each in ("", [], {}) else each for each in (old, new))
+    return old != new and not _is_same(path, old, new)
+
+
+def _is_same(path: str, old: Any, new: Any) -> bool:
+    if old is None or new is None:
+        given = new if old is None else old
+        return any(path.endswith(f".{end}") and given in values for end, values in _DEFAULTS.items())
+    return bool(old == new) or ("resources." in path and not is_lower(old, new) and not is_lower(new, old))
+
+
+def is_lower(amount: Any, other: Any) -> bool:
+    """Return whether an amount is lower than another. None means no limit; an invalid quantity counts as lower."""
+    if amount is None or other is None:
+        return amount is not None
+    with suppress(QuantityError, TypeError):
+        return parse_quantity(amount) < parse_quantity(other)
+    return True

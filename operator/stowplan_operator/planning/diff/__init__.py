@@ -1,1 +1,0 @@
-"""The first stage of `plan --base`: what differs between two sets of manifests, and whether it can affect capacity."""
