@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from itertools import product
 from typing import TYPE_CHECKING, Any, Final
 
+from stowplan_autoscaling.ecosystem.workloads import kinds_that
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Leaf
 from stowplan_autoscaling.loading.changed_fields import changed_fields, is_lower, is_running, workload_of
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
 
 _CLUSTER: Final = ""
 _LEAST_REPLICAS: Final = ("spec.replicas", "spec.minReplicas", "spec.minReplicaCount")
-_BEARS_LOAD: Final = ("Deployment", "Rollout", "StatefulSet")
+_BEARS_LOAD: Final = kinds_that(lambda kind: kind.serves_load)
 
 
 @dataclass(slots=True)

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_PRIORITIES, AUTOSCALER_STATUS
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Leaf
+from stowplan_autoscaling.inputs.shapes import everything
 from stowplan_autoscaling.loading.changed_fields import LOAD, SCHEDULER, SIMULATION, changed_fields, workload_of
 from stowplan_autoscaling.loading.fields import RULES, Use, has_no_bearing, use_of
 from stowplan_autoscaling.loading.kept_fields import SCHEDULER as SCHEDULER_FIELDS
-from stowplan_autoscaling.loading.kept_fields import everything
 from stowplan_autoscaling.loading.kinds import kind_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import RECORDED_POD, at, is_selected_by, owner_of, template_of

@@ -16,9 +16,10 @@ from stowplan_autoscaling.inputs.leaves import Object, changed_leaves
 from stowplan_autoscaling.inputs.managed_schedulers import provider_of
 from stowplan_autoscaling.inputs.managed_schedulers.aks import AKS
 from stowplan_autoscaling.inputs.scheduler_files import in_v1
+from stowplan_autoscaling.inputs.shapes import Shape
 from stowplan_autoscaling.loading.checks.api_rules import immutable_field
 from stowplan_autoscaling.loading.fields import RULES, Use
-from stowplan_autoscaling.loading.kept_fields import SCHEDULER, Shape
+from stowplan_autoscaling.loading.kept_fields import SCHEDULER
 from stowplan_autoscaling.loading.kinds import kind_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import dig

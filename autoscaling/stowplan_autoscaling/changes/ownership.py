@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
+from stowplan_autoscaling.ecosystem.workloads import kinds_that
 from stowplan_autoscaling.edits.edit import Identity, ObjectEdit, without_hash
 from stowplan_autoscaling.inputs.key_words import speaks_of_capacity, words_of
 from stowplan_autoscaling.inputs.leaves import Object, changed_leaves
@@ -16,7 +17,7 @@ from stowplan_autoscaling.loading.owners import at, dig, entries, template_in
 
 from .packaged import acts_on_others, unfolded
 
-_SIZED: Final = frozenset({"Deployment", "StatefulSet", "DaemonSet", "CronJob", "Rollout", *SCALER_GROUPS})
+_SIZED: Final = frozenset({*kinds_that(lambda kind: kind.rolls_out), "CronJob", *SCALER_GROUPS})
 _OF_POD: Final = frozenset(
     "affinity container containers cpu image images memory pod pods resources tolerations "
     "deployment job workload chart manifest".split()

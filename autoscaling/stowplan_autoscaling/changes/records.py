@@ -8,9 +8,9 @@ from typing import Final, Literal
 
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Leaf
+from stowplan_autoscaling.inputs.shapes import Shape
 from stowplan_autoscaling.loading.changed_fields import SIMULATION, changed_checksums, changed_fields, is_running
 from stowplan_autoscaling.loading.fields import ARGUMENTS, CONTROLLERS, RULES, SCALERS, Use, use_of
-from stowplan_autoscaling.loading.kept_fields import Shape
 from stowplan_autoscaling.loading.kinds import ObjectKind
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import image_names, template_of

@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.cluster.drain import Drain
 from stowplan_autoscaling.cluster.errors import NotFoundError
+from stowplan_autoscaling.ecosystem.clouds import cloud_of_id, group_of
+from stowplan_autoscaling.ecosystem.clouds.other import UNKNOWN
 from stowplan_autoscaling.loading.checks.faults import fault_nodes
-from stowplan_autoscaling.loading.pools.autoscaler_groups import GROUP_LABELS
 from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.supply.machines import INITIAL
 from stowplan_autoscaling.supply.pools import POOL_LABEL, SPOT
@@ -32,8 +33,6 @@ if TYPE_CHECKING:
     from .world import World
 
 NODE_LOST: Final = "NodeLost"
-_CLOUDS: Final = ("aws:", "gce:", "azure:", "openstack:", "digitalocean:", "hcloud:", "linode:", "ocid1.")
-"""The clouds with these spec.providerID prefixes have node controllers that delete a Node whose instance is gone."""
 
 
 class FaultPlayer:
@@ -166,9 +165,9 @@ class FaultPlayer:
         world, node = self._world, self._world.server.get("Node", name)
         if self._provider is not None and name in self._provider.machines:
             self._provider.lose(self._provider.machines[name])
-        elif node.spec.provider_id.startswith(_CLOUDS):
+        elif cloud_of_id(node.spec.provider_id) is not UNKNOWN:
             self._delete_later(name)
-            if can_launch and not node.metadata.labels.keys().isdisjoint(GROUP_LABELS):
+            if can_launch and group_of(node.metadata.labels):
                 delay = world.spec.controllers.node_lifecycle.monitor_grace_period + start_up(world)
                 world.kernel.later(world.kernel.now + delay, partial(add_replacement, world, node))
         else:

@@ -7,14 +7,14 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from stowplan_autoscaling.cluster.drain import Drain
+from stowplan_autoscaling.ecosystem.clouds import CLOUDS, cloud_of_id, group_of, service_of
+from stowplan_autoscaling.ecosystem.clouds.other import UNMANAGED
 from stowplan_autoscaling.loading.components import workloads_running
 from stowplan_autoscaling.loading.owners import at
-from stowplan_autoscaling.loading.pools.autoscaler_groups import GROUP_LABELS
 from stowplan_autoscaling.loading.pools.karpenter_flags import is_karpenter, lacks_interruption_queue
 from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, POOL_LABEL
 
 from .components import is_ready
-from .platforms import UNMANAGED, platform_of
 
 if TYPE_CHECKING:
     from .assembly import Assembly
@@ -39,7 +39,7 @@ class SpotNotices:
             return False
         clues = assembly.world.recorder.clues
         clues.drained_for[name] = "spot-interruption"
-        grace = platform_of(node.metadata.labels).spot_shutdown
+        grace = service_of(node.metadata.labels).spot_shutdown
         if grace is None and self._has_handler(name):
             Drain(assembly.kernel, assembly.server, name).start()
             return True
@@ -53,19 +53,19 @@ class SpotNotices:
         return True
 
     def _why_not_drained(self, labels: Mapping[str, str]) -> str:
-        supply, loop, platform = self._loaded.spec.supply, self._assembly.supply, platform_of(labels)
+        supply, loop, service = self._loaded.spec.supply, self._assembly.supply, service_of(labels)
         if supply.cluster_autoscaler and "termination_handler" in supply.cluster_autoscaler.model_fields_set:
             return ""
-        if platform.spot_shutdown is not None:
+        if service.spot_shutdown is not None:
             return "spot-shutdown"
-        if not self._is_aws:
+        if not self._needs_handler:
             return ""
         if KARPENTER_POOL_LABEL in labels:
             if self._lacks_queue:
                 return "no-interruption-queue"
             return "no-spot-handler" if loop is not None and not loop.is_up() else ""
-        is_hand_written = POOL_LABEL in labels and labels.keys().isdisjoint(GROUP_LABELS)
-        return "no-spot-handler" if platform is UNMANAGED and not is_hand_written else ""
+        is_hand_written = POOL_LABEL in labels and not group_of(labels)
+        return "no-spot-handler" if service is UNMANAGED and not is_hand_written else ""
 
     def _has_handler(self, node: str) -> bool:
         """Return whether a termination handler is ready: a DaemonSet's pod on this node, or a Deployment's anywhere."""
@@ -85,7 +85,9 @@ class SpotNotices:
         return any(map(lacks_interruption_queue, workloads_running(self._loaded, is_karpenter)))
 
     @cached_property
-    def _is_aws(self) -> bool:
+    def _needs_handler(self) -> bool:
         ids = (str(at(each.value, "spec").get("providerID")) for each in self._loaded.of("Node"))
-        has_class = any(each.kind == "EC2NodeClass" for each in self._loaded.pool_objects)
-        return has_class or any(each.startswith("aws:") for each in ids)
+        clouds = list(map(cloud_of_id, ids))
+        kinds = {manifest.kind for manifest in self._loaded.pool_objects}
+        clouds += [cloud for cloud in CLOUDS if cloud.karpenter and cloud.karpenter.node_class.name in kinds]
+        return any(cloud.needs_spot_handler for cloud in clouds)

@@ -1,7 +1,7 @@
 """Plays an upgrade fault, which replaces every ready node.
 
 Karpenter's nodes drift, and its disruption loop replaces them under the NodePool's budgets. The others go through a
-rolling upgrade, pool by pool: launch a replacement, wait until it is ready, drain the old node, remove it. `Platform`
+rolling upgrade, pool by pool: launch a replacement, wait until it is ready, drain the old node, remove it. `Upgrades`
 has what a managed service does differently. Where the service would give up, that is noted and the upgrade goes on.
 """
 
@@ -18,8 +18,9 @@ from stowplan_autoscaling.cluster.drain import RETRY, Drain
 from stowplan_autoscaling.cluster.int_or_percent import scaled_value
 from stowplan_autoscaling.cluster.kubelet.kubelets import EVICTED
 from stowplan_autoscaling.cluster.objects.nodes import Node
+from stowplan_autoscaling.ecosystem.clouds import group_of, is_serverless, service_of
+from stowplan_autoscaling.ecosystem.clouds.records import Service
 from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.loading.pools.autoscaler_groups import GROUP_LABELS
 from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
 from stowplan_autoscaling.supply.loops.node_taints import add_taint, set_unschedulable
@@ -31,7 +32,6 @@ from stowplan_scheduler.tolerations import NO_SCHEDULE, is_tolerated
 
 from .observers.node_pools import pool_name, state_of
 from .observers.pods import DONE
-from .platforms import Platform, platform_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.kubelet import Kubelets
@@ -45,9 +45,6 @@ if TYPE_CHECKING:
     from .world import World
 
 UPGRADED: Final = "Upgraded"
-_SERVERLESS: Final = frozenset({("eks.amazonaws.com/compute-type", "fargate"), ("type", "virtual-kubelet")})
-_OUTDATED: Final = Taint(key="eks.amazonaws.com/nodegroup", value="unschedulable", effect=NO_SCHEDULE)
-"""EKS keeps new pods off the old nodes with this. Operators do not take it for a cordon."""
 _CORDON: Final = Taint(key="node.kubernetes.io/unschedulable", effect=NO_SCHEDULE)
 
 Steps = Iterator[Callable[[], bool]]
@@ -56,7 +53,7 @@ Steps = Iterator[Callable[[], bool]]
 
 def is_working(node: Node) -> bool:
     """Return whether a node is ready and is an instance, unlike Fargate's and virtual kubelets."""
-    return state_of(node) != "NotReady" and _SERVERLESS.isdisjoint(node.metadata.labels.items())
+    return state_of(node) != "NotReady" and not is_serverless(node.metadata.labels)
 
 
 def start_up(world: World) -> int:
@@ -78,7 +75,7 @@ def add_replacement(world: World, node: Node) -> None:
 
 def _pool_of(node: Node) -> str:
     labels = node.metadata.labels
-    return next((labels[key] for key in GROUP_LABELS if labels.get(key)), pool_name(labels))
+    return group_of(labels) or pool_name(labels)
 
 
 def _zone_of(node: Node) -> str:
@@ -173,37 +170,39 @@ class NodeUpgrade:
     def _roll(self, nodes: Sequence[Node], spec: Upgrade) -> Steps:
         self._is_rolling = True
         for pool in _grouped(nodes, _pool_of):
-            platform = platform_of(pool[0].metadata.labels)
+            service = service_of(pool[0].metadata.labels)
             surge, unavailable = (
                 scaled_value(text if "%" in text else int(text), len(pool), round_up=True)
                 for text in (spec.max_surge, spec.max_unavailable)
             )
-            for batch in _grouped(pool, _zone_of) if platform.upgrades_by_zone else [pool]:
-                yield from self._roll_batch(batch, platform, surge, unavailable)
+            for batch in _grouped(pool, _zone_of) if service.upgrades.is_by_zone else [pool]:
+                yield from self._roll_batch(batch, service, surge, unavailable)
         self._is_rolling = False
 
-    def _roll_batch(self, nodes: Sequence[Node], platform: Platform, surge: int, unavailable: int) -> Steps:
+    def _roll_batch(self, nodes: Sequence[Node], service: Service, surge: int, unavailable: int) -> Steps:
         waiting, spares = deque(nodes), 0
-        if surge and platform.spares_per_zone:
+        if surge and service.upgrades.spares_per_zone:
             zones = _grouped(nodes, _zone_of)
             waiting = deque(node for turn in zip_longest(*zones) for node in turn if node is not None)
             surge, unavailable = surge + unavailable, 0
-            spares = max(platform.spares_per_zone * len(zones), surge)
+            spares = max(service.upgrades.spares_per_zone * len(zones), surge)
             for node in list(waiting)[:spares]:
                 self._follow(self._surge(node))
             yield lambda: all(self._replacements.values())
-            for node in nodes:
-                add_taint(self._world.server, node.metadata.name, _OUTDATED)
+            if service.upgrades.outdated_taint:
+                key, value = service.upgrades.outdated_taint
+                for node in nodes:
+                    add_taint(self._world.server, node.metadata.name, Taint(key=key, value=value, effect=NO_SCHEDULE))
         for slot in range(min(surge + unavailable, len(nodes))):
             self._slots += 1
-            self._follow(self._replace_nodes(waiting, platform, has_surge=slot < surge, keeps_spares=spares > 0))
+            self._follow(self._replace_nodes(waiting, service, has_surge=slot < surge, keeps_spares=spares > 0))
         yield lambda: not self._slots and all(self._replacements.values())
 
-    def _replace_nodes(self, waiting: deque[Node], platform: Platform, *, has_surge: bool, keeps_spares: bool) -> Steps:
+    def _replace_nodes(self, waiting: deque[Node], service: Service, *, has_surge: bool, keeps_spares: bool) -> Steps:
         while waiting:
             node = waiting.popleft()
             if node.metadata.name in self.old:
-                yield from self._replace(node, platform, has_surge=has_surge)
+                yield from self._replace(node, service, has_surge=has_surge)
             following = next((each for each in waiting if each.metadata.name not in self._replacements), None)
             if keeps_spares and following is not None:
                 self._follow(self._surge(following))
@@ -219,23 +218,23 @@ class NodeUpgrade:
                 yield from self._launch(node, self._machines.get(name))
             self._replacements[name] = True
 
-    def _replace(self, node: Node, platform: Platform, *, has_surge: bool) -> Steps:
+    def _replace(self, node: Node, service: Service, *, has_surge: bool) -> Steps:
         name = node.metadata.name
         server, machine = self._world.server, self._machines.get(name)
         is_spot = offering_of(node.metadata.labels).capacity_type == SPOT
-        is_drained = platform.drains_spot or not is_spot
+        is_drained = service.upgrades.drains_spot or not is_spot
         has_surge = has_surge and is_drained
         if has_surge:
             self._follow(self._surge(node))
-            if platform.waits_for_spot or not is_spot:
+            if service.upgrades.waits_for_spot or not is_spot:
                 yield lambda: self._replacements[name]
         if is_drained:
-            yield from self._drain(name, platform)
+            yield from self._drain(name, service)
         else:
             set_unschedulable(server, name, unschedulable=True)
             yield self._after(self._world.spec.provider.spot.notice)
             self._delete_pods(name, "spot-upgrade")
-        yield self._after(platform.pause)
+        yield self._after(service.upgrades.pause)
         if self._provider is not None and machine is not None:
             self._provider.terminate(name, UPGRADED)
             yield lambda: name not in self.old
@@ -267,37 +266,40 @@ class NodeUpgrade:
 
     # ---- drains ------------------------------------------------------------------------------
 
-    def _drain(self, name: str, platform: Platform) -> Steps:
+    def _drain(self, name: str, service: Service) -> Steps:
         """Drain a node. A drain that ends with an error, such as two budgets for one pod, starts again."""
         world, pods = self._world, self._world.server.all("Pod")
         world.recorder.clues.drained_for[name] = "upgrade"
         began = world.kernel.now
 
         def is_late() -> bool:
-            return platform.drain_limit is not None and world.kernel.now - began >= platform.drain_limit
+            limit = service.upgrades.drain_limit
+            return limit is not None and world.kernel.now - began >= limit
 
         def is_cut_short() -> bool:
-            return platform.evicts_by_force and is_late()
+            return service.upgrades.evicts_by_force and is_late()
 
-        if platform.needs_empty_node:
+        if service.upgrades.needs_empty_node:
             self.may_return.update(self._tolerating(self._lives_on(name)))
-        self.timed_drains += platform.evicts_by_force
+        self.timed_drains += service.upgrades.evicts_by_force
         while name in self.old and not is_cut_short():
             drain = Drain(world.kernel, world.server, name)
             drain.start([pods[life.key] for life in self._lives_on(name)])
             yield lambda drain=drain: drain.finished is not None or is_cut_short()  # type: ignore[misc]
             if drain.failures:
                 yield self._after(MINUTE)
-            elif platform.needs_empty_node and not is_late() and (back := self._tolerating(self._lives_on(name))):
+            elif (
+                service.upgrades.needs_empty_node and not is_late() and (back := self._tolerating(self._lives_on(name)))
+            ):
                 self.returned.update(back)
                 yield self._after(RETRY)
             else:
                 break
-        self.timed_drains -= platform.evicts_by_force
+        self.timed_drains -= service.upgrades.evicts_by_force
         if is_cut_short():
             self.forced.update(self._delete_pods(name, "evicted-by-force"))
         elif is_late():
-            self.overdue.add(platform.name)
+            self.overdue.add(service.name)
 
     def _delete_pods(self, node: str, cause: str) -> set[str]:
         """Delete the pods of a node whatever their budgets say, and return their workloads."""

@@ -8,7 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table, Tone
-from stowplan_autoscaling.answers.real_kinds import with_real_kinds
+from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 
 from . import wording
@@ -20,6 +20,7 @@ _TONES: Final[Mapping[str, Tone]] = {"passed": "good", "degraded": "doubtful", "
 
 def answer_of(report: DrillReport) -> Answer:
     """Return a row for each drill, with the top fixes and caveats."""
+    report = RealNames(report.rollouts).view(report)
     findings = [f"{drill.title}: {each.message}" for drill in report.drills for each in drill.findings]
     blocks: list[Block] = [
         Paragraph(wording.heading(report), "headline"),
@@ -30,8 +31,7 @@ def answer_of(report: DrillReport) -> Answer:
         Listing("Caveats", wording.caveats(report), most=3),
         Listing("Warnings", report.warnings, is_folded=True),
     ]
-    answer = Answer("drills" if report.name == WRITTEN_NAME else f"drills of {report.name}", blocks, lines=24)
-    return with_real_kinds(answer, report.rollouts)
+    return Answer("drills" if report.name == WRITTEN_NAME else f"drills of {report.name}", blocks, lines=24)
 
 
 def _patches(report: DrillReport) -> list[Listing]:

@@ -8,8 +8,10 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.ecosystem.clouds import service_named, services
 from stowplan_autoscaling.experiment.coverage import report_of
 from stowplan_autoscaling.experiment.judging.fault_rules import is_harm, is_redundant, status_of
+from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.report import DrainBlocker, Finding, FindingCost, Recovery, WorkloadHarm
 from stowplan_autoscaling.spec.errors import some_of
@@ -21,14 +23,6 @@ from .result import DrillResult
 _SLOW_SHARE: Final = 0.25
 _SLOW_SECONDS: Final = 300.0
 _SPOT_ONLY: Final = frozenset({"no-room", "no-node"})
-_OVERDUE: Final = {
-    "AKS": new_gap(
-        "drain-timeout",
-        "a drain takes over 30 min, after which AKS by default stops the upgrade",
-        remedy="raise the node pool's drain timeout, or shorten the drain",
-    ),
-}
-"""These limits are settings that the cluster does not show, unlike that of EKS, which is fixed."""
 
 
 def judged(
@@ -41,7 +35,7 @@ def judged(
     spared = {each.workload for each in weakened}
     harms = [replace(each, missing=0) if each.workload in spared else each for each in harms]
     harms = [each for each in harms if is_harm(kind, each)]
-    gaps = [*gaps, *(_OVERDUE[each] for each in recovery.overdue if each in _OVERDUE), *_doubts(recovery)]
+    gaps = [*gaps, *_doubts(recovery)]
     blockers = [each for each in recovery.blockers if each.is_final]
     is_blocked = kind == "upgrade" and recovery.old_nodes > 0 and recovery.end == "stuck"
     if is_blocked and blockers:
@@ -50,7 +44,7 @@ def judged(
     findings = list(
         _blocked(recovery, blockers) if is_blocked else _slowed(recovery) if recovery.end == "recovered" else ()
     )
-    if not is_blocked and "EKS" in recovery.overdue:
+    if not is_blocked and _has_timed_out(recovery):
         is_blocked, blockers = True, sorted(recovery.blockers, key=lambda each: -each.seconds)[:1]
         cause = blockers[0].cause if blockers else "slow-stop"
         findings = [finding("upgrade-timed-out", [each.object for each in blockers], cause=cause, detail="")]
@@ -117,10 +111,22 @@ def _forced(recovery: Recovery) -> Iterator[Finding]:
         yield finding("upgrade-forced", recovery.forced, cause="slow-stop")
 
 
+def _has_timed_out(recovery: Recovery) -> bool:
+    """Return whether a drain exceeded a time limit that no setting changes."""
+    return any(service_named(name).upgrades.is_limit_fixed for name in recovery.overdue)
+
+
 def _doubts(recovery: Recovery) -> Iterator[Gap]:
     """Yield a gap for each thing that went well in the run and may not in the cluster."""
-    if recovery.may_return and "EKS" not in recovery.overdue:
-        reason = f"EKS may give up, because pods of {some_of(recovery.may_return, 1)} can return to a drained node"
+    for name in recovery.overdue:
+        upgrades = service_named(name).upgrades
+        if upgrades.drain_limit and not upgrades.is_limit_fixed:
+            minutes = upgrades.drain_limit // MINUTE
+            reason = f"a drain takes over {minutes} min, after which {name} by default stops the upgrade"
+            yield new_gap("drain-timeout", reason, remedy="raise the node pool's drain timeout, or shorten the drain")
+    if recovery.may_return and not _has_timed_out(recovery):
+        strict = " or ".join(service.name for service in services() if service.upgrades.needs_empty_node)
+        reason = f"{strict} may give up, because pods of {some_of(recovery.may_return, 1)} can return to a drained node"
         yield new_gap("cordon-tolerated", reason, workloads=recovery.may_return)
     if recovery.uncertain_webhooks:
         names = some_of(recovery.uncertain_webhooks, 1)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 
 from stowplan_autoscaling.demand.series import Series as Curve
+from stowplan_autoscaling.ecosystem.clouds import cloud_of
 from stowplan_autoscaling.edits.origins import Origins
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.kernel import MINUTE, SECOND
@@ -110,8 +111,8 @@ def held(
         "nodePools": [{**pool, "changes": []} for pool in spec.get("nodePools", ())],
         "recording": {**spec.get("recording", {}), "file": ""},
     }
-    if "notice" not in spec["provider"]["spot"] and any(map(_has_short_notice, loaded.of("Node"))):
-        spec = put(spec, ("provider", "spot", "notice"), "30s")
+    if "notice" not in spec["provider"]["spot"] and (notice := _spot_notice(loaded)):
+        spec = put(spec, ("provider", "spot", "notice"), f"{notice}s")
     if len(loaded.of("Node")) > _MANY_NODES and "attempt" not in at(spec, "controllers", "scheduler"):
         spec = put(spec, ("controllers", "scheduler", "attempt"), _SLOW_ATTEMPT)
     patches = [*candidate.get("patches", ()), *_as_of(loaded, second, start - settle)]
@@ -134,11 +135,13 @@ def _constant(value: Any, name: str, value_of: Callable[[str, Any], float]) -> A
     }
 
 
-def _has_short_notice(node: Manifest) -> bool:
-    """Return whether a node is on Google Cloud or Azure, whose spot notice is 30 s. EC2's is two minutes."""
-    return any(
-        key.startswith(("cloud.google.com/", "kubernetes.azure.com/")) for key in at(node.value, "metadata", "labels")
+def _spot_notice(loaded: LoadedSimulation) -> int | None:
+    """Return the shortest spot notice among the clouds of the nodes, in seconds, or None for the default."""
+    clouds = (
+        cloud_of(at(node.value, "metadata", "labels"), str(at(node.value, "spec").get("providerID")))
+        for node in loaded.of("Node")
     )
+    return min((cloud.spot_notice for cloud in clouds if cloud.spot_notice), default=None)
 
 
 def _as_of(loaded: LoadedSimulation, second: int, begin: int) -> Iterator[dict[str, Any]]:

@@ -1,31 +1,33 @@
-"""Find the user's object behind a name of a run, in which an Argo Rollout is a Deployment."""
+"""Find the user's object behind a name of a run, in which a converted workload is a Deployment."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
-from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.inputs.rollouts import ROLLOUT, ROLLOUT_HASH_LABEL, TWIN_SUFFIX
+from stowplan_autoscaling.ecosystem.real_names import stored_entry
+from stowplan_autoscaling.inputs.converters.converter import TWIN_SUFFIX
+from stowplan_autoscaling.inputs.keys import CONVERTED, Key
 from stowplan_autoscaling.loading.checks.autoscalers import scaled_object_of
+from stowplan_autoscaling.loading.converting import referenced
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import target_of
 from stowplan_autoscaling.loading.pools.group_objects import editable_groups
-from stowplan_autoscaling.loading.rollouts import referenced
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
-REVISION_LABELS: Final = {"Deployment": "pod-template-hash", ROLLOUT: ROLLOUT_HASH_LABEL}
-"""The label that tells the pods of two revisions apart, for the kinds that run both side by side."""
-
 
 def rollouts_of(simulations: Iterable[LoadedSimulation]) -> tuple[str, ...]:
-    """Return namespace/name of each Rollout that shares its name with no Deployment."""
-    written = [manifest for loaded in simulations for manifest in loaded.written]
-    rollouts = {manifest.key for manifest in written if manifest.kind == ROLLOUT}
-    return tuple(sorted(rollouts - {manifest.key for manifest in written if manifest.kind == "Deployment"}))
+    """Return the field `rollouts` of a result."""
+    return converted_among(manifest.ref for loaded in simulations for manifest in loaded.written)
+
+
+def converted_among(objects: Iterable[Key]) -> tuple[str, ...]:
+    """Return the entries of `RealNames` for the converted workloads whose stored name no other object has."""
+    written = set(objects)
+    return tuple(sorted(stored_entry(key.kind, key.path) for key in written if key.simulated not in written))
 
 
 class Origins:
@@ -36,8 +38,8 @@ class Origins:
         self.objects = {manifest.described: manifest for manifest in (*loaded.written, *loaded.pool_objects)}
         self._renamed: dict[str, Manifest] = {}
         for manifest in loaded.written:
-            if manifest.kind == ROLLOUT:
-                name = str(Key.of(ROLLOUT, manifest.namespace, manifest.name))
+            if manifest.kind in CONVERTED:
+                name = str(manifest.ref.simulated)
                 self._renamed[name] = manifest
                 if name in self.objects:
                     self._renamed[name + TWIN_SUFFIX] = self.objects[name]
@@ -51,10 +53,8 @@ class Origins:
         return self._renamed.get(name) or self.objects.get(name)
 
     def template_holder(self, workload: Manifest) -> Manifest:
-        """Return the object with a workload's pod template: itself, or the workloadRef of a Rollout."""
-        if workload.kind == ROLLOUT:
-            return referenced(workload, self.objects) or workload
-        return workload
+        """Return the object with a workload's pod template: itself, or the one that it refers to."""
+        return referenced(workload, self.objects) or workload
 
     def scaler_of(self, workload: Manifest) -> Manifest | None:
         """Return the HPA or ScaledObject of a written workload."""

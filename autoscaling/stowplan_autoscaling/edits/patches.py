@@ -8,7 +8,7 @@ from difflib import SequenceMatcher
 from typing import Any, Literal, NamedTuple
 
 from stowplan_autoscaling.inputs.leaves import by_name
-from stowplan_autoscaling.loading.kept_fields import Keep
+from stowplan_autoscaling.inputs.shapes import Keep
 from stowplan_autoscaling.loading.kinds import kind_of
 from stowplan_autoscaling.loading.showing import rule_at
 

@@ -11,8 +11,8 @@ import msgspec
 
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.inputs.shapes import Keep
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER, changed_fields, is_lower
-from stowplan_autoscaling.loading.kept_fields import Keep
 from stowplan_autoscaling.loading.kinds import kind_of
 from stowplan_autoscaling.loading.showing import rule_at
 

@@ -7,11 +7,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS
 from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.inputs.keys import BATCH, LONG_RUNNING, Key
 from stowplan_autoscaling.inputs.needs import MIN_READY
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS, Bounds, bounds_of
 from stowplan_autoscaling.loading.applying import CONTAINERS
+from stowplan_autoscaling.loading.converting import referenced
 from stowplan_autoscaling.loading.owners import Owners, at, controller_ref, entries, selects, target_of, template_of
 from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.results.review import StaticFinding
@@ -76,16 +78,14 @@ class _Workloads:
         self._added = added
         self._woken = {name for name, bounds in replica_bounds(loaded).items() if bounds.wakes}
         self._lent = {
-            f"{source.get('kind')} {rollout.namespace}/{source.get('name')}"
-            for rollout in loaded.written
-            if rollout.kind == "Rollout"
-            and replicas_of(rollout)
-            and (source := at(rollout.value, "spec", "workloadRef"))
+            source.described
+            for workload in loaded.written
+            if replicas_of(workload) and (source := referenced(workload, self.objects))
         }
         self._by_namespace: dict[str, list[Manifest]] = defaultdict(list)
         for manifest in self.objects.values():
             # The ReplicaSets and pods of a deleted workload are still among the objects.
-            is_part = controller_ref(manifest).get("kind") in {*LONG_RUNNING, *BATCH, "Rollout"}
+            is_part = controller_ref(manifest).get("kind") in WORKLOAD_KINDS
             if template_of(manifest) and not is_part:
                 self._by_namespace[manifest.namespace].append(manifest)
 
@@ -109,9 +109,7 @@ class _Workloads:
             workload
             for workload in self.targets(service)
             if workload.kind not in BATCH
-            if replicas_of(workload)
-            or workload.described in self._lent
-            or str(Key.of(workload.kind, workload.namespace, workload.name)) in self._woken
+            if replicas_of(workload) or workload.described in self._lent or str(workload.ref.simulated) in self._woken
         ]
 
 

@@ -8,11 +8,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from copy import deepcopy
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.ecosystem.clouds import CLOUDS, cloud_named, cloud_of
+from stowplan_autoscaling.ecosystem.clouds.other import UNKNOWN
+from stowplan_autoscaling.ecosystem.clouds.records import KarpenterProvider
+from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.checks.pool_use import pod_of
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.pools.autoscaler_groups import shared_taints
 from stowplan_autoscaling.loading.pools.members import offering_of
+from stowplan_autoscaling.prices import hardware
 from stowplan_autoscaling.supply.karpenter.labels import WELL_KNOWN, normalized
 from stowplan_autoscaling.supply.pools import (
     ARCH_LABEL,
@@ -24,7 +29,6 @@ from stowplan_autoscaling.supply.pools import (
 from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.selectors import NodeQuery
 
-from .karpenter_providers import provider_of
 from .snapshot import Object, amount_of, dig
 
 if TYPE_CHECKING:
@@ -51,6 +55,19 @@ def _words(spec: Object) -> set[str]:
     return set(json.dumps(parts, default=str).split('"'))
 
 
+def _provider_of(group: str, node: Manifest) -> KarpenterProvider:
+    """Return Karpenter's provider for the cloud of a node. Raises InputError if none is known."""
+    labels = labels_of_node(node)
+    cloud = cloud_of(labels, str(dig(node.value, "spec", "providerID")))
+    if cloud is UNKNOWN:
+        cloud = cloud_named(hardware.cloud_of(labels.get(INSTANCE_TYPE_LABEL, "")))
+    if cloud.karpenter is None:
+        known = ", ".join(other.title for other in CLOUDS if other.karpenter)
+        message = f"node group {group} runs on {cloud.title}; Karpenter's providers are known only for {known}"
+        raise InputError("--migrate", "", "", message)
+    return cloud.karpenter
+
+
 class MigratedPool:
     """The replacement of one node group. `pod_specs` has the pod spec of each workload."""
 
@@ -58,7 +75,7 @@ class MigratedPool:
         self.name = name
         self.nodes = nodes
         self.members = members = [labels_of_node(each) for each in nodes]
-        self.provider = provider_of(members[0], str(dig(nodes[0].value, "spec", "providerID")))
+        self.provider = _provider_of(name, nodes[0])
         selected = set().union(*map(_words, pod_specs.values()))
         self._labels = {
             key: value
@@ -81,8 +98,8 @@ class MigratedPool:
         provider = self.provider
         image = str(dig(self.nodes[0].value, "status", "nodeInfo", "osImage"))
         return {
-            "apiVersion": f"{provider.group}/{provider.version}",
-            "kind": provider.kind,
+            "apiVersion": f"{provider.node_class.group}/{provider.node_class.versions[0]}",
+            "kind": provider.node_class.name,
             "metadata": {"name": self.name},
             "spec": provider.class_spec(image, self._largest("ephemeral-storage") / 2**30),
         }
@@ -104,7 +121,7 @@ class MigratedPool:
         if not self.keeps_types:
             requirements += deepcopy(provider.general_purpose)
         spec: Object = {
-            "nodeClassRef": {"group": provider.group, "kind": provider.kind, "name": class_name},
+            "nodeClassRef": {"group": provider.node_class.group, "kind": provider.node_class.name, "name": class_name},
             "requirements": requirements,
         }
         if taints := shared_taints(self.nodes):

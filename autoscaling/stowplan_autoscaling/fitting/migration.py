@@ -13,11 +13,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 import yaml
 
+from stowplan_autoscaling.ecosystem.clouds import group_labels, group_of
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.components import workloads_running
 from stowplan_autoscaling.loading.owners import at, entries, is_selected_by, owner_of, template_of
-from stowplan_autoscaling.loading.pools.autoscaler_groups import GROUP_LABELS, pool_name_of
+from stowplan_autoscaling.loading.pools.autoscaler_groups import pool_name_of
 from stowplan_autoscaling.loading.pools.karpenter_flags import is_karpenter
 from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.loading.pools.sample_nodes import SAMPLE
@@ -65,7 +66,8 @@ def migrated(
         if name := _group_of(labels_of_node(node)):
             groups[name].append(node)
     if not groups:
-        raise InputError("--migrate", "", "", f"no node is in a node group: none has a label such as {GROUP_LABELS[0]}")
+        label = group_labels()[0]
+        raise InputError("--migrate", "", "", f"no node is in a node group: none has a label such as {label}")
     names = {node.name for nodes in groups.values() for node in nodes}
     nodes = [each for each in objects if each["kind"] == "Node"]
     nodes = [each for each in nodes if key_of(each).name in names or _group_of(at(each, "metadata", "labels"))]
@@ -112,7 +114,7 @@ def _write(
     pools: Sequence[MigratedPool], loaded: LoadedSimulation, proposed: Sequence[Object], out: Output
 ) -> list[str]:
     """Write the NodePools, and their node classes unless the user gave some. Return the paths."""
-    given = [key_of(each).name for each in proposed if each["kind"] == pools[0].provider.kind]
+    given = [key_of(each).name for each in proposed if each["kind"] == pools[0].provider.node_class.name]
     written = [
         each.node_pool(each.name if each.name in given or not given else given[0], loaded.pools) for each in pools
     ]
@@ -129,7 +131,7 @@ def _write(
 def _group_of(labels: Mapping[str, str]) -> str:
     if KARPENTER_POOL_LABEL in labels or "node-role.kubernetes.io/control-plane" in labels:
         return ""
-    label = next((labels[key] for key in (*GROUP_LABELS, POOL_LABEL) if labels.get(key)), "")
+    label = group_of(labels) or labels.get(POOL_LABEL, "")
     return label and pool_name_of(label)
 
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from stowplan_autoscaling.ecosystem.clouds import notice_taints
 from stowplan_autoscaling.spec.node_pools import ProviderSpec
 from stowplan_autoscaling.spec.timeline import LoseNode
 from stowplan_autoscaling.supply.pools import SPOT
@@ -27,7 +28,6 @@ DEFAULT_SPOT_RATE: Final = 0.01
 """This many interruptions per instance-hour are assumed where none was recorded, and the results say so."""
 
 _UNREACHABLE: Final = "node.kubernetes.io/unreachable"
-_NOTICES: Final = ("aws-node-termination-handler/spot-itn", "cloud.google.com/impending-node-termination")
 _GRACE: Final = 50
 """A node is tainted this many seconds after it fails."""
 _SHORTEST_DRAIN: Final = 5
@@ -127,7 +127,7 @@ class NodeLosses:
         if not has_gone:
             return
         is_sudden = False
-        if notices := [float(taints[key][0]) for key in _NOTICES if key in taints]:
+        if notices := [float(taints[key][0]) for key in notice_taints() if key in taints]:
             lost = min(notices), True
         elif not taints and self._went_with_pods(node, last):
             # Its pods stayed to the end, so nothing in this cluster acted on a notice.

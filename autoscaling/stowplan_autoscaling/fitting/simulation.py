@@ -18,7 +18,6 @@ from stowplan_autoscaling.cosim.diagnosis.survey import survey_nodes
 from stowplan_autoscaling.inputs.config_maps import HPA_SYNC_PERIOD
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
-from stowplan_autoscaling.inputs.rollouts import ROLLOUT
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
 from stowplan_autoscaling.loading.rebuilding import LACKING
 from stowplan_autoscaling.loading.recording import COST, NODES, SECONDS
@@ -242,7 +241,7 @@ def snapshot_spec(
 def _added_workloads(objects: Sequence[Object], change: Change | None) -> list[Key]:
     """Return the workloads that a change creates. One of them may take the name of one that the history saw deleted."""
     proposed = {key_of(found) for found in change.objects} if change else set()
-    return sorted(key for key in proposed.difference(map(key_of, objects)) if key.kind in (*LONG_RUNNING, ROLLOUT))
+    return sorted(key for key in proposed.difference(map(key_of, objects)) if key.kind in LONG_RUNNING)
 
 
 def _without_question(settings: Settings) -> Settings:

@@ -14,6 +14,7 @@ from typing import Any, Final, TypeVar, cast
 import msgspec
 from msgspec.structs import replace
 
+from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_scheduler.defaulting import (
     METADATA_NAME_LABEL,
     PriorityConflictError,
@@ -51,6 +52,8 @@ from stowplan_scheduler.quantity import QuantityError
 
 from . import checks, workloads
 from .cluster_input import ClusterInput, Origins, Place
+from .converters import CONVERTERS
+from .converters.converter import TWIN_SUFFIX
 from .decode import KINDS, ClusterObject, Head, decode_object, plain, read_head
 from .devices import MODEL, DeviceModels, DeviceObject, GivenDevices, check_devices
 from .documents import with_few_skips
@@ -58,7 +61,6 @@ from .errors import FieldError, InputError
 from .hooks import hooks_warning, is_idle_hook
 from .json_reader import MAX_DEPTH, malformed
 from .replica_bounds import SCALER_GROUPS, Bounds, bounds_of
-from .rollouts import ROLLOUT, ROLLOUT_VERSION, TWIN_SUFFIX, check_rollout, deployment_of, workload_ref
 from .storage import StorageObject, complete_storage
 from .storage_checks import check_storage
 
@@ -105,8 +107,8 @@ class Collector:
         self._finished = 0
         self._hooks = 0
         self._bounds: dict[tuple[str, str], Bounds] = {}
-        self._rollouts: list[tuple[int, dict[str, Any], Head, Place]] = []
-        """Rollouts of manifests, each with its position among the entries."""
+        self._to_convert: list[tuple[int, dict[str, Any], Head, Place]] = []
+        """The manifests of converted kinds, each with its position among the entries."""
         self.unusable: dict[str, str] = {}
         """Dumped objects that an API server accepts and a scheduler has no use for, with the reason."""
 
@@ -150,11 +152,11 @@ class Collector:
             self.add_object(head.kind, obj, place, dumped=head.is_dumped)
 
     def _add_other(self, value: Any, head: Head, place: Place) -> bool:
-        """Takes a Rollout or an autoscaler; False for other kinds. A dump has the pods that they have made."""
+        """Takes a converted kind or an autoscaler; False for other kinds. A dump has the pods that they have made."""
         kind, version = head.kind or "", head.api_version or ""
-        if (kind, version) == (ROLLOUT, ROLLOUT_VERSION):
+        if kind in CONVERTERS and version == traits_of(kind).api_version:
             if not head.is_dumped:
-                self._rollouts.append((len(self._entries), plain(value), head, place))
+                self._to_convert.append((len(self._entries), plain(value), head, place))
             return True
         if SCALER_GROUPS.get(kind) != version.partition("/")[0]:
             return False
@@ -276,7 +278,7 @@ class Collector:
         nodes = tuple(default_object(node) for node in self._of(Node))
         if not nodes:
             raise InputError(source, "", "", "no nodes: the input must have at least one Node")
-        self._take_rollouts()
+        self._convert()
         self._entries = [self._bounded(entry) for entry in self._entries]
         classes = self._of(PriorityClass)
         pods, replica_sets = self._pods(nodes, classes)
@@ -304,29 +306,31 @@ class Collector:
             origin=self._origins,
         )
 
-    def _take_rollouts(self) -> None:
+    def _convert(self) -> None:
         """Each becomes a Deployment. One of the same name gets another, and one that it scales down no replicas."""
         idle, names = set(), set()
-        for position, value, head, place in reversed(self._rollouts):
+        for position, value, head, place in reversed(self._to_convert):
             namespace = (head.metadata and head.metadata.namespace) or DEFAULT_NAMESPACE
+            kind = head.kind or ""
+            converter = CONVERTERS[kind]
             try:
-                check_rollout(value)
-                ref = workload_ref(value)
+                converter.check(value)
+                ref = converter.template_ref(value)
                 source = self._seen.get((ref.kind, f"{namespace}/{ref.name}")) if ref else None
-                made = decode_object("Deployment", deployment_of(value, msgspec.to_builtins(source)))
+                made = decode_object("Deployment", converter.deployment_of(value, msgspec.to_builtins(source)))
                 made = self._identified("Deployment", made)
                 self._check(made, dumped=False)
             except FieldError as error:
                 raise InputError.of(str(place), head.described, error) from None
-            if self._note(ROLLOUT, made, place):
-                self._entries.insert(position, _Entry(ROLLOUT, default_object(made), False, place))
+            if self._note(kind, made, place):
+                self._entries.insert(position, _Entry(kind, default_object(made), False, place))
             names.add(key_of(made.metadata))
-            if ref is not None and ref.scales_down:
+            if ref is not None and ref.is_scaled_down:
                 idle.add(f"{namespace}/{ref.name}")
-        self._rollouts = []
+        self._to_convert = []
         for index, entry in enumerate(self._entries if names else ()):
             obj = entry.obj
-            if isinstance(obj, Deployment) and entry.kind != ROLLOUT:
+            if isinstance(obj, Deployment) and entry.kind not in CONVERTERS:
                 if key_of(obj.metadata) in idle:
                     obj = replace(obj, spec=replace(obj.spec, replicas=0))
                 if key_of(obj.metadata) in names:

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-REPLICATED: Final = ("Deployment", "StatefulSet", "ReplicaSet", "ReplicationController")
-"""These kinds have spec.replicas, so an HPA can scale them."""
-LONG_RUNNING: Final = (*REPLICATED, "DaemonSet")
-"""The pods of these kinds run until something removes them."""
-JOBS: Final = ("Job", "CronJob")
-BATCH: Final = (*JOBS, "ScaledJob")
-"""The pods of these kinds run to completion."""
+from stowplan_autoscaling.ecosystem.workloads import kinds_that, simulated_kind
 
-_RUNS_AS: Final = {"Rollout": "Deployment"}
+CONVERTED: Final = kinds_that(lambda kind: kind.runs_as)
+"""These kinds become others when they are loaded. The sets below are of the kinds that a run has."""
+REPLICATED: Final = kinds_that(lambda kind: kind.has_replicas and not kind.runs_as)
+"""These kinds have spec.replicas, so an HPA can scale them."""
+LONG_RUNNING: Final = kinds_that(lambda kind: not kind.runs_once and not kind.runs_as)
+"""The pods of these kinds run until something removes them."""
+JOBS: Final = kinds_that(lambda kind: kind.runs_once and kind.group == "batch")
+BATCH: Final = kinds_that(lambda kind: kind.runs_once)
+"""The pods of these kinds run to completion."""
 
 
 class Key(NamedTuple):
@@ -24,8 +26,8 @@ class Key(NamedTuple):
 
     @classmethod
     def of(cls, kind: str, namespace: str, name: str) -> Key:
-        """Return the key for an object with this API kind. An Argo Rollout runs as a Deployment."""
-        return cls(_RUNS_AS.get(kind, kind), namespace, name)
+        """Return the key that an object with this API kind has in a run."""
+        return cls(simulated_kind(kind), namespace, name)
 
     @classmethod
     def parse(cls, text: str) -> Key:
@@ -38,6 +40,11 @@ class Key(NamedTuple):
 
     def __str__(self) -> str:
         return f"{self.kind} {self.path}"
+
+    @property
+    def simulated(self) -> Key:
+        """Return the key that this object has in a run."""
+        return Key.of(*self)
 
     @property
     def path(self) -> str:

@@ -7,12 +7,13 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final
 
+from stowplan_autoscaling.inputs.keys import CONVERTED
 from stowplan_autoscaling.inputs.leaves import Leaf, Object, changed_leaves
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
 from .kinds import FLAG_CHECKSUM, WITHHELD
 from .manifests import Manifest
-from .owners import RECORDED_POD, at, target_of, template_of
+from .owners import RECORDED_POD, at, simulated_target_of, template_of
 from .typed import OWN_READERS
 
 SIMULATION: Final = "Simulation"
@@ -72,11 +73,11 @@ _EMPTY_SELECTS: Final = re.compile(r"(\.selector|labelSelector|namespaceSelector
 def workload_of(manifest: Manifest) -> str:
     """Return the workload that an object is, or scales, by the name that a run gives it, or "" for none."""
     if manifest.kind in {*OWN_READERS, "VerticalPodAutoscaler"}:
-        return target_of(manifest).replace("Rollout ", "Deployment ", 1)
+        return simulated_target_of(manifest)
     if manifest.kind == RECORDED_POD:
         return str(manifest.value["workload"])
-    if manifest.kind == "Rollout":
-        return f"Deployment {manifest.key}"
+    if manifest.kind in CONVERTED:
+        return str(manifest.ref.simulated)
     return manifest.described if template_of(manifest) else ""
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+from stowplan_autoscaling.ecosystem.workloads import kinds_that
 from stowplan_autoscaling.inputs.keys import JOBS
 from stowplan_autoscaling.keda.objects import PAUSE
 from stowplan_autoscaling.spec.candidates import PatchTarget
@@ -22,7 +23,7 @@ from .owners import Owners, at, changed, target_of
 _NO_REPLICAS: Final = (("spec", "replicas"), 0)
 _SUSPENDED: Final = (("spec", "suspend"), True)
 _STOPPED: Final[Mapping[str, tuple[tuple[str, ...], Any]]] = {
-    **dict.fromkeys(("Deployment", "Rollout", "StatefulSet", "ReplicaSet"), _NO_REPLICAS),
+    **dict.fromkeys((*kinds_that(lambda kind: kind.serves_load), "ReplicaSet"), _NO_REPLICAS),
     **dict.fromkeys(JOBS, _SUSPENDED),
     "ScaledJob": (("metadata", "annotations", PAUSE), "true"),
     "DaemonSet": (("spec", "template", "spec", "nodeSelector", "stowplan.io/deleted"), "true"),

@@ -11,6 +11,10 @@ from collections.abc import Mapping
 from enum import Enum
 from typing import Final
 
+from stowplan_autoscaling.ecosystem.clouds import node_classes
+from stowplan_autoscaling.inputs.converters import CONVERTERS
+from stowplan_autoscaling.inputs.converters.converter import Effect
+
 from .kinds import KINDS, Role
 
 
@@ -97,12 +101,12 @@ _WORKLOAD: Final = {
         no_bearing="serviceName",
     ),
 }
-_ROLLOUT: Final = _WORKLOAD | _rules(
-    placement="workloadRef",
-    timing="strategy.canary.maxSurge strategy.canary.maxUnavailable",
-    as_recorded="strategy",
-    no_bearing="analysis progressDeadlineAbort restartAt rollbackWindow",
-)
+_USE_OF_EFFECT: Final = {
+    Effect.PODS: Use.PLACEMENT,
+    Effect.ROLLOUT: Use.TIMING,
+    Effect.AS_RECORDED: Use.AS_RECORDED,
+    Effect.NONE: Use.NO_BEARING,
+}
 _JOB: Final = _TEMPLATE | _rules(
     placement="completionMode completions parallelism suspend",
     rollout="manualSelector selector ttlSecondsAfterFinished",
@@ -156,7 +160,11 @@ _WHOLE_SPEC: Final = _rules(placement="spec")
 
 _BY_KIND: Final[Mapping[str, Rules]] = {
     **dict.fromkeys(("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet"), _under("spec", _WORKLOAD)),
-    **dict.fromkeys(("EC2NodeClass", "NodeClass", "AKSNodeClass", "GCENodeClass"), _under("spec", _NODE_CLASS)),
+    **{
+        kind: _under("spec", _WORKLOAD | {path: _USE_OF_EFFECT[effect] for path, effect in converter.effects.items()})
+        for kind, converter in CONVERTERS.items()
+    },
+    **{kind.name: _under("spec", _NODE_CLASS) for kind, _ in node_classes()},
     **dict.fromkeys(
         "CapacityBuffer NodeOverlay "
         "CSINode DeviceClass DeviceTaintRule NodePool PersistentVolume PodDisruptionBudget PodGroup ResourceClaim "
@@ -177,7 +185,6 @@ _BY_KIND: Final[Mapping[str, Rules]] = {
     "Pod": _under("spec", _POD_SPEC),
     "PodTemplate": _TEMPLATE,
     "PriorityClass": _rules(placement="globalDefault preemptionPolicy value", no_bearing="description"),
-    "Rollout": _under("spec", _ROLLOUT),
     "RuntimeClass": _rules(as_recorded="handler overhead scheduling"),
     "ScaledJob": _under("spec", _SCALED_JOB),
     "ScaledObject": _under("spec", _SCALED_OBJECT),

@@ -1,34 +1,12 @@
-"""This module has the allow-lists of the fields that snapshots and results folders may hold.
-
-A shape maps the name of a field to a rule, and applies to every item of a list. A field without a rule is withheld: its
-value is dropped, and a checksum tells whether it changed (see `stowplan_operator.snapshot.redaction`).
-"""
+"""This module has the allow-lists of the fields that snapshots and results folders may hold."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
-from enum import Enum
 from typing import Any, Final
 
 from stowplan_autoscaling.inputs.annotations import is_in_snapshots
-
-
-class Keep(Enum):
-    """Keep says what happens to a field as a whole."""
-
-    WHOLE = "kept with all that is in it"
-    CHECKSUM = "withheld"
-    NOTHING = "dropped without a checksum"
-
-
-Rule = Keep | Mapping[str, "Rule"] | Callable[[str, Any], Any]
-"""A rule that is a function gets the field's name and value, and returns what is stored in its place, or None."""
-
-Shape = Mapping[str, Rule]
-
-OTHERS: Final = "*"
-"""In a shape, this name has the rule for all fields that are not named."""
+from stowplan_autoscaling.inputs.shapes import OTHERS, Keep, Rule, Shape, everything, fields
 
 SECRET_NAME: Final = re.compile(r"passw|secret|token|credential|key$|connection|header|auth|dsn", re.IGNORECASE)
 """A field or an environment variable with such a name is not stored, not even as a checksum."""
@@ -43,16 +21,6 @@ TRIGGER_SETTINGS: Final = re.compile(
 _TRIGGER_NAMES: Final = re.compile(r"topic|consumerGroup|queueName|queueURL|listName|containerName|host|\w*FromEnv")
 
 
-def fields(names: str = "", /, **rules: Rule) -> dict[str, Rule]:
-    """Returns a shape that keeps the fields in `names` whole, and has `rules` for others."""
-    return {**dict.fromkeys(names.split(), Keep.WHOLE), **rules}
-
-
-def everything(**rules: Rule) -> dict[str, Rule]:
-    """Returns a shape for a part that has no free text outside `rules`, and whose reader names unknown fields."""
-    return {OTHERS: Keep.WHOLE, **rules}
-
-
 def object_of(names: str = "", /, **rules: Rule) -> dict[str, Rule]:
     """Returns the shape of a whole object. Its status is dropped unless `rules` has it."""
     return fields(f"apiVersion kind {names}", **{"metadata": METADATA, "status": Keep.NOTHING, **rules})
@@ -65,11 +33,6 @@ def without_credentials(url: str) -> str:
 
 def _annotation(key: str, text: Any) -> Any:
     return text if is_in_snapshots(key, text) else None
-
-
-def _presence(_key: str, _value: Any) -> dict[str, Any]:
-    """Return an empty mapping, which says only that the field is set."""
-    return {}
 
 
 def _trigger_value(key: str, text: Any) -> Any:
@@ -159,13 +122,6 @@ WORKLOAD: Final = fields(
     "serviceName podManagementPolicy persistentVolumeClaimRetentionPolicy ordinals",
     template=TEMPLATE,
     volumeClaimTemplates=CLAIM,
-)
-# The steps of an analysis carry arguments in plain text.
-ROLLOUT: Final = WORKLOAD | fields(
-    "workloadRef restartAt rollbackWindow progressDeadlineAbort",
-    strategy=fields(
-        canary=fields("maxSurge maxUnavailable dynamicStableScale", trafficRouting=_presence), blueGreen=fields()
-    ),
 )
 JOB: Final = fields(
     "parallelism completions completionMode activeDeadlineSeconds backoffLimit backoffLimitPerIndex maxFailedIndexes "

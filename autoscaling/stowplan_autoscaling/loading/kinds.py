@@ -13,12 +13,16 @@ from enum import Enum
 from functools import lru_cache
 from typing import Any, Final
 
+from stowplan_autoscaling.ecosystem.clouds import node_classes
+from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_PRIORITIES, AUTOSCALER_STATUS, CILIUM
+from stowplan_autoscaling.inputs.converters import CONVERTERS
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.managed_schedulers.aks import storable_raw_config
+from stowplan_autoscaling.inputs.shapes import OTHERS, Keep, Shape, everything, fields
 
 from . import kept_fields as kept
-from .kept_fields import CONDITIONS, METADATA, STATUS, Keep, Shape, everything, fields, object_of
+from .kept_fields import CONDITIONS, METADATA, STATUS, object_of
 
 WITHHELD: Final = "withheld"
 """This top-level key of a stored object has the checksums of its withheld fields, by path without list indexes."""
@@ -74,7 +78,6 @@ class ObjectKind:
         return f"/{'apis' if self.group else 'api'}/{self.api_version(version)}/{scope}{self.plural}"
 
 
-_V1: Final = ("v1",)
 _ALPHA: Final = ("v1alpha1",)
 _STORAGE: Final = "storage.k8s.io"
 _DEVICES: Final = ("resource.k8s.io", ("v1", "v1beta2"))
@@ -90,6 +93,12 @@ _NODE_CLASS: Final = object_of(
     spec=kept.NODE_CLASS,
     status=fields(subnets=fields("zone zoneID"), capacityReservations=fields("instanceType availabilityZone state")),
 )
+
+
+def _workload(kind: str, role: Role = Role.SCHEDULER, shape: Shape = _WORKLOAD) -> ObjectKind:
+    record = traits_of(kind)
+    return ObjectKind(kind, record.plural, record.group, (record.version,), role=role, kept=shape)
+
 
 KINDS: Final = (
     # The lists are not one atomic read. Objects come before what they refer to, so a pod's node, owner and claim are
@@ -120,28 +129,21 @@ KINDS: Final = (
         role=Role.CLUSTER,
         kept=_PLAIN,
     ),
-    ObjectKind("ReplicaSet", "replicasets", "apps", kept=_WORKLOAD),
-    ObjectKind("Deployment", "deployments", "apps", kept=_WORKLOAD),
-    ObjectKind(
-        "Rollout",
-        "rollouts",
-        "argoproj.io",
-        _ALPHA,
-        role=Role.CLUSTER,
-        kept=object_of(spec=kept.ROLLOUT, status=fields("replicas readyReplicas phase currentPodHash stableRS")),
+    _workload("ReplicaSet"),
+    _workload("Deployment"),
+    *(
+        _workload(kind, Role.CLUSTER, object_of(spec={**kept.WORKLOAD, **converter.kept}, status=converter.kept_status))
+        for kind, converter in CONVERTERS.items()
     ),
-    ObjectKind("StatefulSet", "statefulsets", "apps", kept=_WORKLOAD),
-    ObjectKind("DaemonSet", "daemonsets", "apps", kept=_WORKLOAD),
-    ObjectKind("ReplicationController", "replicationcontrollers", kept=_WORKLOAD),
-    ObjectKind("Job", "jobs", "batch", kept=object_of(spec=kept.JOB, status=STATUS)),
-    ObjectKind("CronJob", "cronjobs", "batch", role=Role.CLUSTER, kept=object_of(spec=kept.CRON_JOB, status=STATUS)),
-    ObjectKind(
+    _workload("StatefulSet"),
+    _workload("DaemonSet"),
+    _workload("ReplicationController"),
+    _workload("Job", shape=object_of(spec=kept.JOB, status=STATUS)),
+    _workload("CronJob", Role.CLUSTER, object_of(spec=kept.CRON_JOB, status=STATUS)),
+    _workload(
         "ScaledJob",
-        "scaledjobs",
-        "keda.sh",
-        _ALPHA,
-        role=Role.CLUSTER,
-        kept=object_of(spec=everything(triggers=kept.TRIGGER, jobTargetRef=kept.JOB), status=STATUS),
+        Role.CLUSTER,
+        object_of(spec=everything(triggers=kept.TRIGGER, jobTargetRef=kept.JOB), status=STATUS),
     ),
     ObjectKind("PodDisruptionBudget", "poddisruptionbudgets", "policy", kept=_PLAIN),
     ObjectKind("PodGroup", "podgroups", "scheduling.x-k8s.io", _ALPHA, kept=_PLAIN),
@@ -162,7 +164,7 @@ KINDS: Final = (
         is_optional=True,
         role=Role.ADMISSION,
         kept=object_of(
-            metadata=fields("name namespace uid", **{kept.OTHERS: Keep.NOTHING}),
+            metadata=fields("name namespace uid", **{OTHERS: Keep.NOTHING}),
             secrets=Keep.NOTHING,
             imagePullSecrets=Keep.NOTHING,
         ),
@@ -234,17 +236,10 @@ KINDS: Final = (
         role=Role.POOL,
         kept=object_of(spec=everything(template=everything(metadata=METADATA)), status=STATUS),
     ),
-    ObjectKind("EC2NodeClass", "ec2nodeclasses", "karpenter.k8s.aws", _KARPENTER, role=Role.POOL, kept=_NODE_CLASS),
-    ObjectKind("NodeClass", "nodeclasses", "eks.amazonaws.com", _V1, role=Role.POOL, kept=_NODE_CLASS),
-    ObjectKind(
-        "AKSNodeClass",
-        "aksnodeclasses",
-        "karpenter.azure.com",
-        ("v1beta1", "v1alpha2"),
-        role=Role.POOL,
-        kept=_NODE_CLASS,
+    *(
+        ObjectKind(kind.name, kind.plural, kind.group, kind.versions, role=Role.POOL, kept=_NODE_CLASS)
+        for kind, _ in node_classes()
     ),
-    ObjectKind("GCENodeClass", "gcenodeclasses", "karpenter.k8s.gcp", _ALPHA, role=Role.POOL, kept=_NODE_CLASS),
     ObjectKind("NodePool", "nodepools", "stowplan.io", _ALPHA, role=Role.POOL, kept=_PLAIN),
     ObjectKind("NodeOverlay", "nodeoverlays", "karpenter.sh", _ALPHA, role=Role.POOL, kept=_PLAIN),
     ObjectKind(

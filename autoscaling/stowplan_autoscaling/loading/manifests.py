@@ -60,7 +60,7 @@ class Manifest:
     live_replicas: int = 0
     """The replicas of a running workload before a candidate changed them; 0 if none did."""
     is_rollout: bool = False
-    """Whether this Deployment was made from an Argo Rollout."""
+    """Whether this Deployment was converted from another kind, such as an Argo Rollout."""
 
     @property
     def key(self) -> str:

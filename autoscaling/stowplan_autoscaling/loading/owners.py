@@ -9,7 +9,9 @@ from typing import Any, Final
 
 import msgspec
 
+from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS
 from stowplan_autoscaling.inputs.decode import without_nulls
+from stowplan_autoscaling.inputs.keys import Key
 from stowplan_scheduler.objects import LabelSelector
 from stowplan_scheduler.selectors import SelectorError, label_selector_matches
 
@@ -19,16 +21,11 @@ RECORDED_POD: Final = "RecordedPod"
 """A template of recorded one-off pods has this kind while it is among the objects. Its `workload` names their group."""
 
 _TAG: Final = re.compile(r"[:@][^/]*$")
-_TEMPLATE: Final = ("spec", "template")
 _PATHS: Final[Mapping[str, tuple[str, ...]]] = {
     "Pod": (),
     "PodTemplate": ("template",),
-    RECORDED_POD: _TEMPLATE,
-    "CronJob": ("spec", "jobTemplate", *_TEMPLATE),
-    "ScaledJob": ("spec", "jobTargetRef", "template"),
-    **dict.fromkeys(
-        ("Deployment", "Rollout", "ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job"), _TEMPLATE
-    ),
+    RECORDED_POD: ("spec", "template"),
+    **{name: kind.template_path for name, kind in WORKLOAD_KINDS.items()},
 }
 
 
@@ -113,6 +110,11 @@ def target_of(autoscaler: Manifest) -> str:
         return autoscaler.described
     kind, name = target_in(autoscaler.value)
     return f"{kind} {autoscaler.namespace}/{name}"
+
+
+def simulated_target_of(autoscaler: Manifest) -> str:
+    """Return what `target_of` does, by the name that the workload has in a run."""
+    return str(Key.parse(target_of(autoscaler)).simulated)
 
 
 def target_in(autoscaler: Mapping[str, Any]) -> tuple[str, str]:

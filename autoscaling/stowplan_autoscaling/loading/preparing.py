@@ -23,6 +23,7 @@ from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 
 from . import schedulers
 from .applying import applied, rolled_out
+from .converting import as_deployments
 from .deleting import deletion_of
 from .dumps import resumed, with_revisions, without_generated
 from .freezing import Freezer
@@ -34,7 +35,6 @@ from .owners import Owners, at, template_of, with_template
 from .patching import other_work, patched
 from .providers import gke, kueue
 from .rebuilding import LACKING, rebuilt, with_live_replicas
-from .rollouts import as_deployments
 from .runtime_classes import RuntimeClasses
 from .typed import check_manifest
 from .vertical import Verticals

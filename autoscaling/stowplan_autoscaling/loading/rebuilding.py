@@ -13,8 +13,8 @@ from typing import Any, Final
 
 from stowplan_autoscaling.cluster.controllers.deployment.arithmetic import DESIRED_REPLICAS
 from stowplan_autoscaling.cluster.controllers.deployment.revisions import REVISION
-from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.inputs.rollouts import ROLLOUT, ROLLOUT_HASH_LABEL, ROLLOUT_VERSION
+from stowplan_autoscaling.ecosystem.workloads import traits_of
+from stowplan_autoscaling.inputs.keys import CONVERTED, Key
 from stowplan_autoscaling.inputs.workloads import REVISION_HASH_LABEL, TEMPLATE_HASH_LABEL
 
 from .manifests import Manifest
@@ -55,14 +55,14 @@ def _orphans(objects: Iterable[Manifest], kind: str, known: Mapping[str, Manifes
 
 
 def _replica_sets(orphans: Mapping[str, list[Manifest]], known: Mapping[str, Manifest]) -> Iterator[Manifest]:
-    """Those of Deployments and Rollouts. The one with the most pods counts as current, unless the dump has one."""
+    """Those of workloads with revisions. The one with the most pods counts as current, unless the dump has one."""
+    converted = list(map(traits_of, CONVERTED))
     has_current = {owner_of(each) for each in known.values() if each.kind == "ReplicaSet"}
     for name, _ in Counter({name: len(pods) for name, pods in orphans.items()}).most_common():
         pod = orphans[name][0]
         labels = at(pod.value, "metadata", "labels")
-        kind, label = (
-            (ROLLOUT, ROLLOUT_HASH_LABEL) if ROLLOUT_HASH_LABEL in labels else ("Deployment", TEMPLATE_HASH_LABEL)
-        )
+        record = next((record for record in converted if record.revision_label in labels), traits_of("Deployment"))
+        kind, label = record.name, record.revision_label
         digest = labels.get(label)
         if not (digest and name.startswith("ReplicaSet ") and name.endswith(f"-{digest}")):
             continue
@@ -77,7 +77,7 @@ def _replica_sets(orphans: Mapping[str, list[Manifest]], known: Mapping[str, Man
                 template = put(template_of(deployment), ("metadata", "labels"), labels)
         has_current.add(described)
         owner = {
-            "apiVersion": ROLLOUT_VERSION if kind == ROLLOUT else "apps/v1",
+            "apiVersion": record.api_version,
             "kind": kind,
             "name": parent,
             "uid": uid,

@@ -7,8 +7,9 @@ from typing import Any, Final
 
 from stowplan_autoscaling.inputs.key_words import is_image, speaks_of_capacity, words_of
 from stowplan_autoscaling.inputs.leaves import HIDDEN, Leaf
+from stowplan_autoscaling.inputs.shapes import OTHERS, Keep, Rule, Shape
 
-from .kept_fields import OTHERS, SECRET_NAME, Keep, Rule, Shape
+from .kept_fields import SECRET_NAME
 
 _AMOUNT: Final = re.compile(r"\d{1,6}(\.\d{1,6})?([mkKMGT]i?|%|s|h)?")
 _VERSION: Final = re.compile(r"[v~^]?\d+(\.[\dx*]+){1,3}([-+][\w.-]{1,30})?")

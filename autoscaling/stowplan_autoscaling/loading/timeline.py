@@ -14,7 +14,6 @@ from stowplan_autoscaling.cluster.objects.batch import PodFailurePolicy
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.inputs.rollouts import ROLLOUT
 from stowplan_autoscaling.keda.objects import PAUSE, PAUSE_REPLICAS, is_set
 from stowplan_autoscaling.spec.errors import near
 from stowplan_autoscaling.spec.merging import merged
@@ -79,7 +78,7 @@ class TimelineReader:
         """Read the file. `objects` are those before the candidate's changes. Raises FieldError."""
         self._spec, self._path, self._offset = spec, "", 0.0
         self._file = TimelineFile(start="")
-        self._given = {each.described.replace(f"{ROLLOUT} ", "Deployment ", 1): each for each in objects}
+        self._given = {str(each.ref.simulated): each for each in objects}
         if spec.timeline is None:
             return
         self._path = files.path(spec.timeline.file)

@@ -23,7 +23,7 @@ from stowplan_scheduler.quantity import NANOS, QuantityError, parse_quantity
 from .applying import amounts_of
 from .manifests import Manifest
 from .mutations import Mutation
-from .owners import Owners, at, entries, put, target_of, template_of, with_template
+from .owners import Owners, at, entries, put, simulated_target_of, template_of, with_template
 
 VPA: Final = "VerticalPodAutoscaler"
 
@@ -105,7 +105,7 @@ def verticals_of(objects: Iterable[Manifest]) -> dict[str, Vertical]:
         # A VPA that the cluster has accepted never fails a run. The dumped pods show its effect.
         with suppress(*[InputError] * each.dumped):
             if (vertical := _read(each)).spec.update_policy.update_mode != "Off":
-                found.setdefault(target_of(each).replace("Rollout ", "Deployment ", 1), vertical)
+                found.setdefault(simulated_target_of(each), vertical)
     return found
 
 

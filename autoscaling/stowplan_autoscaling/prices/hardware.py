@@ -5,23 +5,21 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Final, Literal, NamedTuple
+from typing import Final, NamedTuple
 
+from stowplan_autoscaling.ecosystem.clouds import CLOUDS, node_classes
+from stowplan_autoscaling.ecosystem.clouds.gcp import MACHINE_FAMILY
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_scheduler.names import label_value_errors
 
-Cloud = Literal["aws", "gcp", "azure", ""]
+Cloud = str
+"""The `name` of a record of `ecosystem.clouds`."""
 
-AWS_PREFIX: Final = "karpenter.k8s.aws/instance-"
-AUTO_MODE_PREFIX: Final = "eks.amazonaws.com/instance-"
-AZURE_PREFIX: Final = "karpenter.azure.com/sku-"
-GCP_PREFIX: Final = "karpenter.k8s.gcp/instance-"
-GKE_FAMILY: Final = "cloud.google.com/machine-family"
 KWOK_PREFIX: Final = "karpenter.kwok.sh/instance-"
-TYPE_PREFIXES: Final = (AWS_PREFIX, AUTO_MODE_PREFIX, AZURE_PREFIX, GCP_PREFIX, GKE_FAMILY, KWOK_PREFIX)
+TYPE_PREFIXES: Final = (*(kind.type_prefix for kind, _ in node_classes()), MACHINE_FAMILY, KWOK_PREFIX)
 """Labels that start with one of these describe the instance type."""
 
-_PREFIXES: Final[Mapping[Cloud, str]] = {"aws": AWS_PREFIX, "azure": AZURE_PREFIX, "gcp": GCP_PREFIX}
+_PREFIXES: Final = {cloud.name: cloud.karpenter.node_class.type_prefix for cloud in CLOUDS if cloud.karpenter}
 _AWS_NAME: Final = re.compile(r"(?P<family>([a-z]+)(?:-\d+tb)?(\d+)([a-z0-9-]*))\.(?P<size>[a-z0-9-]+)")
 _GCP_NAME: Final = re.compile(
     r"(([a-z]+)(\d)[a-z]?)-(standard|highmem|highcpu|[a-z]+mem|[a-z]+gpu|custom|micro|small|medium)(-.+)?"
@@ -84,7 +82,7 @@ class Hardware:
             traits["local-nvme"] = str(self.local_storage)
         labels = {prefix + key: value for key, value in traits.items()}
         if self.cloud == "gcp" and "family" in traits:
-            labels[GKE_FAMILY] = traits["family"]
+            labels[MACHINE_FAMILY] = traits["family"]
         return labels
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from stowplan_autoscaling.drills import DrillReport
+from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.experiment.pods import read_pods
 from stowplan_autoscaling.experiment.wording.parts import heading
@@ -45,6 +46,9 @@ def page_of(comparison: ComparisonReport, folder: Path, advice: TuningReport | N
     comparison = replace(comparison, candidates=tuple(ordered))
     runs = load_runs(comparison, folder)
     pods = {one.name: [read_pods(run.folder, one.candidate.placeholders) for run in one.runs] for one in runs}
+    names = RealNames(comparison.rollouts)
+    comparison, advice = names.view(comparison), names.view(advice)
+    runs = tuple(one.with_names(names) for one in runs)
     documents = Documents()
     chart = None if comparison.nodes else before_and_after(comparison, documents)
     sections = [

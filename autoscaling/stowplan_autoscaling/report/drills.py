@@ -11,6 +11,7 @@ from bokeh.plotting import figure
 
 from stowplan_autoscaling.drills import DrillReport, DrillResult
 from stowplan_autoscaling.drills.answer import answer_of, rows_of
+from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.wording import seconds
 from stowplan_autoscaling.results.folder import replace_file
 from stowplan_autoscaling.results.report import RecoveryPoint
@@ -45,6 +46,7 @@ def write_drill_report(report: DrillReport, path: str) -> None:
 
 def drill_sections(report: DrillReport, documents: Documents) -> list[tuple[str, str, Markup]]:
     """Return the overview, and a section for each drill that ran."""
+    report = RealNames(report.rollouts).view(report)
     sections = [("drills", "Drills", answer_section("drills", answer_of(report)))]
     for number, (drill, (name, status, summary)) in enumerate(zip(report.drills, rows_of(report), strict=True)):
         if drill.timeline:

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import msgspec
 
+from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport
 from stowplan_autoscaling.results import RunReport, read_summary
 
@@ -32,6 +33,12 @@ class CandidateRuns:
     def name(self) -> str:
         """Of the candidate."""
         return self.candidate.name
+
+    def with_names(self, names: RealNames) -> CandidateRuns:
+        """Return the view for people."""
+        runs = {run.seed: RunFolder(run.seed, run.folder, names.view(run.summary)) for run in self.runs}
+        shown = runs[self.shown.seed] if self.shown else None
+        return CandidateRuns(names.view(self.candidate), tuple(runs.values()), shown)
 
 
 def load_runs(comparison: ComparisonReport, folder: Path) -> tuple[CandidateRuns, ...]:

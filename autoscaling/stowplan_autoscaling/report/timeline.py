@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final, NamedTuple
 
 import numpy as np
 from bokeh.plotting import figure
 
+from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.experiment.run_tables import Floats
 from stowplan_autoscaling.results.records import ClusterSample, PoolSample, ServiceSample, WorkloadSample
@@ -75,7 +76,7 @@ class Choices:
 
 def build(comparison: ComparisonReport, runs: Sequence[CandidateRuns], documents: Documents) -> Markup:
     """The section."""
-    series = [_read(one, one.shown, comparison.duration) for one in runs if one.shown is not None]
+    series = [_read(one, one.shown, comparison) for one in runs if one.shown is not None]
     choices = _choose(comparison, series)
     shown = [Tab("All candidates", overview(comparison, choices.services, documents))]
     shown.extend(Tab(one.candidate.name, _details(comparison, one, choices, documents)) for one in series)
@@ -105,12 +106,13 @@ def _band_words(comparison: ComparisonReport) -> str:
 # ---- one candidate -------------------------------------------------------------------------------------------------
 
 
-def _read(candidate: CandidateRuns, run: RunFolder, duration: float) -> RunSeries:
-    folder = run.folder
+def _read(candidate: CandidateRuns, run: RunFolder, comparison: ComparisonReport) -> RunSeries:
+    folder, duration = run.folder, comparison.duration
+    workloads = read_series(folder, WorkloadSample, "workload", _WORKLOAD, duration)
     return RunSeries(
         candidate,
         read_series(folder, ServiceSample, "demand", _SERVICE, duration, since_before=True),
-        read_series(folder, WorkloadSample, "workload", _WORKLOAD, duration),
+        replace(workloads, names=RealNames(comparison.rollouts).view(workloads.names)),
         read_series(folder, PoolSample, "pool", _POOL, duration),
         read_series(folder, ClusterSample, "", {"cost": "mean"}, duration),
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import cache
-from typing import Annotated, Any, ClassVar, Final, Literal, Self
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Final, Literal, Self
 
 from pydantic import (
     AfterValidator,
@@ -23,6 +23,7 @@ from pydantic.alias_generators import to_camel
 from pydantic.json_schema import JsonSchemaValue
 from pydantic_core import CoreSchema
 
+from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS, simulated_kind
 from stowplan_autoscaling.inputs.errors import shown
 
 from .values import problem
@@ -155,27 +156,16 @@ FreeForm = Annotated[dict[str, Any], WithJsonSchema({"type": "object", "x-kubern
 """A mapping that is described elsewhere."""
 
 
-_WorkloadKind = Literal[
-    "Deployment",
-    "StatefulSet",
-    "ReplicaSet",
-    "ReplicationController",
-    "DaemonSet",
-    "Job",
-    "CronJob",
-    "Rollout",
-    "ScaledJob",
-]
-
-
-def _simulated_kind(kind: str) -> str:
-    return "Deployment" if kind == "Rollout" else kind
+if TYPE_CHECKING:
+    _WorkloadKind = str
+else:
+    _WorkloadKind = Literal[*WORKLOAD_KINDS]
 
 
 class ObjectRef(Part):
     """One object by kind, namespace and name."""
 
-    kind: Annotated[_WorkloadKind, AfterValidator(_simulated_kind)] = option(
+    kind: Annotated[_WorkloadKind, AfterValidator(simulated_kind)] = option(
         "Deployment", "Kind of the workload. An Argo Rollout runs as the Deployment of its name."
     )
     namespace: str = option("default", "Namespace of the workload.", min_length=1, max_length=63)

@@ -6,7 +6,7 @@ import math
 from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table
-from stowplan_autoscaling.answers.real_kinds import with_real_kinds
+from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.wording.parts import backtest_sentence
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
@@ -28,6 +28,7 @@ _MOST: Final = {BY_HAND: None, ELSEWHERE: _CHANGES}
 
 def answer_of(report: TuningReport) -> Answer:
     """Return the result, the changes, and then the notes."""
+    report = RealNames(report.rollouts).view(report)
     repairs, savings = [], []
     for change in report.changes:
         cells = [Cell(change.subject), Cell(change.text), Cell(change.reason)]
@@ -54,8 +55,7 @@ def answer_of(report: TuningReport) -> Answer:
         Listing("Evidence", [evidence(report)] if report.status == "tuned" else [], is_folded=True),
     ]
     title = "tuning advice" if report.name == WRITTEN_NAME else f"tuning {report.name}"
-    answer = Answer(f"{title}, not fully checked" if report.unchecked else title, blocks)
-    return with_real_kinds(answer, report.rollouts)
+    return Answer(f"{title}, not fully checked" if report.unchecked else title, blocks)
 
 
 def _requests(report: TuningReport) -> Table:

@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.edits.candidate import edit_of
 from stowplan_autoscaling.edits.edit import ObjectEdit
 from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -215,7 +216,7 @@ def _packing(loaded: LoadedSimulation, inventory: Inventory) -> Iterator[Change]
     movable = [
         each
         for each in inventory.objects
-        if each.kind in {"Deployment", "StatefulSet", "Rollout", "CronJob"} and inventory.is_selected(each)
+        if (traits_of(each.kind).serves_load or each.kind == "CronJob") and inventory.is_selected(each)
         if template_of(each) and not owner_of(each) and scheduler_name(template_of(each)) == DEFAULT_SCHEDULER_NAME
     ]
     if not movable or PACKING_NAME in profile_names(loaded.scheduler):

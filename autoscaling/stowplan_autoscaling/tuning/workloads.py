@@ -13,11 +13,11 @@ from stowplan_autoscaling.cluster.admission.limit_range import apply_defaults, c
 from stowplan_autoscaling.cluster.objects.quota import LimitRange, default_limit_range
 from stowplan_autoscaling.contention.containers import main_container, running_containers
 from stowplan_autoscaling.contention.qos import QosClass, has_pod_level_resources, qos_class
+from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS
 from stowplan_autoscaling.experiment.placeholders import placeholders_of
 from stowplan_autoscaling.hpa.defaults import default_hpa
-from stowplan_autoscaling.inputs.keys import BATCH, LONG_RUNNING, Key
+from stowplan_autoscaling.inputs.keys import CONVERTED, Key
 from stowplan_autoscaling.inputs.replica_bounds import bounds_of
-from stowplan_autoscaling.inputs.rollouts import ROLLOUT
 from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of
 from stowplan_autoscaling.loading.checks.pool_use import pod_of
 from stowplan_autoscaling.loading.downward import ResourceRead, reads_of
@@ -41,7 +41,6 @@ from .rules import CPU, HPA, MEMORY, Rules
 from .settings import Amount, Floor, Setting, Size
 
 _KINDS: Final = ("Deployment", "StatefulSet", "DaemonSet", "CronJob")
-_BUILT_IN: Final = (*LONG_RUNNING, *BATCH, ROLLOUT)
 _SCALERS: Final = ("HorizontalPodAutoscaler", "ScaledObject")
 _SYSTEM: Final = "kube-system"
 
@@ -155,9 +154,10 @@ class Inventory:
         self.pods = self._pods_by_workload()
         self._check_names()
         excluded = dict(self._excluded())
+        converted = {str(written.ref.simulated): written for written in self.objects if written.kind in CONVERTED}
         for running in loaded.of(*_KINDS):
             name = running.described
-            own = self._owners.objects.get(name.replace("Deployment", ROLLOUT, 1)) or self._owners.objects.get(name)
+            own = converted.get(name) or self._owners.objects.get(name)
             if not self.is_selected(running):
                 continue
             if own is None or not template_of(own):
@@ -170,7 +170,7 @@ class Inventory:
         resized = verticals_of(self.objects)
         for name, pods in self.pods.items():
             chain = self._owners.chain(pods[0])
-            if Key.parse(chain[-1]).kind not in _BUILT_IN and resized.keys().isdisjoint(chain):
+            if Key.parse(chain[-1]).kind not in WORKLOAD_KINDS and resized.keys().isdisjoint(chain):
                 self._add_managed(name, chain, pods)
 
     def is_selected(self, manifest: Manifest) -> bool:

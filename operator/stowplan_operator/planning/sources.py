@@ -10,13 +10,13 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
+from stowplan_autoscaling.ecosystem.workloads import kinds_that
 from stowplan_autoscaling.fitting import History, read_objects
 from stowplan_autoscaling.fitting.lookback import LongHistory, days_of
 from stowplan_autoscaling.fitting.prices import PRICE_SIGNALS
 from stowplan_autoscaling.fitting.snapshot import Object, dig
 from stowplan_autoscaling.inputs.documents import with_few_skips
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.inputs.rollouts import ROLLOUT
 from stowplan_autoscaling.spec.sizes import MOST_WORKLOADS
 from stowplan_operator.api.connection import Connection, ConnectionSettingsError, load_connection
 from stowplan_operator.prometheus import (
@@ -128,7 +128,7 @@ class Sources:
         if self.endpoint is None and (self.recording is None or self.absence):
             return
         # ReplicaSets are left out, since they are revisions of these.
-        kinds = "Deployment", "StatefulSet", "DaemonSet", ROLLOUT
+        kinds = kinds_that(lambda kind: kind.rolls_out)
         count = sum(found["kind"] in kinds and dig(found, "spec", "replicas") != 0 for found in cluster.objects)
         if count > MOST_WORKLOADS:
             message = f"has {count:,} running workloads: the history of at most {MOST_WORKLOADS:,} can be replayed"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS
 from stowplan_autoscaling.fitting.history import Series
 
 _STRING: Final = r'"(?:\\.|[^"\\])*"'
@@ -17,7 +18,7 @@ _CLASHING: Final = ("namespace", "pod", "container", "node")
 
 _MATCHER: Final = re.compile(r'(\w+)(=|!=|=~|!~)"([\w|<>]*[A-Z][\w|<>]*)"')
 _CAPITALIZED: Final = {
-    "owner_kind": "Deployment ReplicaSet StatefulSet DaemonSet ReplicationController Job CronJob Rollout Node Workflow",
+    "owner_kind": " ".join([*WORKLOAD_KINDS, "Node", "Workflow"]),
     "operator": "Exists Equal",
     "effect": "NoSchedule PreferNoSchedule NoExecute",
     "type": "Launched Registered Initialized",

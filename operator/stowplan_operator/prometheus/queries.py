@@ -10,10 +10,12 @@ import json
 from collections.abc import Callable, Mapping
 from typing import Final
 
+from stowplan_autoscaling.ecosystem.clouds import notice_taints
 from stowplan_autoscaling.fitting.history import Signal
 from stowplan_autoscaling.fitting.pod_names import STEMS, UNOWNED
 from stowplan_autoscaling.fitting.pod_traits import EVICTION_ANNOTATIONS
 from stowplan_autoscaling.fitting.spellings import spelled_label
+from stowplan_autoscaling.inputs.keys import CONVERTED
 
 from .dialects import in_either_case
 
@@ -51,7 +53,7 @@ _LONG_RUNNING: Final = "(?i)replicaset|statefulset|daemonset|replicationcontroll
 _ONE_OFF: Final = f'owner_kind!~"{_LONG_RUNNING}"'
 _TAINTS: Final = (
     "node.kubernetes.io/(unreachable|unschedulable)|karpenter.sh/disrupt(ed|ion)|ToBeDeletedByClusterAutoscaler|"
-    "aws-node-termination-handler/spot-itn|cloud.google.com/impending-node-termination"
+    + "|".join(notice_taints())
 )
 _POD_SPEC: Final = ("kube_pod_info", "kube_pod_tolerations", "kube_pod_scheduler", "kube_pod_nodeselectors")
 """Default values of these series are not read, so the history must say whether the series exist."""
@@ -318,7 +320,7 @@ class Queries:
     def fine(self, window: int) -> dict[Signal, str]:
         """Return the queries that are evaluated at every step. Rates span `window` seconds."""
         cpu = self._owned(self._containers("rate", CPU, window), window + 300)
-        rollouts = self.series("kube_replicaset_owner", 'owner_kind="Rollout"')
+        rollouts = self.series("kube_replicaset_owner", f'owner_kind=~"{"|".join(CONVERTED)}"')
         hpa = "kube_horizontalpodautoscaler_status"
 
         def replicas(label: str, name: str) -> str:

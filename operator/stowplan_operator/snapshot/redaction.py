@@ -15,10 +15,11 @@ import msgspec
 
 from stowplan_autoscaling.inputs.config_maps import NAMES
 from stowplan_autoscaling.inputs.scaler_metrics import ARRIVAL_METRICS, scaler_metrics
+from stowplan_autoscaling.inputs.shapes import OTHERS, Keep, Shape, fields
 from stowplan_autoscaling.loading import kept_fields
 from stowplan_autoscaling.loading.downward import READS, reads_of
 from stowplan_autoscaling.loading.heaps import HEAPS, heaps_of
-from stowplan_autoscaling.loading.kept_fields import OTHERS, SECRET_NAME, Keep, Shape, fields
+from stowplan_autoscaling.loading.kept_fields import SECRET_NAME
 from stowplan_autoscaling.loading.kinds import KINDS, WITHHELD, kind_of
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.pools.autoscaler_flags import autoscaler_arguments, is_autoscaler

@@ -8,6 +8,8 @@ from typing import Final
 
 import msgspec
 
+from stowplan_autoscaling.ecosystem.clouds.azure import AKS
+from stowplan_autoscaling.ecosystem.clouds.gcp import GKE
 from stowplan_autoscaling.edits.edit import Object, ObjectEdit
 from stowplan_autoscaling.edits.patches import Patch
 from stowplan_autoscaling.kernel import MINUTE, SECOND
@@ -84,11 +86,11 @@ def _patch(origin: AutoscalerOrigin, flags: Mapping[str, str]) -> tuple[Object, 
 def _managed_steps(service: str, flags: Mapping[str, str]) -> Iterator[Step]:
     profile = []
     for flag, text in flags.items():
-        if service == "GKE":
+        if service == GKE.name:
             yield Note(
                 f"GKE does not offer --{flag}, only the profiles balanced and optimize-utilization.", is_limit=True
             )
-        elif service != "AKS":
+        elif service != AKS.name:
             yield Note(f"Set --{flag}={text} where your provider or operator configures the Cluster Autoscaler.")
         elif setting := _aks_setting(flag, text):
             profile.append(setting)

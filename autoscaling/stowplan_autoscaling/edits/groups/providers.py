@@ -5,8 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from stowplan_autoscaling.ecosystem.clouds import service_named
+from stowplan_autoscaling.ecosystem.clouds.aws import AWS, EKS
+from stowplan_autoscaling.ecosystem.clouds.azure import AKS
+from stowplan_autoscaling.ecosystem.clouds.gcp import GKE
 from stowplan_autoscaling.edits.edit import ObjectEdit
-from stowplan_autoscaling.loading.pools.group_edits import AKS_POOL, EKS_GROUP, GKE_POOL
 
 from .settings import changed_values, origin_of
 from .steps import CLUSTER, KUBE_CONTEXT, LOCATION, RESOURCE_GROUP, Command, Note, SizeCheck, Step, Variable, command
@@ -23,12 +26,9 @@ def group_steps(edit: ObjectEdit) -> list[Step]:
 class _Group:
     """A group of a provider without a known command line."""
 
-    has_managed_autoscaler = False
-    """Whether `resize` configures the provider's autoscaler, which is off in a cluster that runs its own."""
-
     def __init__(self, edit: ObjectEdit) -> None:
         self.origin, self.changed = origin_of(edit), changed_values(edit)
-        self.name = self.origin.name
+        self.name, self.service = self.origin.name, service_named(self.origin.service)
         self.old, self.new = (edit.old or edit.latest)["spec"], edit.latest["spec"]
         self.least = str(self.new.get("min"))
         self.most = Variable("MAX_NODES") if self.new.get("max") is None else str(self.new["max"])
@@ -60,7 +60,8 @@ class _Group:
     def _change_bounds(self) -> Iterator[Step]:
         if self.size < self.origin.nodes:
             yield Note(f"First drain and remove all but {self.size} of the nodes of {self.name}, as the run did.")
-        if not (self.has_managed_autoscaler and self.origin.has_own_autoscaler):
+        # Where the service has an autoscaler, `resize` configures that one. It is off in a cluster that runs its own.
+        if self.service.autoscaler_flags is None or not self.origin.has_own_autoscaler:
             yield from self.resize()
         elif not self.origin.is_in_flags:
             yield Note(
@@ -95,9 +96,9 @@ class _Group:
             f"{self.name}. Pods that select it by its name need the new name."
         )
 
-    def drain(self, label: str) -> Step:
+    def drain(self) -> Step:
         # The current context may be another cluster with a group of the same name.
-        nodes = ("--context", KUBE_CONTEXT, "--selector", f"{label}={self.name}")
+        nodes = ("--context", KUBE_CONTEXT, "--selector", f"{self.service.group_label}={self.name}")
         return command("kubectl drain --ignore-daemonsets --delete-emptydir-data", *nodes)
 
 
@@ -151,7 +152,7 @@ class _Eks(_AutoScalingGroup):
         yield self._command("update-nodegroup-config", "--scaling-config", ",".join(sizes))
 
     def remove(self) -> Iterator[Step]:
-        yield self.drain(EKS_GROUP)
+        yield self.drain()
         yield self._command("delete-nodegroup")
 
     def replace(self) -> Iterator[Step]:
@@ -165,8 +166,6 @@ class _Eks(_AutoScalingGroup):
 
 
 class _Gke(_Group):
-    has_managed_autoscaler = True
-
     def steps(self) -> Iterator[Step]:
         if self.origin.is_one_zone:
             yield Note(f"GKE has no settings for one zone of a node pool: plan nodepool/{self.name}.", is_limit=True)
@@ -185,7 +184,7 @@ class _Gke(_Group):
             yield Note("GKE does not add nodes only to reach a minimum: use `gcloud container clusters resize`.")
 
     def remove(self) -> Iterator[Step]:
-        yield self.drain(GKE_POOL)
+        yield self.drain()
         yield self._command("delete")
 
     def replace(self) -> Iterator[Step]:
@@ -199,8 +198,6 @@ class _Gke(_Group):
 
 
 class _Aks(_Group):
-    has_managed_autoscaler = True
-
     def _command(self, verb: str, *arguments: str | Variable) -> Step:
         cluster = ("--resource-group", RESOURCE_GROUP, "--cluster-name", CLUSTER)
         return command("az aks nodepool", verb, *cluster, "--name", self.name, *arguments)
@@ -212,7 +209,7 @@ class _Aks(_Group):
 
     def remove(self) -> Iterator[Step]:
         yield Note("AKS refuses to delete the last system node pool.")
-        yield self.drain(AKS_POOL)
+        yield self.drain()
         yield self._command("delete")
 
     def replace(self) -> Iterator[Step]:
@@ -223,4 +220,9 @@ class _Aks(_Group):
         return self.recreate("AKS needs a new node pool for another VM size; resizing in place is a preview.", how)
 
 
-_PROVIDERS: Final[dict[str, type[_Group]]] = {"AWS": _AutoScalingGroup, "EKS": _Eks, "GKE": _Gke, "AKS": _Aks}
+_PROVIDERS: Final[dict[str, type[_Group]]] = {
+    AWS.title: _AutoScalingGroup,
+    EKS.name: _Eks,
+    GKE.name: _Gke,
+    AKS.name: _Aks,
+}

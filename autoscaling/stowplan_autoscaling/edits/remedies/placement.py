@@ -5,16 +5,17 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
+from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.edits.field_paths import NULL
-from stowplan_autoscaling.edits.origins import REVISION_LABELS, Origins
+from stowplan_autoscaling.edits.origins import Origins
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 from stowplan_scheduler.names import ZONE_LABEL
 
-from .remedy import ANY, ROLLING, Problem, Remedy, Rows, Setting, Values, as_value, on_templates
+from .remedy import ANY, Problem, Remedy, Rows, Setting, Values, as_value, on_templates
 
 _MORE_SKEW: Final = 2
 _PREFERRED: Final = "spec.template.spec.affinity.{}.preferredDuringSchedulingIgnoredDuringExecution"
@@ -55,8 +56,8 @@ def spread(workload: Manifest, topology: str, origins: Origins) -> Setting:
         "nodeTaintsPolicy": "Honor",
         "labelSelector": selector_of(workload, origins),
     }
-    if workload.kind in REVISION_LABELS:
-        rule["matchLabelKeys"] = [REVISION_LABELS[workload.kind]]
+    if label := traits_of(workload.kind).revision_label:
+        rule["matchLabelKeys"] = [label]
     constraints = entries(at(holder.value, "spec", "template", "spec"), "topologySpreadConstraints")
     others = [constraint for constraint in constraints if constraint.get("topologyKey") != topology]
     return Setting(holder.described, "spec.template.spec.topologySpreadConstraints", as_value([*others, rule]))
@@ -68,7 +69,7 @@ def _spread_first(problem: Problem) -> Remedy:
     settings = [
         spread(workload, topology, problem.origins)
         for workload in problem.objects[:1]
-        if workload.kind in ROLLING and not at(workload.value, "spec").get("volumeClaimTemplates")
+        if traits_of(workload.kind).rolls_out and not at(workload.value, "spec").get("volumeClaimTemplates")
     ]
     return Remedy(settings=settings)
 

@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
+from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.edits.candidate import object_of
 from stowplan_autoscaling.edits.edit import Object, ObjectEdit
 from stowplan_autoscaling.edits.origins import Origins
@@ -15,8 +16,6 @@ from stowplan_autoscaling.loading.manifests import Manifest
 
 ANY: Final = "*"
 """In a row of the table, this stands for every code or every cause."""
-ROLLING: Final = ("Deployment", "Rollout", "StatefulSet", "DaemonSet")
-"""These kinds replace their pods when their template changes."""
 
 Values = Mapping[str, str]
 """Keys and values as --set takes them."""
@@ -118,7 +117,7 @@ def on_templates(values: _Values, text: str = "") -> Row:
 
     def row(problem: Problem) -> Remedy:
         holders = map(problem.origins.template_holder, problem.objects)
-        return _remedy(problem, [holder for holder in holders if holder.kind in ROLLING], values, text)
+        return _remedy(problem, [holder for holder in holders if traits_of(holder.kind).rolls_out], values, text)
 
     return row
 

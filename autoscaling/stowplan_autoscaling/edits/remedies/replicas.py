@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.edits.edit import Object
-from stowplan_autoscaling.edits.origins import REVISION_LABELS, Origins
+from stowplan_autoscaling.edits.origins import Origins
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, is_selected_by
 from stowplan_autoscaling.loading.rebuilding import replicas_of
@@ -13,10 +14,8 @@ from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 from stowplan_scheduler.names import ZONE_LABEL
 
 from .placement import selector_of, spread
-from .remedy import ANY, ROLLING, Problem, Remedy, Rows, Setting, in_drills
+from .remedy import ANY, Problem, Remedy, Rows, Setting, in_drills
 
-_STATELESS: Final = ("Deployment", "Rollout")
-"""Other kinds need more than a higher count for another replica, such as a copy of their data."""
 _KEDA_MAXIMUM: Final = 100
 _BUDGET: Final = "a PodDisruptionBudget of maxUnavailable: 1"
 
@@ -44,9 +43,9 @@ def _protect(problem: Problem) -> Remedy:
     existing = origins.loaded.of("PodDisruptionBudget")
     counts, spreads, budgets = [], [], []
     for workload in problem.objects:
-        if workload.kind in _STATELESS:
+        if traits_of(workload.kind).is_stateless:
             counts += _at_least(workload, 2, origins)
-        elif workload.kind not in ROLLING or (replicas_of(workload) < 2 and _at_least(workload, 2, origins)):
+        elif not traits_of(workload.kind).rolls_out or (replicas_of(workload) < 2 and _at_least(workload, 2, origins)):
             return Remedy()
         if not is_drained:
             spreads.append(spread(workload, topology, origins))
@@ -63,7 +62,7 @@ def _protect(problem: Problem) -> Remedy:
         text = f"add {_BUDGET}" if is_drained else f"spread the replicas over {topology}"
     if spreads:
         text += " with maxSkew: 1, DoNotSchedule, nodeTaintsPolicy: Honor"
-        if any(workload.kind in REVISION_LABELS for workload in problem.objects):
+        if any(traits_of(workload.kind).revision_label for workload in problem.objects):
             text += " and matchLabelKeys"
     return Remedy(settings=[*counts, *spreads], added=budgets, text=text)
 
@@ -84,7 +83,7 @@ def _double_replicas(problem: Problem) -> Remedy:
     settings = []
     for name in problem.names:
         workload = problem.origins.written(name)
-        if workload is None or workload.kind not in _STATELESS:
+        if workload is None or not traits_of(workload.kind).is_stateless:
             return Remedy()
         settings += _at_least(workload, 2 * max(problem.shortages[name].replicas, 1), problem.origins)
     return Remedy(settings=settings, text="run twice the replicas (minReplicas under an HPA)")

@@ -7,8 +7,8 @@ from typing import Final
 
 from stowplan_autoscaling.edits.edit import Object, written_key
 from stowplan_autoscaling.edits.field_paths import assign, parse_path
+from stowplan_autoscaling.inputs.converters import template_ref
 from stowplan_autoscaling.inputs.errors import AbsentError, FieldError, shown
-from stowplan_autoscaling.inputs.rollouts import ROLLOUT, workload_ref
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.pools.group_objects import is_group_object
 
@@ -66,8 +66,8 @@ def set_key(value: Object, key: str, text: str) -> None:
 
 
 def _refuse_referenced_template(value: Object) -> None:
-    """Raise AbsentError for a Rollout whose pod template is in another object."""
-    if value["kind"] == ROLLOUT and (ref := workload_ref(value)):
+    """Raise AbsentError for a workload whose pod template is in another object."""
+    if ref := template_ref(value):
         kind = "deploy" if ref.kind == "Deployment" else ref.kind.lower()
         holder = f"{kind}/{written_key(value).namespace}/{ref.name}"
-        raise AbsentError("", f"this Rollout takes its pod template from its workloadRef: edit {holder}")
+        raise AbsentError("", f"this {value['kind']} takes its pod template from its workloadRef: edit {holder}")

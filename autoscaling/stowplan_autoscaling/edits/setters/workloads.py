@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from functools import partial
 
+from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.edits.field_paths import NULL, assign
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.inputs.keys import REPLICATED
 from stowplan_autoscaling.loading.owners import at, entries, template_in
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
@@ -18,7 +18,7 @@ def setters_of(value: Object) -> dict[str, Setter]:
     """Return the short keys of a workload, and none for another object."""
     kind = value["kind"]
     setters: dict[str, Setter] = {}
-    if kind in {*REPLICATED, "Rollout"}:
+    if traits_of(kind).has_replicas:
         setters["replicas"] = partial(set_count, "replicas")
     if template_in(value):
         for resource in ("cpu", "memory"):

@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, Listing, Paragraph, Table
-from stowplan_autoscaling.answers.real_kinds import with_real_kinds
+from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding, Ruling, RulingKind
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.findings import identity, is_harmful, rank
@@ -52,8 +52,9 @@ def answer_of(
     `options` are those that a suggested command must repeat. With `details`, all blocks will be shown beside a table
     of all metrics, so those that only sum up others are left out.
     """
+    report = RealNames(report.rollouts).view(report)
     if is_about_cluster(report):
-        return with_real_kinds(cluster_answer(narrowed(report), options, with_costs=with_costs), report.rollouts)
+        return cluster_answer(narrowed(report), options, with_costs=with_costs)
     current, *others = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
     verdict = growth_headline(report) or headline(report)
     causes = {one.name: _causes(report, one, _new_findings(current, one)) for one in others}
@@ -75,8 +76,7 @@ def answer_of(
     if report.review and report.review.undo and len(others) == 1:
         blocks = payback_blocks(report, report.review.undo, blocks)
         rows += _PAYBACK_LINES
-    answer = with_labels(Answer(report.name, blocks, lines=_LINES + rows), labels_of(report))
-    return with_real_kinds(answer, report.rollouts)
+    return with_labels(Answer(report.name, blocks, lines=_LINES + rows), labels_of(report))
 
 
 def _figures(

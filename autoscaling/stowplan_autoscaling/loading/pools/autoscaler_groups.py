@@ -13,6 +13,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Final, NamedTuple
 
+from stowplan_autoscaling.ecosystem.clouds import group_of, service_of_group
 from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_PRIORITIES, AUTOSCALER_STATUS
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.inputs.yaml_reader import read_yaml
@@ -32,21 +33,12 @@ from stowplan_scheduler.names import ZONE_LABEL
 
 from .autoscaler_flags import check_new_flags, running_flags, with_flags
 from .flag_checksums import node_autoscaler_in, withheld_flags
-from .group_edits import AKS_POOL, OUTDATED, edited, outdated_members, with_provider_marks
+from .group_edits import OUTDATED, edited, outdated_members, with_provider_marks
 from .members import completed, offering_of
 from .node_groups import GROUP_LABEL
 
 Limits = tuple[int, int]
 
-_GKE_POOL: Final = "cloud.google.com/gke-nodepool"
-GROUP_LABELS: Final = (
-    "eks.amazonaws.com/nodegroup",
-    "alpha.eksctl.io/nodegroup-name",
-    _GKE_POOL,
-    "kubernetes.azure.com/agentpool",
-    "kops.k8s.io/instancegroup",
-    "agentpool",
-)
 _OWNER: Final = "cluster.x-k8s.io/owner-name"
 _MACHINE: Final = "machine.openshift.io/machine"
 _SIZE: Final = "/cluster-api-autoscaler-node-group-{}-size"
@@ -56,12 +48,6 @@ _PASSING_TAINT: Final = re.compile(
     r"node\.(cloudprovider\.)?kubernetes\.io/|\w+ClusterAutoscaler$|(startup|status|ignore)-taint\.|aws-node-termination"
 )
 """These taints describe the state of one node, so a new node of the group does not have them."""
-
-_MANAGED_FLAGS: Final = {
-    _GKE_POOL: {"skip-nodes-with-local-storage": "false"},
-    AKS_POOL: {"skip-nodes-with-local-storage": "false", "expander": "random"},
-}
-"""The documented defaults of GKE and AKS that differ from upstream's, by the label of their nodes."""
 
 _MOST_NODES: Final = 100_000
 _NAME_LENGTH: Final = 50
@@ -108,8 +94,8 @@ def flags_in_force(objects: Sequence[Manifest]) -> Mapping[str, str]:
     """Return the flags of the autoscaler's Deployment, or else the defaults of the provider that runs it."""
     if (flags := running_flags(objects)) is not None:
         return flags
-    labels = {key for node in objects if node.kind == "Node" for key in labels_of_node(node)}
-    return next((defaults for label, defaults in _MANAGED_FLAGS.items() if label in labels), {})
+    managed = (service_of_group(labels_of_node(node)).autoscaler_flags for node in objects if node.kind == "Node")
+    return next(filter(None, managed), {})
 
 
 def may_discover_groups(objects: Sequence[Manifest]) -> bool:
@@ -305,9 +291,10 @@ def _groups(
             continue
         notes = at(node.value, "metadata", "annotations")
         owner = notes.get(_OWNER) or _machine_set(str(notes.get(_MACHINE, "")), limits)
-        label = next((labels[key] for key in GROUP_LABELS if labels.get(key)), "") or deployments.get(owner) or owner
+        label = group_of(labels) or deployments.get(owner) or owner
         if label:
-            zone = labels.get(ZONE_LABEL, "") if _GKE_POOL in labels and pool_name_of(label) not in whole else ""
+            is_split = service_of_group(labels).has_group_per_zone and pool_name_of(label) not in whole
+            zone = labels.get(ZONE_LABEL, "") if is_split else ""
             found.setdefault((label, zone), _Group(label)).nodes.append(node)
     for group_id in limits:
         # With pools "web" and "web-spot", eks-web-spot-1234 is the second.

@@ -7,6 +7,7 @@ from dataclasses import replace
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
+from stowplan_autoscaling.ecosystem.clouds import service_of_group
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
@@ -24,11 +25,7 @@ from .members import offering_of
 
 OUTDATED: Final = "stowplan.io/outdated"
 """A run drains the nodes with this annotation, and replaces them as far as their group's maximum allows."""
-EKS_GROUP: Final = "eks.amazonaws.com/nodegroup"
-GKE_POOL: Final = "cloud.google.com/gke-nodepool"
-AKS_POOL: Final = "kubernetes.azure.com/agentpool"
 
-_AKS_SPOT: Final = Taint(key="kubernetes.azure.com/scalesetpriority", value="spot", effect="NoSchedule")
 _PREFIX_DELEGATION: Final = ("110", "250")
 """On AWS these pod limits are a setting of the group. Others follow from the network interfaces of the type."""
 
@@ -93,18 +90,12 @@ def with_provider_marks(before: NodePool, after: NodePool, node: Manifest) -> No
     """Return a changed pool with the labels and taints that the provider of `node` gives its new instances."""
     if not _buys_others(before, after):
         return after
-    present, is_spot = labels_of_node(node), SPOT in after.capacity_types
-    labels, taints = {}, [taint for taint in after.taints if taint != _AKS_SPOT]
-    if EKS_GROUP in present:
-        labels["eks.amazonaws.com/capacityType"] = "SPOT" if is_spot else "ON_DEMAND"
-    if GKE_POOL in present:
-        labels["cloud.google.com/machine-family"] = after.instance_types[0].partition("-")[0]
-        labels["cloud.google.com/gke-provisioning"] = "spot" if is_spot else "standard"
-        if is_spot:
-            labels["cloud.google.com/gke-spot"] = "true"
-    if AKS_POOL in present and is_spot:
-        labels[_AKS_SPOT.key] = _AKS_SPOT.value
-        taints.append(_AKS_SPOT)
+    service, is_spot = service_of_group(labels_of_node(node)), SPOT in after.capacity_types
+    labels = service.new_node_labels(after.instance_types[0], is_spot)
+    taints = [taint for taint in after.taints if (taint.key, taint.value) != service.spot_taint]
+    if is_spot and service.spot_taint:
+        key, value = service.spot_taint
+        taints.append(Taint(key=key, value=value, effect="NoSchedule"))
     return after.model_copy(update={"labels": labels | after.labels, "taints": tuple(taints)})
 
 
@@ -115,7 +106,7 @@ def with_outdated_nodes(pool: Pool, members: Sequence[Manifest]) -> Pool:
         return pool
     pool = replace(pool, drifted=frozenset(node.name for node in outdated))
     limit = str(at(outdated[0].value, "status", "allocatable").get("pods") or "")
-    if not limit or (limit not in _PREFIX_DELEGATION and not {GKE_POOL, AKS_POOL} & pool.spec.labels.keys()):
+    if not limit or (limit not in _PREFIX_DELEGATION and not service_of_group(pool.spec.labels).sets_pod_limit):
         return pool
     types = (
         replace(kind, capacity={**kind.capacity, "pods": limit}, allocatable={**kind.allocatable, "pods": limit})

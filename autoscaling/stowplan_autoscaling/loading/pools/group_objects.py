@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
+from stowplan_autoscaling.ecosystem.clouds import manager_of
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Leaf, changed_leaves
 from stowplan_autoscaling.loading.checks.known import labels_of_node
@@ -20,7 +21,6 @@ from stowplan_scheduler.names import REGION_LABEL
 
 from .autoscaler_flags import is_autoscaler, running_flags
 from .autoscaler_groups import DumpedGroup, dumped_groups, flags_in_force, pool_name_of
-from .group_edits import AKS_POOL, EKS_GROUP, GKE_POOL
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -32,8 +32,6 @@ VERSION: Final = "cluster-autoscaler.stowplan.io/v1"
 GROUP: Final = "NodePool"
 AUTOSCALER: Final = "Autoscaler"
 AUTOSCALER_NAME: Final = "default"
-
-_SERVICES: Final = {EKS_GROUP: "EKS", GKE_POOL: "GKE", AKS_POOL: "AKS"}
 
 
 class GroupOrigin(msgspec.Struct, frozen=True, kw_only=True):
@@ -115,12 +113,7 @@ def _pools(groups: Sequence[DumpedGroup], flags: Mapping[str, str] | None) -> It
 
 
 def _service(group: DumpedGroup) -> str:
-    labels = labels_of_node(group.example)
-    for key, service in _SERVICES.items():
-        if key in labels:
-            return service
-    is_on_aws = str(at(group.example.value, "spec").get("providerID")).startswith("aws:")
-    return "AWS" if is_on_aws and "kops.k8s.io/instancegroup" not in labels else ""
+    return manager_of(labels_of_node(group.example), str(at(group.example.value, "spec").get("providerID")))
 
 
 def _autoscaler_origin(manifests: Sequence[Manifest], service: str) -> AutoscalerOrigin:

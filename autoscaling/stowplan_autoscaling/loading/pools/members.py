@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
+from stowplan_autoscaling.ecosystem.clouds import group_labels, spot_labels
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.checks.node_labels import SET_ELSEWHERE
 from stowplan_autoscaling.loading.manifests import Manifest
@@ -24,25 +25,8 @@ from stowplan_scheduler.names import REGION_LABEL, ZONE_LABEL
 
 from .node_groups import GROUP_LABEL
 
-POOL_LABELS: Final = (
-    POOL_LABEL,
-    KARPENTER_POOL_LABEL,
-    "eks.amazonaws.com/nodegroup",
-    "cloud.google.com/gke-nodepool",
-    "kubernetes.azure.com/agentpool",
-)
-_SPOT_LABELS: Final = frozenset(
-    {
-        (CAPACITY_TYPE_LABEL, SPOT),
-        ("eks.amazonaws.com/capacityType", "SPOT"),
-        ("cloud.google.com/gke-spot", "true"),
-        ("cloud.google.com/gke-preemptible", "true"),
-        ("node.kubernetes.io/lifecycle", "spot"),
-        ("node-lifecycle", "spot"),
-        ("kubernetes.azure.com/scalesetpriority", "spot"),
-    }
-)
-
+POOL_LABELS: Final = (POOL_LABEL, KARPENTER_POOL_LABEL, *group_labels())
+_SPOT_LABELS: Final = frozenset({(CAPACITY_TYPE_LABEL, SPOT), *spot_labels()})
 
 _OF_MACHINES: Final = (*SET_ELSEWHERE, "beta.kubernetes.io", "karpenter.", "topology.", "stowplan.io")
 """Labels with one of these in their names follow from the machine or its place; the region is the same for all."""

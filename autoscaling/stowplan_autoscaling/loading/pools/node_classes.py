@@ -7,11 +7,12 @@ from collections.abc import Mapping
 from difflib import get_close_matches
 from typing import Any, Final, NamedTuple
 
+from stowplan_autoscaling.ecosystem.clouds import node_classes
+from stowplan_autoscaling.ecosystem.clouds.aws import AUTO_MODE_CLASS
 from stowplan_autoscaling.inputs.decode import field_path, without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
-from stowplan_autoscaling.prices.hardware import AUTO_MODE_PREFIX, AWS_PREFIX, AZURE_PREFIX, GCP_PREFIX, Cloud
 from stowplan_autoscaling.prices.reservations import BOTTLEROCKET, GIB, WINDOWS, NodeSettings
 from stowplan_autoscaling.spec.errors import fields_of
 from stowplan_autoscaling.spec.karpenter import ClaimSpec, ClassSpec, Kubelet
@@ -20,12 +21,7 @@ from stowplan_scheduler.quantity import QuantityError, parse_quantity
 from .instance_types import NodeClass
 from .objects import PoolObjects, group_of
 
-_PROVIDERS: Final[Mapping[str, tuple[str, Cloud, str]]] = {
-    "EC2NodeClass": ("karpenter.k8s.aws", "aws", AWS_PREFIX),
-    "NodeClass": ("eks.amazonaws.com", "aws", AUTO_MODE_PREFIX),
-    "AKSNodeClass": ("karpenter.azure.com", "azure", AZURE_PREFIX),
-    "GCENodeClass": ("karpenter.k8s.gcp", "gcp", GCP_PREFIX),
-}
+_PROVIDERS: Final = {kind.name: (kind.group, cloud.name, kind.type_prefix) for kind, cloud in node_classes()}
 """By kind: API group, cloud, and the prefix of the labels of instance types."""
 _DATA_DEVICES: Final = {BOTTLEROCKET: "/dev/xvdb", WINDOWS: "/dev/sda1"}
 _WINDOWS_BUILDS: Final = {"2019": "10.0.17763", "2022": "10.0.20348", "2025": "10.0.26100"}
@@ -67,7 +63,7 @@ def class_of(claim: ClaimSpec, before: ClaimSpec, objects: PoolObjects, warnings
         if each.get("state") != "expiring"
     )
     labels = {f"{group}/{kind.lower()}": ref.name} if group and ref.name else {}
-    if prefix == AUTO_MODE_PREFIX:
+    if kind == AUTO_MODE_CLASS.name:
         labels[f"{group}/compute-type"] = "auto"
     if build := _WINDOWS_BUILDS.get(settings.family.removeprefix(WINDOWS)):
         labels["node.kubernetes.io/windows-build"] = build

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from stowplan_autoscaling.ecosystem.clouds.gcp import MACHINE_FAMILY
 from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.prices import generic
-from stowplan_autoscaling.prices.hardware import GKE_FAMILY, TYPE_PREFIXES
+from stowplan_autoscaling.prices.hardware import TYPE_PREFIXES
 from stowplan_autoscaling.spec.errors import near, some_of
 from stowplan_autoscaling.supply.karpenter.labels import ARCH, INSTANCE_TYPE, OS, ZONE
 from stowplan_autoscaling.supply.karpenter.requirement import Requirement
@@ -22,7 +23,7 @@ ZONE_ID: Final = "topology.k8s.aws/zone-id"
 _DEFAULT_ZONES: Final = ("zone-a", "zone-b", "zone-c")
 _OPTIONAL: Final = ("-gpu-count", "-gpu-name", "-gpu-manufacturer", "-local-nvme", "-accelerator-")
 """A type without such a label has no such device. If it lacks any other label, its value is just not known."""
-_FAMILIES: Final = ("/instance-family", GKE_FAMILY)
+_FAMILIES: Final = ("/instance-family", MACHINE_FAMILY)
 
 Labels = Mapping[str, str]
 

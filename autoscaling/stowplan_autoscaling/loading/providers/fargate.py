@@ -9,6 +9,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from stowplan_autoscaling.ecosystem.clouds.aws import FARGATE
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.checks.pool_use import pod_of
 from stowplan_autoscaling.loading.manifests import Manifest
@@ -42,9 +43,7 @@ FARGATE_WARNING: Final = (
 def fargate_prices(objects: Sequence[Manifest]) -> dict[str, float]:
     """Return the hourly price of each Fargate node, which is that of its one pod."""
     nodes = (each for each in objects if each.kind == "Node")
-    prices = {
-        each.name: 0.0 for each in nodes if labels_of_node(each).get("eks.amazonaws.com/compute-type") == "fargate"
-    }
+    prices = {each.name: 0.0 for each in nodes if FARGATE in labels_of_node(each).items()}
     for pod in objects if prices else ():
         if pod.kind == "Pod" and (node := at(pod.value, "spec").get("nodeName")) in prices:
             cpus, memory = _size(pod)

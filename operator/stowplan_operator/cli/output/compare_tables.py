@@ -11,6 +11,7 @@ from rich.table import Table
 from rich.text import Text
 
 from stowplan_autoscaling.answers.blocks import Answer
+from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import (
     Band,
     CandidateReport,
@@ -44,7 +45,7 @@ def print_comparison(
     """Print the whole answer, then the details. `root` has the results, and `page` is the HTML report or ""."""
     print_answer(answer_of(report, options=options, details=True), file, {}, details=True)
     if report.seeds:
-        _print_details(report, file)
+        _print_details(RealNames(report.rollouts).view(report), file)
     print_answer(Answer(report.name, ()), file, {"results": root, "report": page})
 
 

@@ -7,13 +7,14 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
+from stowplan_autoscaling.ecosystem.workloads import simulated_kind
 from stowplan_autoscaling.edits.edit import Identity, ObjectEdit, written_key
 from stowplan_autoscaling.edits.field_paths import parse_path
 from stowplan_autoscaling.edits.fields import FieldEdit, with_field
 from stowplan_autoscaling.edits.setters.relative import factor_of, set_amount
 from stowplan_autoscaling.fitting.snapshot import Object, key_of
 from stowplan_autoscaling.inputs.errors import AbsentError, FieldError, InputError, shown
-from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.inputs.keys import CONVERTED, Key
 from stowplan_autoscaling.inputs.leaves import changed_leaves
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
 from stowplan_autoscaling.loading.changed_fields import LOAD
@@ -86,8 +87,9 @@ class Editor:
         for assignment in assignments:
             try:
                 self._assign(assignment)
-                if all(other.target.kind != "Rollout" for other in assignments):
-                    self._warn_of_rollouts(assignment)
+                for kind in CONVERTED:
+                    if all(other.target.kind != kind for other in assignments):
+                        self._warn_of_converted(assignment, kind)
             except FieldError as error:
                 raise InputError.of(f"--set {assignment.subject}:{assignment.key}", "", error) from None
 
@@ -218,12 +220,12 @@ class Editor:
         edit.new = new
         return {leaf.path for leaf in leaves}
 
-    def _warn_of_rollouts(self, assignment: Assignment) -> None:
-        """Name the Argo Rollouts that a pattern of Deployments passes over."""
+    def _warn_of_converted(self, assignment: Assignment, kind: str) -> None:
+        """Name the workloads of a converted kind that a pattern of Deployments passes over."""
         target = assignment.target
-        if isinstance(target, Selection) and target.kind == "Deployment":
-            rollouts = target._replace(kind="Rollout", group="")
-            if names := [spelled(value) for value in self._lookup.objects if rollouts.matches(value)]:
+        if isinstance(target, Selection) and target.kind == simulated_kind(kind):
+            converted = target._replace(kind=kind, group="")
+            if names := [spelled(value) for value in self._lookup.objects if converted.matches(value)]:
                 self._warnings.append(f"--set {assignment.subject} leaves out {some_of(names)}; * selects every kind")
 
     def _warn_if_scaled(self, workloads: Iterable[Object]) -> None:

@@ -10,11 +10,11 @@ from fnmatch import translate
 from functools import cached_property
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS
 from stowplan_autoscaling.edits.edit import Identity, written_key
 from stowplan_autoscaling.fitting.snapshot import Object
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.inputs.keys import BATCH
-from stowplan_autoscaling.inputs.rollouts import ROLLOUT
+from stowplan_autoscaling.inputs.keys import BATCH, CONVERTED
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER
 from stowplan_autoscaling.loading.fields import RULES
 from stowplan_autoscaling.loading.kinds import KINDS, Role
@@ -27,10 +27,8 @@ from stowplan_scheduler.selectors import LabelQuery
 from .job_groups import group_of, is_of_group
 
 _SHORT_NAMES: Final = {
+    **{kind.short_name: name for name, kind in WORKLOAD_KINDS.items()},
     "autoscaler": AUTOSCALER,
-    "cj": "CronJob",
-    "deploy": "Deployment",
-    "ds": "DaemonSet",
     "ec2nc": "EC2NodeClass",
     "hpa": "HorizontalPodAutoscaler",
     "limits": "LimitRange",
@@ -45,14 +43,9 @@ _SHORT_NAMES: Final = {
     "pv": "PersistentVolume",
     "pvc": "PersistentVolumeClaim",
     "quota": "ResourceQuota",
-    "rc": "ReplicationController",
-    "ro": "Rollout",
-    "rs": "ReplicaSet",
     "sc": "StorageClass",
     "scheduler": SCHEDULER,
-    "sj": "ScaledJob",
     "so": "ScaledObject",
-    "sts": "StatefulSet",
     "svc": "Service",
     "vpa": "VerticalPodAutoscaler",
 }
@@ -101,8 +94,8 @@ class Selection(NamedTuple):
 
 
 def is_workload(value: Object) -> bool:
-    """Return whether an object runs pods. A Rollout with a workloadRef does, without a template of its own."""
-    return value["kind"] == ROLLOUT or bool(template_in(value))
+    """Return whether an object runs pods. A converted one may, without a template of its own."""
+    return value["kind"] in CONVERTED or bool(template_in(value))
 
 
 def parse_target(text: str) -> Reference | Selection:

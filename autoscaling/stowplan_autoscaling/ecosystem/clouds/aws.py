@@ -1,0 +1,79 @@
+"""Amazon Web Services and EKS."""
+
+from __future__ import annotations
+
+import math
+import re
+from typing import Final
+
+from stowplan_autoscaling.kernel import MINUTE
+
+from .records import Cloud, KarpenterProvider, NodeClassKind, Object, Service, Upgrades
+
+FARGATE: Final = ("eks.amazonaws.com/compute-type", "fargate")
+EC2_NODE_CLASS: Final = NodeClassKind(
+    "EC2NodeClass", "ec2nodeclasses", "karpenter.k8s.aws", ("v1", "v1beta1"), "karpenter.k8s.aws/instance-"
+)
+AUTO_MODE_CLASS: Final = NodeClassKind(
+    "NodeClass", "nodeclasses", "eks.amazonaws.com", ("v1",), "eks.amazonaws.com/instance-"
+)
+
+_GROUP: Final = "eks.amazonaws.com/nodegroup"
+_CAPACITY_TYPE: Final = "eks.amazonaws.com/capacityType"
+
+
+def _new_node_labels(_instance_type: str, is_spot: bool) -> dict[str, str]:
+    return {_CAPACITY_TYPE: "SPOT" if is_spot else "ON_DEMAND"}
+
+
+def _ec2_class(image: str, disk: float) -> Object:
+    family, device = "al2023", "/dev/xvda"
+    if "Bottlerocket" in image:
+        family, device = "bottlerocket", "/dev/xvdb"
+    elif windows := re.search(r"Windows Server (20\d\d)", image):
+        family, device = f"windows{windows[1]}", "/dev/sda1"
+    spec: Object = {"role": "KarpenterNodeRole-${CLUSTER_NAME}", "amiSelectorTerms": [{"alias": f"{family}@latest"}]}
+    for terms in ("subnetSelectorTerms", "securityGroupSelectorTerms"):
+        spec[terms] = [{"tags": {"karpenter.sh/discovery": "${CLUSTER_NAME}"}}]
+    if disk:
+        volume = {"volumeSize": f"{math.ceil(disk)}Gi", "volumeType": "gp3", "encrypted": True}
+        spec["blockDeviceMappings"] = [{"deviceName": device, "ebs": volume}]
+    return spec
+
+
+EKS: Final = Service(
+    name="EKS",
+    group_label=_GROUP,
+    upgrades=Upgrades(
+        spares_per_zone=2,
+        outdated_taint=(_GROUP, "unschedulable"),
+        needs_empty_node=True,
+        drain_limit=15 * MINUTE,
+        is_limit_fixed=True,
+        pause=MINUTE,
+    ),
+    new_node_labels=_new_node_labels,
+)
+AWS: Final = Cloud(
+    name="aws",
+    title="AWS",
+    id_prefix="aws:",
+    label_domains=("amazonaws.com", "aws.com", "k8s.aws", "eksctl.io"),
+    service=EKS,
+    other_group_labels=("alpha.eksctl.io/nodegroup-name",),
+    has_plain_groups=True,
+    spot_labels=((_CAPACITY_TYPE, "SPOT"),),
+    notice_taint="aws-node-termination-handler/spot-itn",
+    needs_spot_handler=True,
+    serverless_label=FARGATE,
+    karpenter=KarpenterProvider(
+        node_class=EC2_NODE_CLASS,
+        class_spec=_ec2_class,
+        general_purpose=(
+            {"key": "karpenter.k8s.aws/instance-category", "operator": "In", "values": ["c", "m", "r"]},
+            {"key": "karpenter.k8s.aws/instance-generation", "operator": "Gt", "values": ["2"]},
+        ),
+        local_disks=re.compile(r"(i[ms]?|d|h)\d.*|[a-z]+\d+[a-z]*d[a-z]*\..*"),
+    ),
+    other_node_classes=(AUTO_MODE_CLASS,),
+)

@@ -1,0 +1,62 @@
+"""Microsoft Azure and AKS."""
+
+from __future__ import annotations
+
+import math
+import re
+from typing import Final
+
+from stowplan_autoscaling.kernel import MINUTE
+
+from .records import Cloud, KarpenterProvider, NodeClassKind, Object, Service, Upgrades
+
+AKS_NODE_CLASS: Final = NodeClassKind(
+    "AKSNodeClass", "aksnodeclasses", "karpenter.azure.com", ("v1beta1", "v1alpha2"), "karpenter.azure.com/sku-"
+)
+
+_SPOT: Final = ("kubernetes.azure.com/scalesetpriority", "spot")
+
+
+def _new_node_labels(_instance_type: str, is_spot: bool) -> dict[str, str]:
+    return dict([_SPOT]) if is_spot else {}
+
+
+def _aks_class(image: str, disk: float) -> Object:
+    spec: Object = {"imageFamily": "AzureLinux" if re.search("Azure Linux|Mariner", image) else "Ubuntu"}
+    if disk:
+        # Ubuntu nodes with a disk of 128 GB report 129886128Ki, just under 124 GiB.
+        spec["osDiskSizeGB"] = min(max(math.ceil(disk * 128 / 124), 30), 2048)
+    return spec
+
+
+AKS: Final = Service(
+    name="AKS",
+    group_label="kubernetes.azure.com/agentpool",
+    upgrades=Upgrades(drains_spot=False, drain_limit=30 * MINUTE),
+    autoscaler_flags={"skip-nodes-with-local-storage": "false", "expander": "random"},
+    sets_pod_limit=True,
+    new_node_labels=_new_node_labels,
+    spot_taint=_SPOT,
+    system_label=("kubernetes.azure.com/mode", "system"),
+)
+AZURE: Final = Cloud(
+    name="azure",
+    title="Azure",
+    id_prefix="azure:",
+    label_domains=("azure.com",),
+    service=AKS,
+    other_group_labels=("agentpool",),
+    spot_labels=(_SPOT,),
+    spot_notice=30,
+    karpenter=KarpenterProvider(
+        node_class=AKS_NODE_CLASS,
+        class_spec=_aks_class,
+        general_purpose=({"key": "karpenter.azure.com/sku-family", "operator": "In", "values": ["D", "E", "F"]},),
+        local_disks=re.compile(r"Standard_L\d.*"),
+        restricted=re.compile(
+            r"agentpool|storageprofile|storagetier|accelerator"
+            r"|(?!kubernetes\.azure\.com/(mode|scalesetpriority|priority|fips_enabled|os-sku|cluster|sku-cpu|sku-memory"
+            r"|ebpf-dataplane|ebpf-host-routing|network-policy|hostedvm)$)[^/]*kubernetes\.azure\.com/.*"
+        ),
+    ),
+)

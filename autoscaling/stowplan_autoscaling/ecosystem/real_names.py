@@ -1,0 +1,51 @@
+"""The two names of a converted workload: the one that results store, and the real one, which people read.
+
+Results keep "Deployment shop/web" for an Argo Rollout, in their keys and in their sentences, as every release has
+stored them. Whatever shows a result to people starts from `RealNames.view` of it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Any, TypeVar
+
+import msgspec
+
+from .workloads import ARGO_ROLLOUT, simulated_kind
+
+_Result = TypeVar("_Result")
+
+
+def stored_entry(kind: str, path: str) -> str:
+    """Return how the field `rollouts` of a result lists a workload. The format's first kind goes without saying."""
+    return path if kind == ARGO_ROLLOUT.name else f"{kind} {path}"
+
+
+class RealNames:
+    """The real names of the workloads that the field `rollouts` of a result lists."""
+
+    def __init__(self, entries: Sequence[str]) -> None:
+        self._real: dict[str, str] = {}
+        for entry in entries:
+            kind, _, path = entry.rpartition(" ")
+            kind = kind or ARGO_ROLLOUT.name
+            self._real[f"{simulated_kind(kind)} {path}"] = f"{kind} {path}"
+        self._name = re.compile(r"\b[A-Z]\w+ [a-z0-9-]+/[a-z0-9.-]*[a-z0-9]")
+
+    def view(self, stored: _Result) -> _Result:
+        """Return a result, or a part of one, with real names. The view is for showing, and is never stored."""
+        shown: _Result = self._view(stored) if self._real else stored
+        return shown
+
+    def _view(self, value: Any) -> Any:
+        if type(value) is str:
+            return self._name.sub(lambda name: self._real.get(name[0], name[0]), value)
+        if isinstance(value, msgspec.Struct):
+            fields = {field: self._view(getattr(value, field)) for field in value.__struct_fields__}
+            return msgspec.structs.replace(value, **fields)
+        if isinstance(value, dict):
+            return {self._view(key): self._view(inner) for key, inner in value.items()}
+        if type(value) in {list, tuple}:
+            return type(value)(map(self._view, value))
+        return value
