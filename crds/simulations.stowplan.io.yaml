@@ -1931,6 +1931,12 @@ spec:
                           type: integer
                           minimum: 1
                           format: int64
+                        prefetch:
+                          description: 'Messages that a pod fetches ahead, with those that it works on. They wait, but count
+                            as in flight. Default: 0.'
+                          type: integer
+                          minimum: 0
+                          format: int64
                         initialBacklog:
                           description: 'Backlog at the start, in messages. Default: 0.'
                           type: integer
@@ -1960,6 +1966,10 @@ spec:
                               countsInFlight:
                                 description: 'Messages in flight count. RabbitMQ, Kafka, SQS and Azure queue triggers follow
                                   their own settings. Default: true.'
+                                type: boolean
+                              hasHttpHost:
+                                description: 'A RabbitMQ trigger that states neither its protocol nor its host asks the management
+                                  API, not AMQP. Default: false.'
                                 type: boolean
                               delay:
                                 description: 'Age of the value when it is read. Those four triggers ask the broker, and have

@@ -133,6 +133,7 @@ def worker_model(worker: WorkerService, startup: StartUp | None) -> WorkerModel:
         wait_per_message=_seconds(worker.wait_per_message),
         memory_per_message=worker.memory_per_message,
         concurrency=worker.concurrency,
+        prefetch=worker.prefetch,
         idle_cpu=worker.idle_cpu,
         memory=worker.memory,
         memory_growth=worker.memory_growth_per_hour / _HOUR,

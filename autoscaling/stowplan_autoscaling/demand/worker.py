@@ -42,12 +42,14 @@ class WorkerModel(PodModel):
 
     `cpu_per_message` core seconds, `wait_per_message` seconds outside the CPU, `memory_per_message` bytes while a
     worker has it in hand, `concurrency` messages that a pod works on at once. A message needs some time.
+    `prefetch` messages that a pod takes from the broker at most, with those that it works on.
     """
 
     cpu_per_message: float
     wait_per_message: float = 0.0
     memory_per_message: float = 0.0
     concurrency: int = 1
+    prefetch: int = 0
 
     def __post_init__(self) -> None:
         PodModel.__post_init__(self)
@@ -242,9 +244,14 @@ class WorkQueue(LoadedPods):
 
     @property
     def undelivered(self) -> float:
-        """The messages that no worker has fetched. `length` also holds the work that remains on long ones in hand."""
+        """The messages that no worker has begun. `length` also holds the work that remains on long ones in hand."""
         waiting = self.length - self._hands.left(self._in_hand()) if self._is_long else self.length
         return waiting if waiting > _TRACE * max(self._longest, 1.0) else 0.0
+
+    @property
+    def prefetched(self) -> float:
+        """The part of the `undelivered` messages that waits in the pods, and that the broker counts as in flight."""
+        return min(self.undelivered, self._bound.useful * max(self.model.prefetch - self.model.concurrency, 0))
 
     @property
     def age(self) -> float:

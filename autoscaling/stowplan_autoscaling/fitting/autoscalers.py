@@ -27,6 +27,7 @@ from stowplan_autoscaling.keda import ExternalTrigger, check_scaled_object, deco
 
 from .history import History, Series, Signal, bridged, on_grid
 from .output import Output
+from .queue_causes import Cause
 from .queues import FittedQueue, RecordedQueues, UnfittedError
 from .snapshot import Object, controller_key, dig, key_of, target_key
 from .workloads import Workload
@@ -34,21 +35,20 @@ from .workloads import Workload
 Recorded = Mapping[tuple[str, str], Mapping[str, Series]]
 """This type holds series by namespace and autoscaler, and then by metric."""
 
-_BROKER_SERIES: Final = {
-    "rabbitmq": "rabbitmq_queue_messages and rabbitmq_queue_messages_published_total",
-    "kafka": "kafka_consumergroup_lag and kafka_topic_partition_current_offset",
-    "sqs": "aws_sqs_approximate_number_of_messages_visible_average and aws_sqs_number_of_messages_sent_sum",
-}
+_SHARED: Final = Cause(
+    "another autoscaler or trigger reads the same queue",
+    "review the change by hand, because no history shows whose pods did the work",
+)
 
 
 @dataclass(slots=True)
 class _Metric:
-    """A metric under its name in a run, with what its autoscaler read, and its queue or the `problem` with that."""
+    """A metric under its name in a run, with what its autoscaler read, and its queue or the `cause` of its lack."""
 
     spec: ScalerMetric
     read: Series | None
     queue: FittedQueue | None = None
-    problem: str = ""
+    cause: Cause | None = None
 
 
 @dataclass(slots=True)
@@ -70,7 +70,7 @@ def fit_scalers(
             try:
                 metric.queue = queues.fit(key_of(scaler), metric.spec, by_key[target_key(scaler)], metric.read)
             except UnfittedError as error:
-                metric.problem = str(error)
+                metric.cause = Cause(str(error), error.remedy)
     _drop_shared_queues([metric for _, metrics in scalers for metric in metrics])
     found = {}
     for scaler, metrics in scalers:
@@ -84,7 +84,7 @@ def fit_scalers(
             if metric.read is not None:
                 scaling.replayed[metric.spec.name] = metric.read
             if not metric.spec.is_arrival_rate:
-                _declare_gap(scaler, metric, out)
+                _declare_gap(scaler, metric, out, has_series=queues.has(key_of(scaler), metric.spec))
         if len(scaling.queues) + len(scaling.replayed) == len(metrics):
             found[target_key(scaler)] = scaling
     return found
@@ -108,22 +108,18 @@ def _drop_shared_queues(metrics: Sequence[_Metric]) -> None:
     for shared in readers.values():
         if len(shared) > 1:
             for metric in shared:
-                metric.queue, metric.problem = None, "another autoscaler or trigger reads the same queue"
+                metric.queue, metric.cause = None, _SHARED
 
 
-def _declare_gap(scaler: Object, metric: _Metric, out: Output) -> None:
+def _declare_gap(scaler: Object, metric: _Metric, out: Output, *, has_series: bool) -> None:
     workload = target_key(scaler)
-    series = next((names for broker, names in _BROKER_SERIES.items() if broker in metric.spec.name), "")
-    annotations = f"{QUEUE_ARRIVALS} and {QUEUE_BACKLOG}"
     if annotation(scaler, QUEUE_ARRIVALS) or annotation(scaler, QUEUE_BACKLOG):
-        problem = metric.problem or "the annotated queries failed or returned nothing"
-        remedy = f"check the PromQL in {annotations}; both are needed, and describe one queue"
-    elif metric.problem:
-        problem = metric.problem
-        remedy = f"check the broker's series in this window, or annotate the autoscaler with {annotations}"
-    elif series:
-        problem = "the broker's series for it were not found"
-        remedy = f"record {series} for that queue, or annotate the autoscaler with {annotations}"
+        problem = "the annotated queries failed or returned nothing"
+        if metric.cause and has_series:
+            problem = metric.cause.problem
+        remedy = f"check the PromQL in {QUEUE_ARRIVALS} and {QUEUE_BACKLOG}; both are needed, and describe one queue"
+    elif metric.cause:
+        problem, remedy = metric.cause
     else:
         reason = f"{workload} scales on {metric.spec.name}, which is not simulated and may be a backlog or a latency"
         out.gap("effect-replayed", reason, about=workload)

@@ -93,7 +93,8 @@ class Signal(Enum):
     QUEUES = auto()
     """QUEUES is by autoscaler (as the owner), `index` of its trigger or metric, `broker` and `fact`: the `backlog`, the
     part of it that is `waiting`, its sample's `age`, `arrivals` per second over the step before or else messages `sent`
-    in a period of CloudWatch, `partitions`, and the target's `ready` pods with their sample's `ready_age`."""
+    in a period of CloudWatch, `partitions`, and the target's `ready` pods with their sample's `ready_age`.
+    `backlog_sum` and `waiting_sum` are CloudWatch's statistic Sum. A `queue_causes.Sign` says why series lack."""
     HPA_SETTINGS = auto()
     """This is by namespace, horizontalpodautoscaler, and `bound` (min, max) or metric_name and metric_target_type."""
     REQUESTS = auto()
@@ -209,6 +210,11 @@ def held(values: Floats, times: Floats, at: Floats) -> Floats:
         return np.zeros(len(at))
     result: Floats = values[known][np.maximum(np.searchsorted(times[known], at, side="right") - 1, 0)]
     return result
+
+
+def mean_while(series: Series, other: Series) -> float:
+    """Return the mean of a series at the times of another."""
+    return float(np.interp(other.times, series.times, series.values).mean())
 
 
 def largest(found: Sequence[Series], *labels: str) -> dict[tuple[str, ...], float]:

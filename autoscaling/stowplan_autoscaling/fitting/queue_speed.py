@@ -72,9 +72,23 @@ def speed_of(trace: QueueTrace) -> Speed | None:
     is_known = ~np.isnan(trace.arrived) & (trace.mean_pods > 0)
     if trace.finished[is_known].sum() <= 0:
         return None
-    measured = (_measured(trace, is_known & _is_busy(trace, depth)) for depth in _DEPTHS)
+    busy = [is_known & _is_busy(trace, depth) for depth in _DEPTHS]
+    if trace.waiting is not None and prefetch_of(trace) >= _CONCURRENT:
+        # Unless messages wait in the broker, one pod may hold the whole backlog while the others are idle.
+        busy.insert(0, is_known & (np.minimum(trace.waiting[:-1], trace.waiting[1:]) >= 1))
+    measured = (_measured(trace, intervals) for intervals in busy)
     speed = next(filter(None, measured), None) or _proven(trace, is_known)
     return replace(speed, concurrency=_concurrency(trace, speed, is_known))
+
+
+def prefetch_of(trace: QueueTrace) -> int:
+    """Return how many messages a pod holds while others wait in the broker, or 0 if none were seen to wait."""
+    if trace.waiting is None:
+        return 0
+    is_full = (trace.waiting >= 1) & (trace.pods > 0)
+    if not is_full.any():
+        return 0
+    return max(round(float(np.median((trace.backlog - trace.waiting)[is_full] / trace.pods[is_full]))), 1)
 
 
 def _between(values: Floats) -> Floats:

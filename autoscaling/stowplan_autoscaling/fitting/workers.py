@@ -58,6 +58,7 @@ class Workers:
             in_flight = costs["concurrency"] * min(rates[0] / queue.speed.per_pod, trace.pods[0])
             worker = costs | {
                 "initialBacklog": round(max(backlog[0] - in_flight, 0)),
+                "prefetch": queue.prefetch if queue.prefetch > costs["concurrency"] else None,
                 "mayBeFaster": queue.speed.is_lower_bound,
                 "metrics": [self._metric(queue)],
                 "downstreams": self._limits(workload, queue, name),
@@ -66,6 +67,12 @@ class Workers:
             }
             worker = {field: value for field, value in worker.items() if value}
             self.demand.append({"name": name, "target": workload.key.target, "series": series, "worker": worker})
+            if queue.assumed_period:
+                out.warn(
+                    f"history: CloudWatch's period for the queue of {{}} is taken to be {queue.assumed_period} s, "
+                    "although its data points have another spacing; any other period makes the waits wrong",
+                    workload.key,
+                )
         if len(queues) > 1:
             out.warn("history: the pods of {} are assumed to have separate consumers for each queue", workload.key)
 
@@ -80,6 +87,8 @@ class Workers:
     def _metric(self, queue: FittedQueue) -> dict[str, Any]:
         metric = queue.metric
         fields: dict[str, Any] = {"name": metric.name, "countsInFlight": queue.counts_in_flight}
+        if metric.type == "rabbitmq" and queue.counts_in_flight:
+            fields["hasHttpHost"] = True
         if not metric.type and metric.settings:
             fields["labels"] = dict(metric.settings)
         if metric.type == "prometheus" or (not metric.type and self._has_adapter):

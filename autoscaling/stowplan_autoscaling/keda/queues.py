@@ -27,10 +27,11 @@ class Queue:
     partitions: int | None = None
 
 
-def read_queue(trigger: ExternalTrigger, queue: Queue) -> TriggerReading:
+def read_queue(trigger: ExternalTrigger, queue: Queue, *, has_http_host: bool = False) -> TriggerReading:
     """The value and the activity that a trigger's scaler makes of the queue."""
+    counts = counts_in_flight(trigger.type, trigger.metadata, has_http_host=has_http_host)
     # Brokers count whole messages: a worker that is busy now and then does not keep a trigger active.
-    messages = queue.waiting + (round(queue.in_flight) if _counts_in_flight(trigger) else 0)
+    messages = queue.waiting + (round(queue.in_flight) if counts else 0)
     if trigger.type in KAFKA:
         return _kafka(trigger, messages, queue.partitions)
     if trigger.type == "rabbitmq":
@@ -42,19 +43,19 @@ def _flag(metadata: Mapping[str, str], name: str, *, default: bool = False) -> b
     return metadata[name] in _TRUE if metadata.get(name) else default
 
 
-def _counts_in_flight(trigger: ExternalTrigger) -> bool:
-    metadata = trigger.metadata
-    match trigger.type:
+def counts_in_flight(scaler: str, metadata: Mapping[str, str], *, has_http_host: bool = False) -> bool:
+    """Return whether a scaler counts messages in flight. `has_http_host` describes RabbitMQ's host in a Secret."""
+    match scaler:
         case "aws-sqs-queue":
             return _flag(metadata, "scaleOnInFlight", default=True)
         case "azure-queue":
             return metadata.get("queueLengthStrategy", "").lower() != "visibleonly"
         case "rabbitmq":
             # AMQP reports ready messages only; the management API adds the unacknowledged ones.
-            return is_http(metadata) and not _flag(metadata, "excludeUnacknowledged")
+            return is_http(metadata, has_http_host=has_http_host) and not _flag(metadata, "excludeUnacknowledged")
         case _:
             # An offset is committed after its message is done.
-            return trigger.type in KAFKA
+            return scaler in KAFKA
 
 
 def _kafka(trigger: ExternalTrigger, lag: float, partitions: int | None) -> TriggerReading:

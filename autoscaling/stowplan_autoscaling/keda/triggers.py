@@ -226,14 +226,17 @@ def target_key(scaler: str, metadata: Mapping[str, str]) -> str | None:
     return next((key for key in keys if metadata.get(key)), default) or None
 
 
-def is_http(metadata: Mapping[str, str]) -> bool:
-    """Whether a rabbitmq trigger asks the management API. A host in a Secret is AMQP, unless an option needs HTTP."""
+def is_http(metadata: Mapping[str, str], *, has_http_host: bool = False) -> bool:
+    """Return whether a rabbitmq trigger asks the management API.
+
+    A host in a Secret is AMQP, unless an option needs HTTP or `has_http_host` says otherwise.
+    """
     protocol = metadata.get("protocol") or "auto"
     if protocol != "auto":
         return protocol == "http"
     if "://" in metadata.get("host", ""):
         return metadata["host"].startswith("http")
-    return metadata.get("mode") in _RABBIT_RATES or metadata.get("useRegex", "").lower() == "true"
+    return has_http_host or metadata.get("mode") in _RABBIT_RATES or metadata.get("useRegex", "").lower() == "true"
 
 
 def limited_partitions(metadata: Mapping[str, str]) -> int | None:
@@ -274,13 +277,12 @@ def _number(metadata: Mapping[str, str], name: str, scaler: _Scaler, path: str, 
 
 def _resource(trigger: ScaleTrigger, index: int) -> ResourceTrigger:
     path = f"spec.triggers[{index}]"
-    if trigger.metric_type not in {UTILIZATION, AVERAGE_VALUE}:
-        message = f"{shown(trigger.metric_type)}: must be Utilization or AverageValue"
-        if "type" in trigger.metadata:
-            message += "; it replaces metadata.type, which KEDA 2.18 removed"
-        raise FieldError(f"{path}.metricType", message)
+    # Up to KEDA 2.17, metadata.type says the same.
+    metric_type = trigger.metric_type or trigger.metadata.get("type", "")
+    if metric_type not in {UTILIZATION, AVERAGE_VALUE}:
+        raise FieldError(f"{path}.metricType", f"{shown(metric_type)}: must be Utilization or AverageValue")
     value = trigger.metadata.get("value", "")
-    if trigger.metric_type == UTILIZATION:
+    if metric_type == UTILIZATION:
         if not value.isdecimal() or int(value) == 0:
             raise FieldError(f"{path}.metadata.value", f"{shown(value)}: must be a percentage, such as 60")
     else:
@@ -291,7 +293,7 @@ def _resource(trigger: ScaleTrigger, index: int) -> ResourceTrigger:
     return ResourceTrigger(
         index=index,
         resource=trigger.type,
-        metric_type=trigger.metric_type,
+        metric_type=metric_type,
         value=value,
         container=trigger.metadata.get("containerName", ""),
     )

@@ -191,8 +191,10 @@ class WebService(PodCosts):
     )
 
 
-class QueueMetric(Part):
+class QueueMetric(GrownPart):
     """A metric under which the target's autoscaler reads the backlog. Other queues may have one of the same name."""
+
+    LATER = ("has_http_host",)
 
     name: str = needed(
         "Metric name as used in the target's HPA; for a KEDA trigger, a name such as s0-kafka-orders.",
@@ -203,6 +205,9 @@ class QueueMetric(Part):
     counts_in_flight: bool = option(
         True, "Messages in flight count. RabbitMQ, Kafka, SQS and Azure queue triggers follow their own settings."
     )
+    has_http_host: bool = option(
+        False, "A RabbitMQ trigger that states neither its protocol nor its host asks the management API, not AMQP."
+    )
     delay: Duration = option(
         "0s", "Age of the value when it is read. Those four triggers ask the broker, and have none."
     )
@@ -211,7 +216,7 @@ class QueueMetric(Part):
 class WorkerService(PodCosts):
     """Messages that wait in one queue until a pod fetches them."""
 
-    LATER = (*PodCosts.LATER, "metrics", "may_be_faster")
+    LATER = (*PodCosts.LATER, "metrics", "may_be_faster", "prefetch")
 
     cpu_per_message: Number = option(0, 'CPU time per message, in core-seconds: "1500m" is 1.5 s of one core.')
     wait_per_message: Duration = option(
@@ -219,6 +224,9 @@ class WorkerService(PodCosts):
     )
     memory_per_message: Bytes = option(0, "Memory per message in flight, in bytes.")
     concurrency: int = option(1, "Messages that a pod works on at once.", ge=1)
+    prefetch: int = option(
+        0, "Messages that a pod fetches ahead, with those that it works on. They wait, but count as in flight.", ge=0
+    )
     initial_backlog: int = option(0, "Backlog at the start, in messages.", ge=0)
     metrics: Annotated[tuple[QueueMetric, ...], FromList] = parts(
         "Metrics of the backlog for the target's autoscaler; they override spec.metrics.sources.", max_length=32

@@ -53,7 +53,8 @@ def _mistakes(manifest: Object, row: ObjectKind) -> Iterator[FieldError]:
     # These values are redacted before the loader could see their type.
     for leaf in changed_leaves(None, manifest):
         is_text = leaf.keys[-2:] == ("env", "value") or leaf.keys[-3:-1] == ("metadata", "annotations")
-        if is_text and isinstance(leaf.new, int | float):
+        is_trigger_setting = leaf.keys[:3] == ("spec", "triggers", "metadata")
+        if (is_text or is_trigger_setting) and isinstance(leaf.new, int | float):
             yield FieldError(leaf.shown, "must be a string: put it in quotes")
 
 

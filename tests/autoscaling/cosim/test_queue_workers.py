@@ -65,3 +65,14 @@ def test_keda_scales_from_zero_up_to_the_partitions(tmp_path):
     demand = queue("orders", 1000, metrics=[{"name": "s0-kafka-orders"}], downstreams=["topic"])
     topic = {"name": "topic", "partitions": {"count": 3}}
     assert final_replicas(tmp_path, 0, [scaler], demand=[demand], downstreams=[topic]) == 3
+
+
+@pytest.mark.parametrize(("has_http_host", "replicas"), [(False, 4), (True, 6)])
+def test_keda_does_not_see_prefetched_messages_over_amqp(tmp_path, has_http_host, replicas):
+    """Four pods hold 200 of 590 messages, and the other 390 are just enough for four."""
+    trigger = {"type": "rabbitmq", "metadata": {"queueName": "mail", "mode": "QueueLength", "value": "100"}}
+    metric = {"name": "s0-rabbitmq-mail", "hasHttpHost": has_http_host}
+    demand = queue("mail", 590, metrics=[metric], prefetch=50)
+    at_once = {"horizontalPodAutoscalerConfig": {"behavior": {"scaleDown": {"stabilizationWindowSeconds": 0}}}}
+    scaler = scaled_object("worker", trigger, minReplicaCount=4, advanced=at_once)
+    assert final_replicas(tmp_path, 4, [scaler], demand=[demand]) == replicas

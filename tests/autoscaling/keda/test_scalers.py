@@ -126,3 +126,13 @@ def test_a_scaled_job_follows_its_strategy(spec, length, jobs):
     triggers = [{"type": "redis", "metadata": {"listName": "l", "listLength": "2"}}]
     scaled = decode_scaled_job({"spec": {"jobTargetRef": {}, "maxReplicaCount": 10, "triggers": triggers, **spec}})
     assert jobs_to_create(scaled, [(scaled.triggers()[0], TriggerReading(length))], running=4, pending=1) == jobs
+
+
+@pytest.mark.parametrize(("metadata", "value"), [({}, 23), ({"protocol": "amqp"}, 20), ({"host": "amqp://mq"}, 20)])
+def test_an_http_host_in_a_secret_counts_unless_the_trigger_says_otherwise(metadata, value):
+    queue = Queue(waiting=20, in_flight=3, published=8, delivered=4)
+    assert read_queue(trigger("rabbitmq", **metadata), queue, has_http_host=True).value == value
+
+
+def test_a_cpu_trigger_of_keda_2_17_has_its_type_in_the_metadata():
+    assert trigger("cpu", type="Utilization", value="60").metric_type == "Utilization"

@@ -2,7 +2,7 @@
 
 client.py declare PORT QUEUE...
 client.py publish PORT SCHEDULE     # a JSON list of [time, queue, number, seconds of work]
-client.py consume PORT QUEUE LOG    # appends each message's number and the time at which its work began
+client.py consume PORT QUEUE PREFETCH LOG    # appends each message's number and the time at which its work began
 """
 
 import json
@@ -27,11 +27,11 @@ def publish(channel, schedule):
     signal.pause()  # The broker's counters of published messages end with the channel.
 
 
-def consume(channel, queue, log_path):
-    """Work on one message at a time. After SIGTERM, finish it and take no other."""
+def consume(channel, queue, prefetch, log_path):
+    """Work on one message at a time. After SIGTERM, finish it; the broker takes back the prefetched ones."""
     stopping = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: stopping.set())
-    channel.basic_qos(prefetch_count=1)
+    channel.basic_qos(prefetch_count=int(prefetch))
     with Path(log_path).open("a", buffering=1) as log:
         for delivery, _, body in channel.consume(queue, inactivity_timeout=1):
             if stopping.is_set():

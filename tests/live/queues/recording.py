@@ -32,7 +32,8 @@ class Consumers:
             self._by_pod.pop(name).terminate()
         for name, queue in ready.items():
             if name not in self._by_pod or self._by_pod[name].poll() is not None:
-                self._by_pod[name] = self._broker.start_client("consume", queue, self._folder / f"{queue}.began")
+                prefetch, log = str(WORKERS[TWINS[queue][0]].prefetch), self._folder / f"{queue}.began"
+                self._by_pod[name] = self._broker.start_client("consume", queue, prefetch, log)
 
 
 def app_of(pod):
@@ -41,7 +42,7 @@ def app_of(pod):
 
 def set_up(cluster):
     """Start the programs and the unchanged workers, and return the broker."""
-    for number in range(3):
+    for number in range(4):
         manifest = node(f"node-{number}", cpu="16", memory="64Gi", fake=True)
         del manifest["status"]["conditions"]  # kwok adds the kubelet's port when it makes a node ready.
         sure(cluster.api.create(manifest))

@@ -16,12 +16,14 @@ class Worker(NamedTuple):
     calm_load: float = 0
     rush_load: float = 0
     batch: int = 0
+    prefetch: int = 1
 
 
 WORKERS = {
     "resize": Worker(seconds=2, target=5, min=1, max=12, calm_load=2, rush_load=8),
     "mailer": Worker(seconds=0.6, target=50, min=1, max=9, calm_load=0.7, rush_load=0.7, batch=600),
-    "reports": Worker(seconds=8, target=4, min=1, max=9, batch=50),
+    "reports": Worker(seconds=8, target=4, min=1, max=9, batch=120),
+    "indexer": Worker(seconds=1, target=20, min=2, max=9, calm_load=1, rush_load=6, prefetch=50),
 }
 
 

@@ -17,6 +17,7 @@ from stowplan_operator.planning import plan, prepared
 from stowplan_operator.planning.gate import statuses_of
 from stowplan_operator.planning.mistakes import refuse_mistakes
 from support.pull_requests import CLASS, HPA, workload
+from support.queues import scaled_object
 
 WEB = workload(replicas=2)
 POD = ("spec", "template", "spec")
@@ -218,3 +219,12 @@ def test_a_metric_without_history_freezes_its_workload(change, old):
     scaler = core("ScaledObject", scaleTargetRef={"name": "web"}, triggers=[trigger])
     _, after = loaded(change([CLASS], old, [WEB, scaler | {"apiVersion": "keda.sh/v1alpha1"}]))
     assert [frozen.detail for frozen in after.frozen.workloads] == ["the metric of spec.triggers[0] has no history"]
+
+
+def test_a_number_in_the_metadata_of_a_trigger_must_be_quoted():
+    def scaler(value):
+        return scaled_object("web", {"type": "rabbitmq", "metadata": {"queueName": "mail", "value": value}})
+
+    refuse_mistakes(ObjectEdit("web.yaml", scaler("20"), scaler("25")))
+    with pytest.raises(InputError, match="value: must be a string"):
+        refuse_mistakes(ObjectEdit("web.yaml", scaler("20"), scaler(25)))

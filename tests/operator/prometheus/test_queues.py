@@ -120,7 +120,7 @@ def test_each_broker_gives_the_true_speed_arrivals_and_wait(recording, tmp_path)
         "the queue of Deployment shop/typo is not simulated: the annotated queries failed or returned nothing",
         (
             "the queue of Deployment shop/twice is not simulated: "
-            "several brokers or virtual hosts have a queue of that name"
+            "several brokers, virtual hosts or consumer groups have a queue of that name"
         ),
     ]
 

@@ -24,8 +24,8 @@ def queue_state(model: WorkQueue, partitions: int | None) -> Queue:
     """Return a queue as its broker sees it now."""
     sample = model.sample()
     return Queue(
-        waiting=model.undelivered,
-        in_flight=sample.in_hand,
+        waiting=model.undelivered - model.prefetched,
+        in_flight=sample.in_hand + model.prefetched,
         published=sample.arriving,
         delivered=sample.serving,
         partitions=partitions,
@@ -53,7 +53,7 @@ class QueueGauge:
     def reading(self, trigger: ExternalTrigger, now: float) -> TriggerReading:
         """Return what a KEDA scaler reports."""
         if trigger.type in _MODELLED:
-            return read_queue(trigger, self._state(now))
+            return read_queue(trigger, self._state(now), has_http_host=self.metric.has_http_host)
         return TriggerReading(self.value(now))
 
     def _state(self, now: float) -> Queue:

@@ -22,7 +22,15 @@ from stowplan_autoscaling.spec.values import format_duration
 from stowplan_scheduler.timestamps import format_time, parse_time
 
 from .applications import check_applications
-from .autoscalers import check_autoscaler, check_scaled_job, check_scaled_object_of, namesakes, rivals, uncapped
+from .autoscalers import (
+    check_autoscaler,
+    check_scaled_job,
+    check_scaled_object_of,
+    namesakes,
+    outdated_triggers,
+    rivals,
+    uncapped,
+)
 from .faults import check_faults
 from .known import Known, at_least, unique, within
 from .supply import check_supply
@@ -62,6 +70,7 @@ def check(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:
     for manifest in (each for each in objects if each.kind == "ScaledJob"):
         check_scaled_job(manifest, spec)
     yield from uncapped(spec, known)
+    yield from outdated_triggers(known)
     yield from check_waits(objects)
     yield from rivals(known)
     yield from namesakes(spec, known)
