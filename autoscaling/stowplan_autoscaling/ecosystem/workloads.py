@@ -26,6 +26,7 @@ class WorkloadKind:
     """Its replicas differ from each other, so another one is not simply more of the same."""
     runs_once: bool = False
     """Its pods run to completion."""
+    runs_on_every_node: bool = False
     revision_label: str = ""
     """This label tells its ReplicaSets apart, and their pods."""
     runs_as: str = ""
@@ -71,7 +72,7 @@ _RECORDS: Final = (
     WorkloadKind("StatefulSet", "statefulsets", "sts", "apps", has_replicas=True, rolls_out=True, holds_data=True),
     WorkloadKind("ReplicaSet", "replicasets", "rs", "apps", has_replicas=True),
     WorkloadKind("ReplicationController", "replicationcontrollers", "rc", "", has_replicas=True),
-    WorkloadKind("DaemonSet", "daemonsets", "ds", "apps", rolls_out=True),
+    WorkloadKind("DaemonSet", "daemonsets", "ds", "apps", rolls_out=True, runs_on_every_node=True),
     WorkloadKind("Job", "jobs", "job", "batch", runs_once=True),
     WorkloadKind(
         "CronJob", "cronjobs", "cj", "batch", template_path=("spec", "jobTemplate", "spec", "template"), runs_once=True

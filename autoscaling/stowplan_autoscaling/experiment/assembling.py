@@ -50,7 +50,7 @@ from .coverage import changes_of, coverage_of
 from .findings import findings_of
 from .judging.case import case_of
 from .judging.judge import Decision, judge
-from .judging.outcomes import COSTS, FOOTPRINT, with_workloads
+from .judging.outcomes import BILLS, COSTS, FOOTPRINT, with_workloads
 from .judging.ranking import Differences, goal_report
 from .judging.redundancy import with_comparable_risks
 from .judging.statistics import BOOTSTRAP_SEED, RESAMPLES, band, paired, quantile
@@ -59,6 +59,7 @@ from .measuring import Measures
 from .monthly.seeds import median_transition, shrinkage, transition_gaps, with_settled_nodes
 from .placeholders import placeholders_of
 from .plan import Plan
+from .pricing.loaded_price import SmallChanges
 from .reviewing import rehearsal_gaps, review_of, rulings_of, with_rollouts
 from .settings import Settings, changes, effects_of, settings_of_all, settings_report
 from .unknown_effects import UnknownEffects
@@ -89,7 +90,9 @@ def report_of(
     names = [candidate.name for candidate in plan.candidates]
     changed = changes_of(plan)
     found = _aligned(plan, _without_stopped(plan, changed, found))
-    unknown = UnknownEffects(plan, changed, with_settled_nodes(found))
+    small = SmallChanges(plan, changed, found)
+    priced = small.candidates
+    unknown = UnknownEffects(plan, changed, with_settled_nodes(small.priced_runs()))
     found = unknown.neutral_runs()
     bands = {name: _bands(plan, name, found) for name in names}
     metrics = _metrics(plan, bands, found)
@@ -104,7 +107,7 @@ def report_of(
     if review is not None:
         review = with_rollouts(review, plan, changed, found)
         checked = [*rulings_of(review), *checked]
-    decisions = _decisions(plan, changed, found, differences, defaults, by_name, checked, backtest)
+    decisions = _decisions(plan, changed, found, differences, defaults, by_name, checked, backtest, priced)
     for name, decision in decisions.items():
         differences |= {(name, plan.baseline, metric): judged for metric, judged in decision.differences.items()}
     runs = {name: [each for each in _of(plan, name, found) if each is not None] for name in names}
@@ -120,6 +123,7 @@ def report_of(
         for name in changed
         if has_fewer_replicas(workloads[name], changed[name].workloads)
     }
+    proven |= {(name, plan.baseline, metric) for name in priced for metric in BILLS}
     differences |= {key: _beside_backtest(differences[key], backtest) for key in differences if key not in proven}
     outcomes = tuple(goal_report(goal, names, plan.baseline, bands, differences) for goal in defaults)
     goals = tuple(goal_report(goal, names, plan.baseline, bands, differences) for goal in own) or outcomes
@@ -128,7 +132,7 @@ def report_of(
     is_estimate = any(measures.is_estimate for measures in found.values())
     spec = plan.first.spec
     gains = [each for each in differences.values() if each.baseline == plan.baseline and each.outcome == "better"]
-    saving = {each.candidate for each in gains if each.metric in {*COSTS, FOOTPRINT}}
+    saving = {each.candidate for each in gains if each.metric in {*COSTS, FOOTPRINT}} - priced
     of_runs = {
         name: [
             *unknown.gaps.get(name, ()),
@@ -169,6 +173,7 @@ def report_of(
                 _candidate(plan, index, bands[name], settings, found, stopped or {}),
                 allocation=allocations.get(name, first),
                 workloads=workloads.get(name, ()),
+                priced_by="requests" if name in priced else "nodes",
             )
             for index, name in enumerate(names)
         ),
@@ -359,6 +364,7 @@ def _decisions(
     metrics: Mapping[str, MetricReport],
     checked: Sequence[Ruling],
     backtest: Backtest | None,
+    priced: Collection[str],
 ) -> dict[str, Decision]:
     """Return the judge's decision about each candidate but the baseline."""
     goals = [goal.metric for goal in plan.goals] if plan.first.spec.goals else []
@@ -366,7 +372,8 @@ def _decisions(
     cost_error = _error_of("cost", backtest) or 0.0
     decisions = {}
     for name, change in changed.items():
-        case = case_of(plan.first, plan.loaded[name], change, _seeds(plan, name, plan.baseline, found), cost_error)
+        seeds = _seeds(plan, name, plan.baseline, found)
+        case = case_of(plan.first, plan.loaded[name], change, seeds, cost_error, is_priced=name in priced)
         own = [each for metric in judged if (each := differences.get((name, plan.baseline, metric)))]
         decisions[name] = judge(case, own, metrics, checked, goals)
     return decisions

@@ -107,7 +107,7 @@ def finished(folder: str, loaded: LoadedSimulation) -> Measures | None:
     try:
         check_headers(folder)
         wanted = (loaded.digest, loaded.spec.seed, __version__)
-        if found is None or found.footprints is None or (found.digest, found.seed, found.version) != wanted:
+        if found is None or found.pools is None or (found.digest, found.seed, found.version) != wanted:
             found = measure(folder, report, loaded)
             write_measures(folder, found)
     except (OSError, ValueError, CutShortError):

@@ -171,6 +171,8 @@ class CandidateReport(ReportPart, frozen=True, kw_only=True):
     """That of the seed with the median monthly cost, if the nodes first have to settle."""
     unknown_metrics: tuple[str, ...] = ()
     """The metrics that cannot be predicted. Those that `metrics` still has only repeat the baseline's values."""
+    priced_by: Literal["nodes", "requests"] = "nodes"
+    """With "requests", `cost` and `costPerMonth` are the baseline's, plus the change at its pools' loaded price."""
 
     def predicted(self, metric: str) -> Band | None:
         """Return the values of a metric, or None if the candidate has none of its own."""

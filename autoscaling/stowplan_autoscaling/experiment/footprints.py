@@ -27,9 +27,9 @@ if TYPE_CHECKING:
 
 _AMOUNTS: Final = ("pods", "cpu_requested", "memory_requested", "cpu_used", "memory_used")
 _NODE: Final = ("cpu_requested", "memory_requested", "cpu_allocatable", "memory_allocatable")
-_RATES: Final = np.array([PER_CPU, PER_GIB / 2**30])
+RATES: Final = np.array([PER_CPU, PER_GIB / 2**30])
 _HOUR: Final = 3600
-_GPU_SHARE: Final = 0.95
+GPU_SHARE: Final = 0.95
 """A GPU node is bought for its GPUs, and is of little use to others once they are taken."""
 
 
@@ -129,12 +129,12 @@ def _costs(folder: str, report: RunReport, loaded: LoadedSimulation, means: dict
         if node and (seconds := (float(ended) if ended else end) - max(number(began), 0.0)) > 0:
             stays[node][workload or f"Pod {pod.partition('/')[0]}/*"] += seconds
     # This is the price of what one pod of each workload requests, at the built-in rates.
-    sizes = {name: float(each[1:3] @ _RATES / each[0]) for name, each in means.items() if each[0]}
+    sizes = {name: float(each[1:3] @ RATES / each[0]) for name, each in means.items() if each[0]}
     costs: dict[str, float] = defaultdict(float)
     gpu_nodes = {node.node: node for node in report.gpus}
     for node, rows in _tables(folder, "series/nodes.csv", "node", _NODE).items():
-        whole = float(rows[3:].max(axis=1) @ _RATES)
-        requested = Held(rows[0], np.minimum(_RATES @ rows[1:3], whole)).mean(0.0, end) * end
+        whole = float(rows[3:].max(axis=1) @ RATES)
+        requested = Held(rows[0], np.minimum(RATES @ rows[1:3], whole)).mean(0.0, end) * end
         known = {name: sizes[name] * seconds for name, seconds in stays[node].items() if name in sizes}
         others = {name: seconds for name, seconds in stays[node].items() if name not in sizes}
         # The node's own series is exact. Pods of unknown size share what the others do not account for.
@@ -143,8 +143,8 @@ def _costs(folder: str, report: RunReport, loaded: LoadedSimulation, means: dict
         price = prices.get(node, 0.0) / _HOUR * report.cost.total / listed
         if node in gpu_nodes:
             for name, seconds in gpu_nodes[node].requested_seconds.items():
-                costs[name] += _GPU_SHARE * price * seconds / gpu_nodes[node].gpus
-            price *= 1 - _GPU_SHARE
+                costs[name] += GPU_SHARE * price * seconds / gpu_nodes[node].gpus
+            price *= 1 - GPU_SHARE
         rate = price / (whole or 1.0)
         for weights, amount in ((known, requested - rest), (others, rest)):
             total = sum(weights.values()) or 1.0

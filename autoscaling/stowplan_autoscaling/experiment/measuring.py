@@ -26,6 +26,7 @@ from .monthly.transition import transition_of
 from .pending import Wait, wait_quantile
 from .placeholders import placeholders_of
 from .pods import PARTS, Pods, read_pods
+from .pricing.pool_use import PoolUse, pool_uses
 from .run_tables import Held, number, read_rows
 from .shortfalls import Grid, read_shortages
 from .workload_metrics import never_created, workload_metrics
@@ -77,6 +78,8 @@ class Measures(ReportPart, frozen=True, kw_only=True):
     footprints: dict[str, Footprint] | None = None
     """None in a run that an earlier version measured."""
     transition: Transition | None = None
+    pools: tuple[PoolUse, ...] | None = None
+    """None in a run that an earlier version measured."""
 
 
 def measure(
@@ -98,6 +101,7 @@ def measure(
     transition = transition_of(folder, report, loaded, stop or (lambda: False))
     if transition is not None:
         values["costPerMonth"] = rounded(transition.hourly_after * _MONTH / _HOUR)
+    by_workload = footprints(folder, report, loaded)
     return Measures(
         schema=SCHEMA,
         version=report.inputs.version,
@@ -112,8 +116,9 @@ def measure(
         warnings=report.warnings,
         is_estimate=report.cost is not None and report.cost.estimated,
         cost_by_instance_type={} if report.cost is None else report.cost.by_instance_type,
-        footprints=footprints(folder, report, loaded),
+        footprints=by_workload,
         transition=transition,
+        pools=pool_uses(folder, report, loaded, by_workload),
     )
 
 

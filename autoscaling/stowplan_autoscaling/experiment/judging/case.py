@@ -72,6 +72,8 @@ class Case:
     cost_error: float = 0.0
     max_waits: Mapping[str, float] = field(default_factory=dict)
     """The p95 wait of messages that workers state as their limit."""
+    is_priced: bool = False
+    """Whether the candidate's cost follows from its requests, so that the node count adds no noise to it."""
 
     @cached_property
     def members(self) -> dict[str, str]:
@@ -242,6 +244,8 @@ def case_of(
     changes: Changes,
     seeds: Sequence[tuple[Measures, Measures]],
     cost_error: float = 0.0,
+    *,
+    is_priced: bool = False,
 ) -> Case:
     """Return a candidate's case. `seeds` pairs its runs with the baseline's, in that order."""
     return Case(
@@ -258,6 +262,7 @@ def case_of(
         has_snapshot=any(node.dumped for node in baseline.of("Node")),
         cost_error=cost_error,
         max_waits=accepted_waits(candidate),
+        is_priced=is_priced,
     )
 
 

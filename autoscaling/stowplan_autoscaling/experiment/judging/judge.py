@@ -14,7 +14,7 @@ from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.outages import RESTART
 from stowplan_autoscaling.spec.measures import LOSS_RISKS, MESSAGE_WAIT, family_of
 
-from .outcomes import COSTS, FOOTPRINT, HARMS, RULES, Accepted, is_repair
+from .outcomes import BILLS, COSTS, FOOTPRINT, HARMS, RULES, Accepted, is_repair
 from .redundancy import loss_clause, weigh_risks
 from .statistics import Sample, Weight, is_likely, weigh, with_outcome
 
@@ -78,7 +78,7 @@ def judge(
     """
     given = {each.metric: each for each in differences}
     samples = {name: _sample(case, metrics[name], difference.tolerance) for name, difference in given.items()}
-    found = [_as_goal(weighed) if weighed.metric in goals else weighed for weighed in _weighed(case, samples)]
+    found = [_as_goal(weighed) if weighed.metric in goals else weighed for weighed in _weighed(case, samples, goals)]
     decision = Decision(repairs={each.metric for each in found if _repairs(case, each)})
     # Requests that used to be dropped take time to answer.
     slower = {name.replace("unserved.", "latency.", 1) for name in decision.repairs}
@@ -144,10 +144,12 @@ def _sample(case: Case, metric: MetricReport, tolerance: float) -> Sample:
     return Sample.of([(new.values[name], old.values[name]) for old, new in seeds], metric.better, tolerance)
 
 
-def _weighed(case: Case, samples: Mapping[str, Sample]) -> Iterator[_Weighed]:
+def _weighed(case: Case, samples: Mapping[str, Sample], goals: Collection[str]) -> Iterator[_Weighed]:
     families: dict[str, dict[str, Sample]] = defaultdict(dict)
     for name, sample in samples.items():
-        if name in COSTS:
+        if name in BILLS and case.is_priced:
+            yield _Weighed(name, sample, _priced(sample, is_goal=name in goals), is_price=True)
+        elif name in COSTS:
             yield _cost(case, name, sample)
         elif name == FOOTPRINT:
             yield _footprint(case, sample)
@@ -185,6 +187,14 @@ def _cost(case: Case, metric: str, sample: Sample) -> _Weighed:
         weight = Weight.NOISE
     is_suspect = is_likely(sample) or (sample.is_unanimous and sample.rise > sample.noise)
     return _Weighed(metric, sample, weight, is_price=True, matters=True, is_suspect=is_suspect)
+
+
+def _priced(sample: Sample, *, is_goal: bool) -> Weight:
+    """Weigh a cost that follows from requests. Unless a goal sets the tolerance, it applies only to a rise."""
+    if not replace(sample, tolerance=0.0).is_unanimous:
+        return Weight.NOISE if any(sample.steps) else Weight.NONE
+    is_slight = abs(sample.rise) <= sample.tolerance
+    return Weight.NONE if is_slight and (is_goal or sample.rise > 0) else Weight.REAL
 
 
 def _footprint(case: Case, sample: Sample) -> _Weighed:

@@ -22,7 +22,8 @@ from stowplan_autoscaling.spec.measures import LOSS_RISKS, MESSAGE_WAIT, NODE_RI
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
-COSTS: Final = ("cost", "costPerMonth", "nodeHours")
+BILLS: Final = ("cost", "costPerMonth")
+COSTS: Final = (*BILLS, "nodeHours")
 FOOTPRINT: Final = "replicaHours"
 """Fewer replicas free room even where the bill stays. It decides only between candidates that are otherwise equal."""
 NOT_RUNNING: Final = "notRunning"

@@ -233,9 +233,17 @@ def _on_outcomes(name: str, evidence: Evidence) -> Judgement:
     # Money is no harm, but only a repair is worth more of it.
     against = decision.harms if repairs else decision.harms | set(COSTS)
     price = [goal for goal in losses if goal.metric not in against]
+    if price != losses or decision.failed_checks:
+        gains = [goal for goal in gains if not _is_slight_saving(name, goal, evidence)]
     if price != losses or _outweighs_redundancy(name, losses, evidence):
         gains = [goal for goal in gains if family_of(goal.metric) not in LOSS_RISKS]
     return Judgement(name, "unknown", gains, [goal for goal in losses if goal not in price], price, repairs)
+
+
+def _is_slight_saving(name: str, goal: GoalReport, evidence: Evidence) -> bool:
+    """Return whether a gain is a priced saving within the tolerance, which makes no harm a trade-off."""
+    saving = evidence.against_baseline(name, goal.metric)
+    return goal.metric in COSTS and saving is not None and abs(saving.median) <= saving.tolerance
 
 
 def _outweighs_redundancy(name: str, losses: Sequence[GoalReport], evidence: Evidence) -> bool:

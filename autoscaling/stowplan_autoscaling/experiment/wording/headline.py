@@ -13,6 +13,7 @@ from stowplan_autoscaling.spec.measures import family_of
 
 from . import amount, counted, money, parts, percent, share_of
 from .sizes import requests_sentence
+from .small_changes import is_priced_rise, pricing_remark
 from .summary import more_evictions
 
 _UNJUDGED: Final = frozenset({"no results", "unknown", "pods missing", "misses a limit"})
@@ -108,9 +109,9 @@ def _harmless(report: ComparisonReport, candidate: CandidateReport) -> str:
         verdict += f"; {evictions}"
     sentences = [f"{verdict}.", _gains(report, candidate)]
     cost = _difference(report, candidate, parts.MONTHLY)
-    if cost is None or cost.outcome == "no difference":
+    if cost is None or (cost.outcome == "no difference" and not is_priced_rise(candidate, cost)):
         sentences.append(requests_sentence(report, candidate))
-    elif cost.outcome == "worse":
+    elif cost.median > 0:
         sentences.append(f"Costs {_monthly(report, cost)} more.")
     else:
         verb = "May save" if _is_small_saving(report, cost) else "Saves"
@@ -162,7 +163,7 @@ def cost_sentence(report: ComparisonReport, current: CandidateReport, proposed: 
         has_gaps = bool(report.coverage and report.coverage.gaps_of(proposed.name))
         return "" if has_gaps else f"{title}: unchanged at {before}."
     remarks = [] if cost.share is None else [percent(cost.share)]
-    if doubt := _doubt(report, cost):
+    if doubt := pricing_remark(proposed, cost) or _doubt(report, cost):
         remarks.append(doubt)
     text = f"{title}: {before} → {after} ({', '.join(remarks)})." if remarks else f"{title}: {before} → {after}."
     nodes = [amount(_mean_nodes(side), "nodes") for side in (current, proposed) if "nodes.mean" in side.metrics]
@@ -184,6 +185,8 @@ def _doubt(report: ComparisonReport, cost: Difference) -> str:
 
 
 def _is_small_saving(report: ComparisonReport, cost: Difference) -> bool:
+    if any(candidate.name == cost.candidate and candidate.priced_by == "requests" for candidate in report.candidates):
+        return False
     return report.backtest is not None and -LEAST_SAVING < (cost.share or 0.0) < 0
 
 

@@ -245,7 +245,7 @@ def _figure(candidate: CandidateReport, metric: MetricReport, difference: Differ
         return Cell(value)
     if difference.backtest_error is not None:
         return Cell(value, change=change(difference, metric.unit))
-    if abs(difference.median) <= difference.tolerance:
+    if abs(difference.median) <= difference.tolerance and metric.name != MONTHLY:
         seeds = max(difference.better, difference.worse)
         return Cell(value, _TONES[difference.outcome], f"in {seeds} of {difference.seeds} seeds")
     return Cell(value, _TONES[difference.outcome], change(difference, metric.unit))

@@ -1,0 +1,90 @@
+"""Find the pod of each workload of a simulation, and the node pools where it may run."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from stowplan_autoscaling.experiment.run_tables import Floats
+from stowplan_autoscaling.inputs.gpus import gpus_in
+from stowplan_autoscaling.loading.checks.pool_use import pod_of, problem_of
+from stowplan_autoscaling.loading.devices import given_devices
+from stowplan_autoscaling.loading.owners import Owners, at, template_of
+from stowplan_scheduler.quantity import NANOS
+from stowplan_scheduler.resources import pod_requests
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.loading.manifests import Manifest
+    from stowplan_autoscaling.supply.pools import Pool
+    from stowplan_scheduler.objects import Pod
+
+    from .pool_use import PoolUse
+
+
+class Placement:
+    """The workloads of one simulation, by their names in results."""
+
+    def __init__(self, loaded: LoadedSimulation) -> None:
+        self.loaded = loaded
+        self.owners = Owners(loaded.objects)
+        self.workloads: dict[str, Manifest] = {
+            manifest.described: manifest
+            for manifest in loaded.objects
+            if template_of(manifest) and self.owners.top(manifest) == manifest.described
+        }
+        for group, pod in loaded.timeline.pods.values():
+            self.workloads.setdefault(group, pod)
+        self._pods: dict[str, Pod] = {}
+
+    def pod(self, workload: str) -> Pod:
+        """Return a pod of a workload."""
+        if workload not in self._pods:
+            template = template_of(self.workloads[workload])
+            self._pods[workload] = pod_of(at(template, "metadata"), at(template, "spec"))
+        return self._pods[workload]
+
+    def pools(self, workload: str) -> list[Pool]:
+        """Return the pools that could take a pod of a workload."""
+        return [pool for pool in self.loaded.pools if not problem_of(self.pod(workload), pool, self._served)]
+
+    @cached_property
+    def _served(self) -> frozenset[str]:
+        return frozenset(given_devices(self.loaded.objects).served)
+
+    @cached_property
+    def hosts(self) -> dict[str, Counter[str]]:
+        """Return how many pods each workload has on each node at the start."""
+        hosts: dict[str, Counter[str]] = defaultdict(Counter)
+        for pod in self.loaded.of("Pod"):
+            if node := at(pod.value, "spec").get("nodeName"):
+                hosts[self.owners.top(pod)][node] += 1
+        return hosts
+
+    def uses(self, workload: str, uses: Sequence[PoolUse]) -> list[PoolUse]:
+        """Return the parts of pools that a workload's requests count in: those whose node count can follow, if any.
+
+        A pod that tolerates spot or GPU nodes does not pay their price unless it runs there, or has no choice.
+        """
+        pools = {pool.name: pool for pool in self.pools(workload)}
+        allowed = [use for use in uses if use.pool in pools]
+        elastic = [use for use in allowed if use.elastic] or allowed
+        wants_gpus = bool(size_of(self.pod(workload))[2])
+        suitable = [use for use in elastic if use.has_gpus == wants_gpus] or elastic
+        bought_as = {
+            pool.given[node][1].capacity_type
+            for pool in pools.values()
+            for node in self.hosts[workload]
+            if node in pool.given
+        }
+        return [use for use in suitable if use.capacity_type in bought_as] or suitable
+
+
+def size_of(pod: Pod) -> Floats:
+    """Return the cores, bytes and GPUs that a pod requests."""
+    requests = pod_requests(pod, use_status=False, pod_level=True)
+    return np.array([requests.get("cpu", 0), requests.get("memory", 0), gpus_in(requests)], np.float64) / NANOS

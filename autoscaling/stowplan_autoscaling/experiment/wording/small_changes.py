@@ -1,0 +1,15 @@
+"""Say how a small change was priced, and which workloads ran for it."""
+
+from __future__ import annotations
+
+from stowplan_autoscaling.experiment.comparison import CandidateReport, Difference
+
+
+def is_priced_rise(candidate: CandidateReport, cost: Difference) -> bool:
+    """Return whether a candidate is known to cost more, however little that is of the cluster's cost."""
+    return candidate.priced_by == "requests" and cost.median > 0 and not cost.is_noise
+
+
+def pricing_remark(candidate: CandidateReport, cost: Difference) -> str:
+    """Return a few words on how a candidate was priced, or "" if its nodes were counted or its price is noise."""
+    return "priced by its requests" if candidate.priced_by == "requests" and not cost.is_noise else ""
