@@ -12,7 +12,7 @@ import click
 
 from stowplan_scheduler import __version__
 
-from .application import Application, CommandSource
+from .application import Application, CommandSource, ignore_lost_log
 
 _SECTIONS = {
     "Ask about your cluster (read-only)": {
@@ -69,9 +69,11 @@ def cli() -> None:
 
 def main() -> None:
     """Run the entry point `stowplan`."""
+    ignore_lost_log()
     cli(prog_name="stowplan")
 
 
 def kubectl_plugin() -> None:
     """Run the entry point `kubectl-stowplan`, which kubectl starts for `kubectl stowplan`."""
+    ignore_lost_log()
     cli(prog_name="kubectl stowplan")

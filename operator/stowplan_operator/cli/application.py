@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from importlib import import_module
 from importlib.util import find_spec
-from io import TextIOWrapper
+from io import BufferedWriter, FileIO, TextIOWrapper
 from typing import IO, Any, NoReturn
 
 import click
@@ -140,6 +140,24 @@ class Application(click.Group):
             click.echo(f"stowplan: error: {one_line(where)}: cannot be written: {failure.strerror}", err=True)
             code = Failure.exit_code
         sys.exit(code if isinstance(code, int) else 0)
+
+
+class _Log(FileIO):
+    """Standard error, whose writes never fail."""
+
+    def write(self, data: Any) -> int:
+        try:
+            return super().write(data)
+        except OSError:
+            return len(data)
+
+
+def ignore_lost_log() -> None:
+    """Let a command reach its own exit code if standard error is cut short, closed or full."""
+    if sys.stderr is None or (sys.stderr is sys.__stderr__ and not sys.stderr.isatty()):
+        log = _Log(os.devnull, "w") if sys.stderr is None else _Log(sys.stderr.fileno(), "w", closefd=False)
+        encoding = getattr(sys.stderr, "encoding", "utf-8")
+        sys.stderr = TextIOWrapper(BufferedWriter(log), encoding, "backslashreplace", line_buffering=True)
 
 
 class _ReaderLeftError(Exception):

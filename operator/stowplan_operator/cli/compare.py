@@ -6,8 +6,10 @@ from typing import TYPE_CHECKING
 
 import click
 
+from stowplan_autoscaling.answers.gates import CostLimit
+
 from .options.extenders import extender_options
-from .options.gate import CostLimit, fail_on_option, max_cost_increase_option
+from .options.gate import fail_on_option, max_cost_increase_option
 from .options.groups import GroupedCommand
 from .options.types import duration as duration_option
 from .options.types import folder as folder_option
@@ -18,6 +20,7 @@ OUTPUTS = ("table", "json", "yaml", "markdown")
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from stowplan_autoscaling.experiment import Plan
     from stowplan_autoscaling.extenders import ExtenderFunction
 
 
@@ -130,32 +133,45 @@ def compare(
       2  the input or the arguments cannot be used
       3  a candidate fails --fail-on or --max-cost-increase; with --require-limits, none meets all limits
     """  # noqa: D301 - click looks for the character \b
-    from .comparison_run import CompareArguments, run_comparison
+    from stowplan_operator.garbage import relax_collector
+    from stowplan_operator.planning.question import Question
+
+    from .comparison_run import Showing, ask, executor_of
+    from .configurations import third_party_plugins
 
     if report is not None and no_report:
         raise click.UsageError("--report and --no-report are mutually exclusive", ctx)
     check_executor(ctx, jobs, executor)
-    ctx.exit(
-        run_comparison(
-            CompareArguments(
-                file=file,
-                results=results,
-                seeds=seeds,
-                seed=seed,
-                duration=duration,
-                jobs=jobs,
-                executor=executor,
-                by=by,
-                output=output,
-                details=details,
-                report=report,
-                with_report=not no_report,
-                parquet=parquet,
-                extenders=extenders,
-                require_limits=require_limits,
-                fail_on=fail_on,
-                max_cost_increase=max_cost_increase,
-                quiet=quiet,
-            )
-        )
+    relax_collector()
+    question = Question(
+        about=file,
+        results=results,
+        third_party=third_party_plugins(),
+        fail_on=fail_on,
+        cost_limit=max_cost_increase,
+        seeds=seeds,
+        seed=seed,
+        duration=duration,
+        by=by,
+        extenders=extenders,
+        check_plan=lambda plan: _check_extenders(plan, extenders, file),
+        executor=lambda: executor_of(executor, jobs),
     )
+    showing = Showing(
+        output=output,
+        details=details,
+        report=report,
+        with_report=not no_report,
+        parquet=parquet,
+        require_limits=require_limits,
+        quiet=quiet,
+    )
+    ctx.exit(ask(question, showing))
+
+
+def _check_extenders(plan: Plan, extenders: Mapping[str, ExtenderFunction], file: str) -> None:
+    if extenders:
+        from .options.extender_functions import check_real_extenders
+
+        for loaded in plan.loaded.values():
+            check_real_extenders(loaded.scheduler.extenders, extenders, file)

@@ -1,144 +1,202 @@
-"""This module runs the comparison of `stowplan compare`, prints it and writes the report."""
+"""This module asks the question of `plan` or `compare`, prints the answer and writes the report."""
 
 from __future__ import annotations
 
 import os
+import shlex
 import sys
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
+from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.one_line import one_line
+from stowplan_operator.planning.driver import answered
+from stowplan_operator.planning.question import Listener, Question
 
 from .application import BadInput, Failure, reader_may_leave
-from .options.gate import GATE_FAILED, CostLimit, comparison_exit_code
+from .options.gate import GATE_FAILED, gate_exit_code
 from .options.types import check_parquet
 from .output.documents import print_document
+from .output.progress import FASTER_READING, FASTER_REPLAY, FASTER_SIMULATION, Display, Report, progress, say
+from .stopping import Stop, stop_on_signals
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from stowplan_autoscaling.experiment import ComparisonReport, Executor, Listener, Plan
-    from stowplan_autoscaling.extenders import ExtenderFunction
+    from stowplan_autoscaling.experiment import ComparisonReport, Executor, Plan
+    from stowplan_autoscaling.experiment.runner import Progress
+    from stowplan_operator.planning import Prepared
 
 _PAGE = "report.html"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class CompareArguments:
-    """These arguments come from the command line; None leaves a value to the file. `duration` is in nanoseconds."""
+class Showing:
+    """The options that say how a question's progress and answer are shown."""
 
-    file: str
-    results: str | None = None
-    seeds: int | None = None
-    seed: int | None = None
-    duration: int | None = None
-    jobs: int | None = None
-    executor: str | None = None
-    by: str = ""
-    only: Sequence[str] = ()
     output: str = "table"
     details: bool = False
     report: str | None = None
     with_report: bool = True
     parquet: bool = False
     require_limits: bool = False
-    fail_on: Sequence[str] = ()
-    max_cost_increase: CostLimit | None = None
-    originals: Mapping[str, str] = field(default_factory=dict)
-    """The user's own file for each copy that the Simulation reads. Errors name these."""
     input_options: Sequence[str] = ()
     """The options that name the cluster and its history. Only the terminal shows them, as pages are shared."""
+    price_options: Sequence[str] = ()
+    """Those of them that name files which a recording does not hold."""
     reads_history: bool = False
     """Whether the command has --history, and not --duration."""
-    decided: ComparisonReport | None = None
-    """The answer, if a review has given it and the runs only add their figures."""
     quiet: bool = False
-    extenders: Mapping[str, ExtenderFunction] | None = None
 
 
-def run_comparison(arguments: CompareArguments) -> int:
-    """Runs what is missing, prints the answer, and writes the report. Raises BadInput, Failure.
-
-    Returns the exit code: 0, 3 if --fail-on or --require-limits objects, or that of a signal.
-    """
-    from stowplan_autoscaling.experiment.directory import claimed
-    from stowplan_autoscaling.inputs import InputError
-    from stowplan_operator.garbage import relax_collector
-
-    from .output.progress import progress
-
-    if arguments.parquet:
-        check_parquet()
-    relax_collector()
-    with progress(quiet=arguments.quiet) as report:
-        report("loading the candidates", 0, 0)
-        plan = _plan(arguments)
-    executor = executor_of(arguments.executor, arguments.jobs)
-    root = arguments.results or f"{plan.name}-comparison"
-    _check_report(arguments, root)
-    if not arguments.quiet:
-        _warn(plan)
-        if arguments.results is None:
-            click.echo(f"stowplan: results go to {root}; use --results DIR to choose another directory", err=True)
+@contextmanager
+def file_errors(results: str) -> Iterator[None]:
+    """Turn errors about the user's files into BadInput, and those about the results into Failure."""
     try:
-        # The report is made from the runs on disk, so the lock is held until it is written.
-        with claimed(root):
-            return _run(plan, root, executor, arguments)
+        yield
     except InputError as error:
-        raise BadInput(str(error.naming(arguments.originals))) from None
+        raise BadInput(str(error)) from None
+    except OSError as error:
+        raise Failure(f"{error.filename or results}: cannot be written: {error.strerror or error}") from None
 
 
-def _run(plan: Plan, root: str, executor: Executor, arguments: CompareArguments) -> int:
-    from stowplan_autoscaling.experiment.reviewing import with_figures
-    from stowplan_autoscaling.experiment.writing import write_comparison
+def ask(question: Question, showing: Showing) -> int:
+    """Print the answer to a question, and write its report. Raises BadInput, Failure.
 
-    from .output.progress import FASTER_REPLAY, FASTER_SIMULATION, progress
-    from .stopping import stop_on_signals
-
-    faster = FASTER_REPLAY if arguments.reads_history else FASTER_SIMULATION
-    with progress(quiet=arguments.quiet, runs=len(plan.runs), faster=faster) as listener, stop_on_signals() as stop:
-        if plan.can_grow:
-            listener.seeds = range(plan.seeds[0], plan.seeds[0] + plan.most_seeds)
-        report, failures = _compared(plan, root, executor, stop, listener, quiet=arguments.quiet)
-    if failures or not report.is_complete:
-        if any(candidate.metrics for candidate in report.candidates) or arguments.output != "table":
-            with reader_may_leave():
-                _show(report, arguments, root, "")
-        _warn_of_old_page(arguments, root)
-        if failures:
-            raise Failure(*failures)
-        click.echo(f"stowplan: interrupted: {_kept(report, root)}", err=True)
-        return stop.exit_code if stop() else Failure.exit_code
-    if arguments.decided is not None:
-        report = with_figures(arguments.decided, report)
-        write_comparison(report, root)
-    return conclude(report, arguments, root)
-
-
-def conclude(report: ComparisonReport, arguments: CompareArguments, root: str) -> int:
-    """Print the answer of a complete comparison, write its report, and return the exit code."""
-    if arguments.parquet:
-        _write_parquet(report, root)
-    page = (arguments.report or str(Path(root, _PAGE))) if arguments.with_report else ""
-    with reader_may_leave():
-        _show(report, arguments, root, page)
-    if page:
-        _write_report(report, arguments, root, page)
-    _warn_of_old_page(arguments, root)
-    if arguments.require_limits and report.verdict.passes is False:
-        return GATE_FAILED
-    return comparison_exit_code(report, arguments.fail_on, arguments.max_cost_increase)
+    Return the exit code: 0, 3 if a gate or --require-limits objects, or that of a signal.
+    """
+    if showing.parquet:
+        check_parquet()
+    terminal = _Terminal(question, showing)
+    with ExitStack() as lock:
+        with file_errors(question.results or "the results"):
+            answer = lock.enter_context(answered(replace(question, stop=terminal.is_stopped), terminal))
+        report, root, showing = answer.report, answer.results, terminal.showing
+        if not report.is_complete:
+            _show_unfinished(report, showing, root)
+            click.echo(f"stowplan: interrupted: {_kept(report, root)}", err=True)
+            return terminal.stop.exit_code if terminal.is_stopped() else Failure.exit_code
+        if showing.parquet:
+            _write_parquet(report, root)
+        page = (showing.report or str(Path(root, _PAGE))) if showing.with_report else ""
+        with reader_may_leave():
+            _show(report, showing, root, page)
+        if page:
+            _write_report(report, showing, root, page)
+        _warn_of_old_page(showing, root)
+        if showing.require_limits and report.verdict.passes is False:
+            return GATE_FAILED
+        return gate_exit_code(answer.met, answer.cost_objections)
 
 
-def _check_report(arguments: CompareArguments, root: str) -> None:
+class _Terminal(Listener):
+    """Shows each step on standard error, and words its errors."""
+
+    def __init__(self, question: Question, showing: Showing) -> None:
+        self._results = question.results
+        self._display: Display | None = None
+        self.showing = showing
+        self.shows_early_figures = not showing.quiet
+        self.stop = Stop()
+
+    def is_stopped(self) -> bool:
+        """Return whether a signal has asked the runs to stop."""
+        return self.stop()
+
+    @contextmanager
+    def reading(self) -> Iterator[Report]:
+        from .plan_run import planning_errors
+
+        with (
+            planning_errors(self._results or "the results"),
+            progress(quiet=self.showing.quiet, faster=FASTER_READING) as self._display,
+        ):
+            yield self._display
+
+    def note(self, line: str) -> None:
+        if self._display is not None:
+            self._display.note(one_line(line))
+
+    def written(self, written: Prepared) -> None:
+        from stowplan_autoscaling.edits.folders import PATCHES_FOLDER
+        from stowplan_autoscaling.fitting.migration import POOLS_FILE
+        from stowplan_autoscaling.fitting.output import DATA
+
+        quiet, root = self.showing.quiet, Path(written.source).parent
+        if written.recording:
+            again = ["--snapshot", written.recording, *self.showing.price_options]
+            self.showing = replace(self.showing, input_options=again)
+            say(f"kept what was read; to ask again without Prometheus, use {shlex.join(again)}", quiet=quiet)
+        say(f"wrote {written.source}; `stowplan compare -f` runs it again offline", quiet=quiet)
+        if written.has_patches:
+            say(f"wrote the patches to {root / PATCHES_FOLDER}, and their undo beside it", quiet=quiet)
+        if (pools := root / DATA / POOLS_FILE).exists():
+            say(f"wrote the NodePools to {pools}", quiet=quiet)
+
+    @contextmanager
+    def loading(self) -> Iterator[None]:
+        with progress(quiet=self.showing.quiet) as display:
+            display("loading the candidates", 0, 0)
+            yield
+
+    @contextmanager
+    def running(self, plan: Plan, results: str) -> Iterator[Progress]:
+        showing = self.showing
+        _check_report(showing, results)
+        if not showing.quiet:
+            _warn(plan)
+        if self._results is None:
+            say(f"results go to {results}; use --results DIR to choose another directory", quiet=showing.quiet)
+        faster = FASTER_REPLAY if showing.reads_history else FASTER_SIMULATION
+        with (
+            _run_errors(showing, results),
+            progress(quiet=showing.quiet, runs=len(plan.runs), faster=faster) as self._display,
+            stop_on_signals() as self.stop,
+        ):
+            if plan.can_grow:
+                self._display.seeds = range(plan.seeds[0], plan.seeds[0] + plan.most_seeds)
+            yield self._display
+
+
+@contextmanager
+def _run_errors(showing: Showing, root: str) -> Iterator[None]:
+    """Turn the errors of runs into Failure, after showing what is finished."""
+    from stowplan_autoscaling.drills.runs import StoppedError
+    from stowplan_autoscaling.experiment import ExecutorError, Failures, WorkerLostError
+    from stowplan_autoscaling.experiment.runner import RunFailedError
+
+    try:
+        yield
+    except StoppedError:
+        raise Failure("interrupted during the drills of the migration; the same command resumes") from None
+    except RunFailedError as error:
+        raise Failure(str(error)) from None
+    except Failures as failures:
+        _show_unfinished(failures.report, showing, root)
+        raise Failure(*failures.lines) from None
+    except WorkerLostError as error:
+        raise Failure(f"{error}; finished runs are kept in {root}, the same command resumes") from None
+    except ExecutorError as error:
+        raise Failure(f"--executor: {error}") from None
+    except OSError as error:
+        raise Failure(f"{error.filename or root}: cannot be written: {error.strerror or error}") from None
+
+
+def _show_unfinished(report: ComparisonReport, showing: Showing, root: str) -> None:
+    if any(candidate.metrics for candidate in report.candidates) or showing.output != "table":
+        with reader_may_leave():
+            _show(report, showing, root, "")
+    _warn_of_old_page(showing, root)
+
+
+def _check_report(showing: Showing, root: str) -> None:
     """Before anything runs: whether the page can go where it should. The folder of the results is made if need be."""
-    if arguments.report is None:
+    if showing.report is None:
         return
-    path = Path(arguments.report)
+    path = Path(showing.report)
     folder = path.parent
     if path.is_dir():
         raise BadInput(f"--report: {path}: is a directory")
@@ -147,35 +205,6 @@ def _check_report(arguments: CompareArguments, root: str) -> None:
             raise BadInput(f"--report: {path}: cannot be written: the directory {folder} is read-only")
     elif folder.resolve() != Path(root).resolve():
         raise BadInput(f"--report: {path}: cannot be written: there is no directory {folder}")
-
-
-def _plan(arguments: CompareArguments) -> Plan:
-    from stowplan_autoscaling.experiment import plan_of
-    from stowplan_autoscaling.experiment.plan import MOST_SEEDS
-    from stowplan_autoscaling.inputs import InputError
-
-    from .configurations import third_party_plugins
-
-    try:
-        plan = plan_of(
-            arguments.file,
-            seeds=arguments.seeds,
-            seed=arguments.seed,
-            duration=arguments.duration,
-            third_party=third_party_plugins(),
-            extenders=arguments.extenders,
-            by=arguments.by,
-            only=arguments.only,
-            most_seeds=arguments.seeds or MOST_SEEDS,
-        )
-    except InputError as error:
-        raise BadInput(str(error.naming(arguments.originals))) from None
-    if arguments.extenders:
-        from .options.extender_functions import check_real_extenders
-
-        for loaded in plan.loaded.values():
-            check_real_extenders(loaded.scheduler.extenders, arguments.extenders, arguments.file)
-    return plan
 
 
 def executor_of(address: str | None, jobs: int | None) -> Executor:
@@ -205,37 +234,6 @@ def _warn(plan: Plan) -> None:
         click.echo(one_line(f"stowplan: warning: {source}{whose}{warning}"), err=True)
 
 
-def _compared(
-    plan: Plan, root: str, executor: Executor, stop: Callable[[], bool], listener: Listener, *, quiet: bool
-) -> tuple[ComparisonReport, Sequence[str]]:
-    """Return the comparison and a line about each unfinished run, or raise InputError or Failure."""
-    from stowplan_autoscaling.drills.runs import StoppedError
-    from stowplan_autoscaling.experiment import ExecutorError, Failures, WorkerLostError, compare
-    from stowplan_autoscaling.experiment.runner import RunFailedError
-    from stowplan_operator.planning.migration import migration_check
-
-    def tell(line: str) -> None:
-        listener.note(one_line(line))
-
-    # Only the Simulations of `plan`, which have a recording, get provisional figures.
-    early = None if quiet or plan.first.spec.recording is None else tell
-    check = migration_check(plan, root, executor, stop)
-    try:
-        return compare(plan, root, executor, stop=stop, listener=listener, early=early, more_rulings=check), ()
-    except StoppedError:
-        raise Failure("interrupted during the drills of the migration; the same command resumes") from None
-    except RunFailedError as error:
-        raise Failure(str(error)) from None
-    except Failures as failures:
-        return failures.report, failures.lines
-    except WorkerLostError as error:
-        raise Failure(f"{error}; finished runs are kept in {root}, the same command resumes") from None
-    except ExecutorError as error:
-        raise Failure(f"--executor: {error}") from None
-    except OSError as error:
-        raise Failure(f"{error.filename or root}: cannot be written: {error.strerror or error}") from None
-
-
 def _kept(report: ComparisonReport, root: str) -> str:
     runs = [run for candidate in report.candidates for run in candidate.runs]
     there = sum(run.is_complete for run in runs)
@@ -249,13 +247,13 @@ def _write_parquet(report: ComparisonReport, root: str) -> None:
     write_comparison_parquet(report, root)
 
 
-def _write_report(report: ComparisonReport, arguments: CompareArguments, root: str, path: str) -> None:
+def _write_report(report: ComparisonReport, showing: Showing, root: str, path: str) -> None:
     from stowplan_autoscaling.report import write_report
 
     try:
         write_report(report, root, path)
     except OSError as error:
-        option = "--report: " if arguments.report else ""
+        option = "--report: " if showing.report else ""
         raise Failure(f"{option}{path}: cannot be written: {error.strerror}") from None
     except ValueError:
         damage = _damage(report, root)
@@ -264,11 +262,11 @@ def _write_report(report: ComparisonReport, arguments: CompareArguments, root: s
         raise Failure(f"{damage}; delete that directory and rerun the command to repeat the run") from None
 
 
-def _warn_of_old_page(arguments: CompareArguments, root: str) -> None:
+def _warn_of_old_page(showing: Showing, root: str) -> None:
     from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE
 
     page = Path(root, _PAGE)
-    if not arguments.quiet and page.exists() and page.stat().st_mtime < Path(root, COMPARISON_FILE).stat().st_mtime:
+    if not showing.quiet and page.exists() and page.stat().st_mtime < Path(root, COMPARISON_FILE).stat().st_mtime:
         click.echo(f"stowplan: warning: {page}: is left over from an earlier comparison", err=True)
 
 
@@ -285,21 +283,21 @@ def _damage(report: ComparisonReport, root: str) -> str:
     return ""
 
 
-def _show(report: ComparisonReport, arguments: CompareArguments, root: str, page: str) -> None:
+def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> None:
     from stowplan_autoscaling.experiment.wording.answer import answer_of
 
-    if arguments.output == "table":
+    if showing.output == "table":
         from .output.answer import print_answer
         from .output.compare_tables import print_comparison
 
-        if arguments.details:
-            print_comparison(report, sys.stdout, root, page, options=arguments.input_options)
+        if showing.details:
+            print_comparison(report, sys.stdout, root, page, options=showing.input_options)
         else:
-            answer = answer_of(report, options=arguments.input_options)
+            answer = answer_of(report, options=showing.input_options)
             print_answer(answer, sys.stdout, {"results": root, "report": page})
-    elif arguments.output == "markdown":
+    elif showing.output == "markdown":
         from stowplan_autoscaling.answers.markdown import markdown
 
         click.echo(markdown(answer_of(report)).encode(), nl=False)
     else:
-        print_document(report, arguments.output)
+        print_document(report, showing.output)

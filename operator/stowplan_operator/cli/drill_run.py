@@ -25,7 +25,7 @@ from stowplan_autoscaling.one_line import one_line
 from stowplan_autoscaling.spec.run import DRILLS
 from stowplan_autoscaling.spec.simulation import KIND
 from stowplan_operator.garbage import relax_collector
-from stowplan_operator.planning import Proposal
+from stowplan_operator.planning import Proposal, tripped
 from stowplan_operator.planning.drilling import PAGE, drilled, edited_example, write_page
 
 from .application import BadInput, Failure, reader_may_leave
@@ -80,7 +80,7 @@ def run_drill(options: Mapping[str, Any], of_cluster: Sequence[str]) -> int:
         if not options["no_report"] and not report.is_interrupted:
             with planning_errors(results):
                 write_page(report, results)
-    return stop.exit_code if report.is_interrupted else gate_exit_code(report.statuses(), options["fail_on"])
+    return stop.exit_code if report.is_interrupted else gate_exit_code(tripped(report.statuses(), options["fail_on"]))
 
 
 def _print(report: DrillReport, options: Mapping[str, Any]) -> None:

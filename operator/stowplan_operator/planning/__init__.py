@@ -1,4 +1,4 @@
-"""This package has the steps of `stowplan plan`. The commands and the operator's live Simulations call them.
+"""This package has the steps of `stowplan plan`. The commands and the operator share their `driver`.
 
 report = plan(Inputs(snapshot="cluster.json"), "out", Proposal(files=["change.yaml"]))
 """
@@ -14,18 +14,20 @@ if TYPE_CHECKING:
 
     from .change import Proposal
     from .drilling import drill
+    from .driver import plan
     from .gate import statuses_of, tripped
     from .sources import Cluster, Inputs, PrometheusSource, Sources
-    from .steps import Prepared, fit_simulation, plan, prepared
+    from .steps import Prepared, fit_simulation, prepared
     from .tuning import Tuning, tune
 else:
     __getattr__ = lazy_exports(
         __name__,
         change="Proposal",
         drilling="drill",
+        driver="plan",
         gate="statuses_of tripped",
         sources="Cluster Inputs PrometheusSource Sources",
-        steps="PrometheusError Prepared fit_simulation plan prepared",
+        steps="PrometheusError Prepared fit_simulation prepared",
         tuning="Tuning tune",
     )
 

@@ -66,9 +66,15 @@ class Proposal:
 
 
 class ProposedChange:
-    """This class reads and checks the files of a proposal, which needs no cluster. Raises InputError."""
+    """This class reads and checks the files of a proposal, which needs no cluster. Raises InputError.
 
-    def __init__(self, proposal: Proposal, third_party: Mapping[str, PluginFactory]) -> None:
+    `texts` has the contents of the files that are given as text, by their names.
+    """
+
+    def __init__(
+        self, proposal: Proposal, third_party: Mapping[str, PluginFactory], texts: Mapping[str, str] | None = None
+    ) -> None:
+        self._texts = texts or {}
         self._proposal, self._third_party = proposal, third_party
         self.warnings: list[str] = []
         self.refusals: list[StaticFinding] = []
@@ -78,8 +84,8 @@ class ProposedChange:
         resources = self._edits.files.resources if proposal.sets or proposal.patches else []
         if proposal.migrate and len(self._edits.alternatives) > 1:
             raise InputError("--set", "", "", "takes only one value with --migrate")
-        self._new = read_side([*proposal.files, *resources], is_compared=bool(proposal.base))
-        self._old = read_side(proposal.base, is_compared=True)
+        self._new = read_side([*proposal.files, *resources], is_compared=bool(proposal.base), texts=self._texts)
+        self._old = read_side(proposal.base, is_compared=True, texts=self._texts)
         self._new.refuse_new_flaws(self._old)
         if not proposal.base:
             self._new.refuse_patches()
@@ -106,9 +112,10 @@ class ProposedChange:
         from .edits.undoing import undo_at
 
         proposal, undo = self._proposal, None
-        if len(proposal.patches) == 1 and not (proposal.sets or proposal.files or proposal.migrate):
+        is_alone = len(proposal.patches) == 1 and not (proposal.sets or proposal.files or proposal.migrate)
+        if is_alone and proposal.patches[0] not in self._texts:
             undo = undo_at(proposal.patches[0], self.warnings)
-        edits = Edits(proposal.sets, proposal.patches, proposal.namespace, undo)
+        edits = Edits(proposal.sets, proposal.patches, proposal.namespace, undo, self._texts)
         self.warnings += edits.files.warnings
         return edits
 

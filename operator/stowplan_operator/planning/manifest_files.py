@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from difflib import get_close_matches
@@ -76,18 +76,25 @@ class Side:
                     raise InputError(source, where, error.field, error.message) from None
 
 
-def read_side(paths: Sequence[str], *, is_compared: bool) -> Side:
-    """Read files, directories and standard input. Flaws are kept for later if `is_compared`. Raises InputError."""
-    side = Side()
-    for path in dict.fromkeys(find_files(paths) if paths else ()):
+def read_side(paths: Sequence[str], *, is_compared: bool, texts: Mapping[str, str] | None = None) -> Side:
+    """Read files, directories and standard input, or their `texts`. Raises InputError.
+
+    Flaws are kept for later if `is_compared`.
+    """
+    side, texts = Side(), texts or {}
+    on_disk = [path for path in paths if path not in texts]
+    for path in dict.fromkeys([*(find_files(on_disk) if on_disk else ()), *(path for path in paths if path in texts)]):
         source = "stdin" if path == STDIN else path
-        piped = contents_of(path) if path in paths and (path == STDIN or Path(path).is_fifo()) else None
+        if path in texts:
+            piped: bytes | None = texts[path].encode(errors="replace")
+        else:
+            piped = contents_of(path) if path in paths and (path == STDIN or Path(path).is_fifo()) else None
         skipped: list[str] = []
         try:
             if piped is None:
                 objects = read_objects(path, None, None if path in paths else skipped.append)
             else:
-                objects = read_objects(STDIN, BytesIO(piped))
+                objects = _read_piped(piped, source if path in texts else "stdin")
         except InputError:
             if not is_compared or (piped is None and not Path(path).is_file()):
                 raise
@@ -101,6 +108,13 @@ def read_side(paths: Sequence[str], *, is_compared: bool) -> Side:
         side.skipped += skipped
         side.files[source] = [_named(each) for each in objects]
     return side
+
+
+def _read_piped(data: bytes, source: str) -> list[Object]:
+    try:
+        return read_objects(STDIN, BytesIO(data))
+    except InputError as error:
+        raise InputError(error.source.replace("stdin", source, 1), error.object, error.field, error.message) from None
 
 
 def _named(value: Object) -> Object:

@@ -11,7 +11,8 @@ from tempfile import TemporaryDirectory
 from typing import Final
 
 from stowplan_autoscaling.ecosystem.workloads import kinds_that
-from stowplan_autoscaling.fitting import History, read_objects
+from stowplan_autoscaling.fitting import Change, History, Settings, fit, read_objects
+from stowplan_autoscaling.fitting.kept import KeptFit
 from stowplan_autoscaling.fitting.lookback import LongHistory, days_of
 from stowplan_autoscaling.fitting.prices import PRICE_SIGNALS
 from stowplan_autoscaling.fitting.snapshot import Object, dig
@@ -147,6 +148,13 @@ class Sources:
             return None
         with client:
             return read_history(client, self.start, self.end, self.labels, report, self.request_metric, objects)
+
+    def fit(
+        self, objects: Sequence[Object], history: History | None, change: Change | None, settings: Settings,
+        report: Report = silent, *, kept: KeptFit | None = None,
+    ) -> dict[str, bytes]:  # fmt: skip
+        """Return the files of the Simulation of what was read. Raises InputError."""
+        return fit(objects, history, change, settings, report, kept=kept)
 
     def recorded_prices(self) -> History | None:
         """Return the series with prices if a recording holds them, and None otherwise. Raises InputError."""

@@ -1,4 +1,4 @@
-"""This module writes the cluster, its history and a proposed change as a Simulation, and compares its candidates."""
+"""This module writes the cluster, its history and a proposed change as a Simulation, unless the review answers."""
 
 from __future__ import annotations
 
@@ -10,19 +10,11 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from stowplan_autoscaling.experiment import (
-    ComparisonReport,
-    Executor,
-    LocalExecutor,
-    compare,
-    plan_of,
-)
+from stowplan_autoscaling.experiment import ComparisonReport
 from stowplan_autoscaling.experiment.directory import claimed
-from stowplan_autoscaling.experiment.plan import FIRST_SEEDS, MOST_SEEDS
-from stowplan_autoscaling.experiment.reviewing import with_figures
+from stowplan_autoscaling.experiment.plan import FIRST_SEEDS
 from stowplan_autoscaling.experiment.static_checks import static_findings
-from stowplan_autoscaling.experiment.writing import write_comparison
-from stowplan_autoscaling.fitting import Change, History, Settings, claim_directory, fit, write_directory
+from stowplan_autoscaling.fitting import Change, History, Settings, claim_directory, write_directory
 from stowplan_autoscaling.fitting.kept import KeptFit
 from stowplan_autoscaling.fitting.simulation import CURRENT, PROPOSED
 from stowplan_autoscaling.fitting.snapshot import Object
@@ -42,7 +34,6 @@ from stowplan_scheduler.framework.handle import PluginFactory
 from stowplan_scheduler.plugins.registry import load_third_party
 
 from .change import Proposal, ProposedChange
-from .migration import migration_check
 from .recorder import keep_recording
 from .sources import Cluster, Inputs, Report, Sources, silent
 from .without_runs import answer_from, remove_answer, write_answer
@@ -64,39 +55,12 @@ class Prepared:
     """The path of the recording in which `plan` kept what it read from Prometheus, if it did."""
     decided: ComparisonReport | None = None
     """The answer, if the review has given it and the runs only add their figures."""
+    has_patches: bool = False
 
     @property
     def originals(self) -> dict[str, str]:
         """Return the user's original file for each copy in the results directory."""
         return self.change.originals(str(Path(self.source).parent)) if self.change else {}
-
-
-def plan(
-    inputs: Inputs,
-    results: str,
-    proposal: Proposal | None = None,
-    *,
-    seeds: int | None = None,
-    executor: Executor | None = None,
-) -> ComparisonReport:
-    """Does what `stowplan plan --no-report` does, and returns the comparison. Raises as `prepared` and `compare` do."""
-    third_party = load_third_party()
-    with ExitStack() as lock:
-        proposed = ProposedChange(proposal or Proposal(), third_party)
-        written = Steps(inputs, results, proposed, lock, seeds=seeds, third_party=third_party).answer_or_write()
-        if isinstance(written, ComparisonReport):
-            return written
-        try:
-            loaded = plan_of(written.source, third_party=third_party, most_seeds=seeds or MOST_SEEDS)
-        except InputError as error:
-            raise error.naming(written.originals) from None
-        executor = executor or LocalExecutor(None)
-        report = compare(loaded, results, executor, more_rulings=migration_check(loaded, results, executor))
-        if written.decided is not None:
-            report = with_figures(written.decided, report)
-            write_comparison(report, results)
-        proposed.record_predictions(report, results)
-        return report
 
 
 @contextmanager
@@ -133,31 +97,32 @@ class Steps:
     """
 
     def __init__(
-        self, inputs: Inputs, results: str, proposed: ProposedChange, lock: ExitStack, *, seeds: int | None,
-        third_party: Mapping[str, PluginFactory], report: Report = silent, all_rows: bool = False,
+        self, inputs: Inputs | Sources, results: str, proposed: ProposedChange, lock: ExitStack, *,
+        seeds: int | None, third_party: Mapping[str, PluginFactory], report: Report = silent, all_rows: bool = False,
         early: Callable[[str], None] | None = None,
     ) -> None:  # fmt: skip
         self._early = early
         self._inputs, self._results, self._lock, self._report = inputs, results, lock, report
         self._proposed = proposed
         self._kept = KeptFit(results)
-        prices, catalog = (
-            None if path is None else Files("").read(path)[0] for path in (inputs.prices, inputs.catalog)
-        )
         self._settings = Settings(
             source=inputs.snapshot or "the cluster",
             seeds=FIRST_SEEDS if seeds is None else seeds,
             third_party=third_party,
             all_rows=all_rows,
-            prices=prices,
-            catalog=catalog,
-            prices_source=inputs.prices,
-            catalog_source=inputs.catalog,
         )
+        if isinstance(inputs, Inputs):
+            prices, catalog = (
+                None if path is None else Files("").read(path)[0] for path in (inputs.prices, inputs.catalog)
+            )
+            self._settings = replace(
+                self._settings, prices=prices, catalog=catalog, prices_source=inputs.prices,
+                catalog_source=inputs.catalog,
+            )  # fmt: skip
 
     @cached_property
     def _sources(self) -> Sources:
-        return self._inputs.connect()
+        return self._inputs.connect() if isinstance(self._inputs, Inputs) else self._inputs
 
     @cached_property
     def _listed(self) -> Cluster:
@@ -186,21 +151,24 @@ class Steps:
         )
         return templates_in(files)
 
-    def answer_or_write(self, *, ends_at_harm: bool = False) -> ComparisonReport | Prepared:
+    def answer_or_write(
+        self, *, ends_at_harm: bool = False, needs_figures: bool = True, has_drills: bool = False,
+        keeps_recording: bool = True,
+    ) -> ComparisonReport | Prepared:  # fmt: skip
         """Write and return the comparison if the change needs no run, and the Simulation otherwise.
 
-        With `ends_at_harm`, a failed static check is answer enough.
+        With `ends_at_harm`, a failed static check is answer enough. Drills always need the Simulation.
         """
         decided = None
         if (review := self._deciding_review(ends_at_harm=ends_at_harm)) is not None:
             has_base = review.diff is not None
-            if has_base or review.undo is not None or (ends_at_harm and review.findings):
+            is_enough = has_base or review.undo is not None or (ends_at_harm and review.findings) or not needs_figures
+            if is_enough and not has_drills:
                 return write_answer(self._proposed, review, self._results, self._lock)
-            # Without a base, programs rely on metrics and a Simulation for any change.
             decided = answer_from(self._proposed, review)
         self._settings = replace(self._settings, surveys_nodes=True)
-        written = replace(self.write(), decided=decided)
-        if written.history is None or self._sources.recording is not None:
+        written = replace(self.write(keeps_placement=has_drills), decided=decided)
+        if written.history is None or self._sources.recording is not None or not keeps_recording:
             return written
         self._report("writing the recording", 0, 0)
         return replace(written, recording=keep_recording(self._sources, self._listed, written.history, self._results))
@@ -224,8 +192,9 @@ class Steps:
             files[UNDO_FILE] = report_bytes(undone)
         source = write_directory(self._results, files)
         return Prepared(
-            source=source, sources=sources, cluster=cluster, history=history, change=change, settings=settings
-        )
+            source=source, sources=sources, cluster=cluster, history=history, change=change, settings=settings,
+            has_patches=self._proposed.has_patches,
+        )  # fmt: skip
 
     def _deciding_review(self, *, ends_at_harm: bool) -> Review | None:
         """Return the review if the diff or the static checks answer the question."""
@@ -262,7 +231,7 @@ class Steps:
         objects, change, plugins = self._cluster.objects, self._change, self._settings.third_party
         with TemporaryDirectory(prefix="stowplan-") as folder:
             try:
-                source = write_directory(folder, fit(objects, None, change, self._settings))
+                source = write_directory(folder, self._sources.fit(objects, None, change, self._settings))
                 loaded = [load_simulation(source, candidate=name, third_party=plugins) for name in (CURRENT, PROPOSED)]
             except InputError:
                 # The history may supply what is missing. If not, the later steps report it with the user's file names.
@@ -285,4 +254,4 @@ def fit_simulation(
     settings = replace(settings, warnings=[*cluster.warnings, *settings.warnings, *absence])
     if cluster.age_warning:
         settings = replace(settings, notes=[cluster.age_warning, *settings.notes])
-    return fit(cluster.objects, history, change, settings, report, kept=kept)
+    return sources.fit(cluster.objects, history, change, settings, report, kept=kept)

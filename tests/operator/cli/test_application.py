@@ -291,3 +291,14 @@ def test_json_is_utf_8_whatever_the_encoding_of_the_terminal(tmp_path: Path) -> 
     assert json.loads(done.stdout.decode())["configurations"][0]["pending"][0]["pods"] == ["\u65e5\u672c/p"]
     table = stowplan("simulate", str(path), "-q", PYTHONIOENCODING="latin-1", text=False)
     assert (table.returncode, table.stderr) == (0, b"")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("log", ["2>&1 | true", "2>&-", "2>/dev/full"])
+@pytest.mark.parametrize(("condition", "code"), [("harm", 0), ("no-difference", 3)])
+def test_a_gate_keeps_its_exit_code_if_its_log_is_lost(tmp_path, log, condition, code):
+    """A gate exited with 0 when the line about its failure met a closed pipe."""
+    (tmp_path / "a.yaml").write_text("{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}")
+    plan = f"{sys.executable} -m stowplan_operator plan --base a.yaml -f a.yaml --no-report --fail-on {condition}"
+    done = subprocess.run(["bash", "-o", "pipefail", "-c", f"{plan} {log}"], cwd=tmp_path, check=False)
+    assert done.returncode == code

@@ -7,7 +7,7 @@ import pytest
 from click.testing import CliRunner
 
 from stowplan_autoscaling.experiment.run_tables import read_rows
-from stowplan_operator.cli import cli, plan_run
+from stowplan_operator.cli import cli, comparison_run
 from support.dask_cluster import DaskCluster
 from support.recorded_cluster import Life, RecordedCluster
 
@@ -46,13 +46,12 @@ def test_it_runs_on_dask(plan, tmp_path):
 def test_a_second_plan_cannot_replace_the_simulation_that_the_first_is_about_to_run(plan, monkeypatch):
     seconds = []
 
-    def overtaken(_):
-        monkeypatch.setattr(plan_run, "run_comparison", lambda _: 0)
+    def overtaken(*_):
+        monkeypatch.setattr(comparison_run._Terminal, "written", lambda *_: None)
         with ThreadPoolExecutor(1) as other:
             seconds.append(other.submit(plan).result())
-        return 0
 
-    monkeypatch.setattr(plan_run, "run_comparison", overtaken)
+    monkeypatch.setattr(comparison_run._Terminal, "written", overtaken)
     assert plan().exit_code == 0
     assert [(each.exit_code, "is in use by another run" in each.stderr) for each in seconds] == [(2, True)]
     assert plan().exit_code == 0

@@ -2,29 +2,16 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from collections.abc import Callable, Sequence
+from typing import Final
 
 import click
 
+from stowplan_autoscaling.answers.gates import OF_COMPARISONS, CostLimit
+
 from .live import Command
 
-if TYPE_CHECKING:
-    from stowplan_autoscaling.experiment import ComparisonReport
-
 GATE_FAILED: Final = 3
-OF_COMPARISONS: Final = (
-    "harm",
-    "worse",
-    "trade-off",
-    "not-evaluated",
-    "inconclusive",
-    "no-difference",
-    "pods-missing",
-    "misses-a-limit",
-    "no-backtest",
-)
 
 
 def fail_on_option(conditions: Sequence[str] = OF_COMPARISONS) -> Callable[[Command], Command]:
@@ -43,21 +30,11 @@ def fail_on_option(conditions: Sequence[str] = OF_COMPARISONS) -> Callable[[Comm
     )  # fmt: skip
 
 
-class CostLimit(NamedTuple):
-    """The largest rise in cost that passes: an amount a month, or a percentage."""
-
-    value: float
-    is_percent: bool
-
-
 def _cost_limit(ctx: click.Context, param: click.Parameter, text: str | None) -> CostLimit | None:
-    if text is None:
-        return None
-    found = re.fullmatch(r"([0-9]{1,12}(?:\.[0-9]+)?) ?(%?)", text.strip())
-    if found is None:
-        message = f'"{text}" is neither an amount a month, such as 200, nor a percentage, such as 5%'
-        raise click.BadParameter(message, ctx, param)
-    return CostLimit(float(found[1]), is_percent=bool(found[2]))
+    try:
+        return None if text is None else CostLimit.parse(text)
+    except ValueError as error:
+        raise click.BadParameter(str(error), ctx, param) from None
 
 
 max_cost_increase_option = click.option(
@@ -66,24 +43,10 @@ max_cost_increase_option = click.option(
 )  # fmt: skip
 
 
-def comparison_exit_code(report: ComparisonReport, fail_on: Sequence[str], limit: CostLimit | None) -> int:
-    """Return 0, or say on standard error why a comparison fails its gates and return GATE_FAILED."""
-    if not fail_on and limit is None:
-        return 0
-    from stowplan_operator.planning.gate import cost_objections, statuses_of
-
-    code = gate_exit_code(statuses_of(report), fail_on)
-    for line in cost_objections(report, limit.value, is_percent=limit.is_percent) if limit else ():
-        click.echo(f"stowplan: gate failed: {line} (--max-cost-increase)", err=True)
-        code = GATE_FAILED
-    return code
-
-
-def gate_exit_code(statuses: Iterable[str], fail_on: Sequence[str]) -> int:
-    """Returns 0, or says on standard error which conditions were met and returns GATE_FAILED."""
-    from stowplan_operator.planning.gate import tripped
-
-    met = tripped(statuses, fail_on)
+def gate_exit_code(met: Sequence[str], cost_objections: Sequence[str] = ()) -> int:
+    """Return 0, or say on standard error why the gates fail and return GATE_FAILED."""
     if met:
         click.echo(f"stowplan: gate failed: {', '.join(met)} (--fail-on)", err=True)
-    return GATE_FAILED if met else 0
+    for line in cost_objections:
+        click.echo(f"stowplan: gate failed: {line} (--max-cost-increase)", err=True)
+    return GATE_FAILED if met or cost_objections else 0

@@ -49,10 +49,15 @@ class Edits:
     """The parsed --set and --patch options. Reading them needs no cluster. Raises InputError."""
 
     def __init__(
-        self, sets: Sequence[str], patches: Sequence[str], namespace: str | None, undo: Undo | None = None
+        self,
+        sets: Sequence[str],
+        patches: Sequence[str],
+        namespace: str | None,
+        undo: Undo | None = None,
+        texts: Mapping[str, str] | None = None,
     ) -> None:
         self.alternatives = alternatives_of(sets)
-        self.files = read_patches(() if undo else patches)
+        self.files = read_patches(() if undo else patches, texts)
         self._undo = undo
         self.undone: UndoReport | None = None
         """How much of its change the cluster has, if the patches are an undo."""

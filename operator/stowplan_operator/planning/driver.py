@@ -1,0 +1,191 @@
+"""Take a question to its answer: the diff, the static checks, the runs, the drills and the gates.
+
+The command line, the Python API and the operator all call `answered`. What only a run needs is imported where it is
+used, since imports are most of the time of a question that the diff decides.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
+
+from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.experiment.directory import claimed
+from stowplan_autoscaling.experiment.reviewing import with_figures
+from stowplan_autoscaling.experiment.writing import write_comparison
+from stowplan_autoscaling.inputs.errors import InputError
+
+from .change import Proposal, ProposedChange
+from .gate import cost_objections, statuses_of, tripped
+from .question import Answer, Listener, Question
+from .without_runs import write_answer
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.drills import DrillReport
+    from stowplan_autoscaling.experiment import Executor, Plan
+    from stowplan_autoscaling.experiment.runner import Progress
+
+    from .sources import Inputs
+
+
+def plan(
+    inputs: Inputs,
+    results: str,
+    proposal: Proposal | None = None,
+    *,
+    seeds: int | None = None,
+    executor: Executor | None = None,
+) -> ComparisonReport:
+    """Do what `stowplan plan --no-report` does, and return the comparison. Raises as `prepared` and `compare` do."""
+    from stowplan_scheduler.plugins.registry import load_third_party
+
+    question = Question(
+        about=lambda: inputs,
+        results=results,
+        third_party=load_third_party(),
+        proposal=proposal or Proposal(),
+        seeds=seeds,
+        executor=None if executor is None else lambda: executor,
+    )
+    with answered(question) as answer:
+        return answer.report
+
+
+@contextmanager
+def answered(question: Question, listener: Listener | None = None) -> Iterator[Answer]:
+    """Yield the answer. Its results stay locked until the block ends, since a report is made from the runs on disk.
+
+    Raises as `prepared` and `compare` do. The comparison is incomplete if `question.stop` returned true.
+    """
+    with ExitStack() as lock:
+        yield _Driver(question, listener or Listener(), lock).answer()
+
+
+@dataclass(frozen=True, slots=True)
+class _Written:
+    """A Simulation to run. It holds neither the cluster nor its history, whose memory the runs need."""
+
+    source: str
+    originals: dict[str, str] = field(default_factory=dict)
+    decided: ComparisonReport | None = None
+
+
+class _Driver:
+    def __init__(self, question: Question, listener: Listener, lock: ExitStack) -> None:
+        self._question, self._listener, self._lock = question, listener, lock
+        self._results = question.results or ""
+
+    def answer(self) -> Answer:
+        question = self._question
+        if isinstance(question.about, str):
+            return self._simulated(_Written(question.about))
+        proposed = ProposedChange(question.proposal, question.third_party, question.texts)
+        if proposed.ends_at_diff and question.drills is None:
+            return self._judged(write_answer(proposed, proposed.review("diff"), self._results, self._lock))
+        with self._listener.reading() as report:
+            from .steps import Steps
+
+            steps = Steps(
+                question.about(), self._results, proposed, self._lock, seeds=question.seeds,
+                third_party=question.third_party, report=report, all_rows=question.all_rows,
+                early=self._listener.note if self._listener.shows_early_figures else None,
+            )  # fmt: skip
+            prepared = steps.answer_or_write(
+                ends_at_harm=not {"harm", "worse"}.isdisjoint(question.fail_on),
+                needs_figures=question.needs_figures,
+                has_drills=question.drills is not None,
+                keeps_recording=question.keeps_recording,
+            )
+        if isinstance(prepared, ComparisonReport):
+            return self._judged(prepared)
+        self._listener.written(prepared)
+        written = _Written(prepared.source, prepared.originals, prepared.decided)
+        del steps, prepared
+        answer = self._simulated(written)
+        if answer.report.is_complete:
+            proposed.record_predictions(answer.report, self._results)
+        return answer
+
+    def _simulated(self, written: _Written) -> Answer:
+        try:
+            report = self._compared(written.source)
+            if not report.is_complete:
+                return self._judged(report)
+            if written.decided is not None:
+                report = with_figures(written.decided, report)
+                write_comparison(report, self._results)
+            return self._judged(report, self._drilled(written.source))
+        except InputError as error:
+            raise error.naming(written.originals) from None
+
+    def _compared(self, source: str) -> ComparisonReport:
+        from stowplan_autoscaling.experiment import LocalExecutor, plan_of
+        from stowplan_autoscaling.experiment.plan import MOST_SEEDS
+
+        question = self._question
+        with self._listener.loading():
+            loaded = plan_of(
+                source,
+                seeds=question.seeds,
+                seed=question.seed,
+                duration=question.duration,
+                third_party=question.third_party,
+                extenders=question.extenders,
+                by=question.by,
+                only=question.only,
+                most_seeds=0 if question.needs_more_seeds else question.seeds or MOST_SEEDS,
+            )
+        if question.check_plan is not None:
+            question.check_plan(loaded)
+        executor = LocalExecutor(None) if question.executor is None else question.executor()
+        self._results = self._results or f"{loaded.name}-comparison"
+        while True:
+            with self._listener.running(loaded, self._results) as progress:
+                report = self._run(loaded, executor, progress)
+            can_grow = replace(loaded, most_seeds=MOST_SEEDS).can_grow
+            if question.needs_more_seeds is None or not can_grow or not question.needs_more_seeds(report):
+                return report
+            loaded = loaded.with_another_seed()
+
+    def _run(self, loaded: Plan, executor: Executor, progress: Progress) -> ComparisonReport:
+        from stowplan_autoscaling.experiment import compare
+
+        from .migration import migration_check
+
+        results, stop = self._results, self._question.stop
+        self._lock.enter_context(claimed(results))
+        # Only the Simulations of real clusters, which have a recording, get provisional figures.
+        is_early = self._listener.shows_early_figures and loaded.first.spec.recording is not None
+        return compare(
+            loaded, results, executor, stop=stop, listener=progress, early=self._listener.note if is_early else None,
+            more_rulings=migration_check(loaded, results, executor, stop),
+        )  # fmt: skip
+
+    def _drilled(self, source: str) -> DrillReport | None:
+        """Run the drills one at a time, and so within the limits of this process."""
+        question = self._question
+        if question.drills is None:
+            return None
+        from stowplan_autoscaling.drills import Rehearsal
+        from stowplan_autoscaling.drills.runs import Runs
+
+        with self._listener.drilling() as progress:
+            runs = Runs(
+                source=source, results=self._results, third_party=question.third_party, progress=progress,
+                memory=question.drill_memory, stop=question.stop,
+            )  # fmt: skip
+            return Rehearsal(runs, question.drills).run()
+
+    def _judged(self, report: ComparisonReport, drills: DrillReport | None = None) -> Answer:
+        statuses, limit = statuses_of(report), self._question.cost_limit
+        if drills is not None:
+            statuses += drills.statuses()
+        return Answer(
+            report=report,
+            results=self._results,
+            drills=drills,
+            met=tripped(statuses, self._question.fail_on),
+            cost_objections=() if limit is None else cost_objections(report, limit.value, is_percent=limit.is_percent),
+        )

@@ -1,0 +1,106 @@
+"""What a caller gives the driver, how it can follow the work, and what it gets back."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from stowplan_autoscaling.answers.gates import CostLimit
+from stowplan_autoscaling.experiment.executor import Silent
+
+from .change import Proposal
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.drills import DrillReport
+    from stowplan_autoscaling.drills import Settings as DrillSettings
+    from stowplan_autoscaling.experiment import ComparisonReport, Executor, Plan
+    from stowplan_autoscaling.experiment.runner import Progress
+    from stowplan_autoscaling.extenders import ExtenderFunction
+    from stowplan_scheduler.framework.handle import PluginFactory
+
+    from .sources import Inputs, Report, Sources
+    from .steps import Prepared
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class Question:
+    """A question about a cluster or a Simulation. Fields without a remark mean what the options of `plan` do."""
+
+    about: str | Callable[[], Inputs | Sources]
+    """The path of a Simulation, or a function that names the cluster. It is not called if the diff is the answer."""
+    results: str | None
+    """Without a directory, that of a Simulation is named after it."""
+    third_party: Mapping[str, PluginFactory]
+    proposal: Proposal = field(default_factory=Proposal)
+    texts: Mapping[str, str] = field(default_factory=dict)
+    """The contents of those files of the proposal that are given as text, by their names."""
+    fail_on: Sequence[str] = ()
+    cost_limit: CostLimit | None = None
+    seeds: int | None = None
+    seed: int | None = None
+    duration: int | None = None
+    by: str = ""
+    only: Sequence[str] = ()
+    extenders: Mapping[str, ExtenderFunction] | None = None
+    all_rows: bool = False
+    quick: bool = False
+    needs_figures: bool = True
+    """Whether a change without a base is simulated although its review has decided. Programs read its metrics."""
+    keeps_recording: bool = True
+    """Whether what was read from Prometheus is kept in the results, for the next question."""
+    needs_more_seeds: Callable[[ComparisonReport], bool] | None = None
+    """Says when a seed is added. Without it, the judge does, unless `seeds` is given."""
+    check_plan: Callable[[Plan], None] | None = None
+    """Refuses a loaded Simulation that the caller may not run, by raising."""
+    drills: DrillSettings | None = None
+    drill_memory: int = 0
+    """The bytes that the drills may use, if the process has a limit."""
+    executor: Callable[[], Executor] | None = None
+    stop: Callable[[], bool] = lambda: False
+
+
+class Listener:
+    """Follows the work on a question, and shows nothing. Nothing that it returns is part of the answer."""
+
+    shows_early_figures = False
+    """Whether `note` is called. Provisional figures take time."""
+
+    @contextmanager
+    def reading(self) -> Iterator[Report]:
+        """Enclose the reading and fitting of the cluster, and yield what is told of its progress."""
+        yield lambda *_: None
+
+    def note(self, line: str) -> None:
+        """Take a line about what is known before the answer."""
+
+    def written(self, written: Prepared) -> None:
+        """Take the Simulation of the whole cluster, once it is written."""
+
+    @contextmanager
+    def loading(self) -> Iterator[None]:
+        """Enclose the loading of the candidates."""
+        yield
+
+    @contextmanager
+    def running(self, plan: Plan, results: str) -> Iterator[Progress]:
+        """Enclose the runs of a comparison, and yield what is told of their progress."""
+        yield Silent()
+
+    @contextmanager
+    def drilling(self) -> Iterator[Progress]:
+        """Enclose the drills, and yield what is told of their progress."""
+        yield Silent()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class Answer:
+    """The comparison and the drills of a question, and what its gates hold against them."""
+
+    report: ComparisonReport
+    results: str
+    drills: DrillReport | None = None
+    met: Sequence[str] = ()
+    """The conditions of `fail_on` that are met."""
+    cost_objections: Sequence[str] = ()
