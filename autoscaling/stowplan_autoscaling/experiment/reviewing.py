@@ -73,12 +73,14 @@ def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], fo
 
 
 def rehearsal_gaps(plan: Plan, candidate: str) -> list[Gap]:
-    """Return a gap if the rehearsal of the candidate's rollouts was cut short."""
+    """Return what the rehearsal of the candidate's rollouts left out, and a gap if it was cut short."""
     rollouts = plan.rehearsed.get((plan.first.digest, plan.loaded[candidate].digest, candidate))
-    if rollouts is None or not rollouts.unfinished:
+    if rollouts is None:
         return []
+    if not rollouts.unfinished:
+        return rollouts.gaps
     reason = f"too many pods stay Pending to rehearse the next rollout of {some_of(rollouts.unfinished, 1)}"
-    return [new_gap("rollout-not-rehearsed", reason, workloads=rollouts.unfinished)]
+    return [*rollouts.gaps, new_gap("rollout-not-rehearsed", reason, workloads=rollouts.unfinished)]
 
 
 def rulings_of(review: Review) -> list[Ruling]:

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from stowplan_autoscaling.cluster.controllers.deployment.arithmetic import canary_surge
 from stowplan_autoscaling.cosim.next_release import CongestedError, Holdup, ReleaseRehearsal
+from stowplan_autoscaling.inputs.converters import CONVERTERS
 from stowplan_autoscaling.loading.checks.pool_use import pod_of, problem_of
 from stowplan_autoscaling.loading.limits import rolls_out
 from stowplan_autoscaling.loading.owners import at, template_of
 from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.results.review import StaticFinding
+from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.spec.recording import Gap
 from stowplan_scheduler.objects import Affinity, claim_keys
 from stowplan_scheduler.resources import pod_requests
 
@@ -38,6 +42,8 @@ class RolloutFindings(NamedTuple):
     """The affected workloads that were too many to rehearse."""
     unfinished: list[str]
     """The workloads whose rehearsal congestion cut short, with the change or without it."""
+    gaps: list[Gap]
+    """What the rehearsed workloads' real rollouts need and the simulated ones do not."""
 
 
 class Releases:
@@ -102,7 +108,8 @@ def rollout_findings(before: Releases, after: Releases, changed: Sequence[str]) 
     earlier = before.rehearse(list(rehearsed)) if holdups else {}
     unfinished = [name for name in names if name not in rehearsed]
     unfinished += [name for name in holdups if name in before.workloads and name not in earlier]
-    findings = RolloutFindings([], [], skipped=affected[_MOST_REHEARSED:], unfinished=unfinished)
+    gaps = list(_left_out(after.loaded, affected))
+    findings = RolloutFindings([], [], skipped=affected[_MOST_REHEARSED:], unfinished=unfinished, gaps=gaps)
     for name, holdup in holdups.items():
         if name in unfinished:
             continue
@@ -115,6 +122,15 @@ def rollout_findings(before: Releases, after: Releases, changed: Sequence[str]) 
         if before.usual.get(name) and after.stops_all_pods(name) and not before.stops_all_pods(name):
             findings.slowed.append(_downtime(after, name))
     return findings
+
+
+def _left_out(loaded: LoadedSimulation, names: Collection[str]) -> Iterator[Gap]:
+    for workload in loaded.written:
+        name = str(workload.ref.simulated)
+        if workload.kind in CONVERTERS and name in names:
+            for part in CONVERTERS[workload.kind].left_out(workload.value):
+                reason = f"the next rollout of {workload.described} was rehearsed without {part}"
+                yield new_gap("rollout-not-simulated", reason, workloads=[name])
 
 
 def _pods(strategy: Mapping[str, object], field: str, replicas: int) -> float:
@@ -200,7 +216,12 @@ def _fix(releases: Releases, name: str, holdup: Holdup) -> str:
     """Return the advice for a rollout that is held up."""
     workload = releases.workloads[name]
     room = "leave room in the quota" if holdup.is_refused else "make room"
-    if at(workload.value, "spec", "strategy").get("keepsOldPods"):
+    strategy = at(workload.value, "spec", "strategy")
+    if "canaryWeights" in strategy:
+        weights = strategy["canaryWeights"]
+        pods = counted(canary_surge(weights, releases.peaks[name]), "more pod") if weights else "at least one more pod"
+        return f"{room} for {pods}, since Argo Rollouts removes old pods only after a step's new ones are available"
+    if strategy.get("keepsOldPods"):
         pods = counted(releases.peaks[name], "more pod")
         return f"{room} for {pods}, since Argo Rollouts keeps all old pods until all new ones are available"
     fix = f"{room} for one more pod"

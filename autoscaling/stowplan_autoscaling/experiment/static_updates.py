@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.edits.edit import Object, written_key
+from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.loading.changed_fields import changed_checksums, changed_fields
 from stowplan_autoscaling.loading.checks.api_rules import API_RULES, immutable_field
-from stowplan_autoscaling.loading.kinds import WITHHELD
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_scheduler.quantity import parse_quantity

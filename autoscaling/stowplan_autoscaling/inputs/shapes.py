@@ -24,6 +24,8 @@ Rule = Keep | Mapping[str, "Rule"] | Callable[[str, Any], Any]
 
 Shape = Mapping[str, Rule]
 
+WITHHELD: Final = "withheld"
+"""This top-level key of a stored object has the checksums of its withheld fields, by path without list indexes."""
 OTHERS: Final = "*"
 """In a shape, this name has the rule for all fields that are not named."""
 

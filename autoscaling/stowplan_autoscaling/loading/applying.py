@@ -10,13 +10,15 @@ from typing import Any, Final
 import msgspec
 
 from stowplan_autoscaling.inputs.annotations import is_in_snapshots
+from stowplan_autoscaling.inputs.converters.converter import NEEDS
 from stowplan_autoscaling.inputs.decode import without_nulls
+from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_scheduler.defaulting import default_pod_spec
 from stowplan_scheduler.objects import PodSpec
 from stowplan_scheduler.quantity import parse_quantity
 
 from .heaps import HEAPS
-from .kinds import WITHHELD, withheld_changes
+from .kinds import withheld_changes
 from .manifests import Manifest
 from .owners import at, entries, put, template_of, with_template
 from .typed import check_manifest
@@ -51,8 +53,9 @@ def _replaced(live: Manifest, change: Manifest, *, as_written: bool) -> Manifest
     value = {**change.value, "metadata": _metadata(live, change)}
     if live.value.get("status") and (live.dumped or not value.get("status")):
         value["status"] = live.value["status"]
-        if heaps := at(change.value, "status").get(HEAPS):
-            value = put(value, ("status", HEAPS), heaps)
+        for name in (HEAPS, NEEDS):
+            if derived := at(change.value, "status").get(name):
+                value = put(value, ("status", name), derived)
     if new.get("replicas") is None and old.get("replicas") is not None:
         value = put(value, ("spec", "replicas"), old["replicas"])
     if as_written:

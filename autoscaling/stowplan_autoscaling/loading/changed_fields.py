@@ -9,9 +9,10 @@ from typing import Any, Final
 
 from stowplan_autoscaling.inputs.keys import CONVERTED
 from stowplan_autoscaling.inputs.leaves import Leaf, Object, changed_leaves
+from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
-from .kinds import FLAG_CHECKSUM, WITHHELD
+from .kinds import FLAG_CHECKSUM
 from .manifests import Manifest
 from .owners import RECORDED_POD, at, simulated_target_of, template_of
 from .typed import OWN_READERS

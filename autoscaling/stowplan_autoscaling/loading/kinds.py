@@ -19,13 +19,11 @@ from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_PRIORITIES, AUTOS
 from stowplan_autoscaling.inputs.converters import CONVERTERS
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.managed_schedulers.aks import storable_raw_config
-from stowplan_autoscaling.inputs.shapes import OTHERS, Keep, Shape, everything, fields
+from stowplan_autoscaling.inputs.shapes import OTHERS, WITHHELD, Keep, Shape, everything, fields
 
 from . import kept_fields as kept
 from .kept_fields import CONDITIONS, METADATA, STATUS, object_of
 
-WITHHELD: Final = "withheld"
-"""This top-level key of a stored object has the checksums of its withheld fields, by path without list indexes."""
 FLAG_CHECKSUM: Final = re.compile(r"spec\.template\.spec\.containers\.(flags|(args|command|env\.value)\.(?P<flag>.+))")
 """These paths in `withheld` are no fields. They tell the flags of a node autoscaler apart (see `flag_checksums`)."""
 

@@ -49,6 +49,13 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         part="change",
         bears_on="Always",
     ),
+    "rollout-not-simulated": GapCode(
+        "The change resizes a workload whose [rollouts](../workloads.md#argo-rollouts-and-helm-hooks) need more room "
+        "than a run gives them",
+        remedy="check that the cluster has that room",
+        part="change",
+        bears_on="Nodes",
+    ),
     "transition-unfinished": GapCode(
         "The old nodes of a changed node group cannot be drained, or a [transition](../rules/monthly-cost.md) leaves "
         "pods without a node after the window",

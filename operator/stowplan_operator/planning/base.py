@@ -15,7 +15,8 @@ from stowplan_autoscaling.fitting.snapshot import Object, dig
 from stowplan_autoscaling.inputs.config_maps import NAMES
 from stowplan_autoscaling.inputs.leaves import by_name
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
-from stowplan_autoscaling.loading.kinds import WITHHELD, Role, kind_of
+from stowplan_autoscaling.inputs.shapes import WITHHELD
+from stowplan_autoscaling.loading.kinds import Role, kind_of
 from stowplan_autoscaling.loading.owners import put, template_in
 from stowplan_autoscaling.spec.errors import some_of
 

@@ -8,9 +8,9 @@ import msgspec
 
 from stowplan_autoscaling.edits.edit import Identity, ObjectEdit
 from stowplan_autoscaling.fitting.snapshot import Object
+from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.loading.fields import RULES
 from stowplan_autoscaling.loading.heaps import HEAPS, heaps_of
-from stowplan_autoscaling.loading.kinds import WITHHELD
 from stowplan_autoscaling.loading.owners import at, put
 
 from .base import three_way_merged

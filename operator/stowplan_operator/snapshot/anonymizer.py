@@ -24,8 +24,8 @@ from stowplan_autoscaling.inputs.config_maps import (
 from stowplan_autoscaling.inputs.managed_schedulers import provider_of
 from stowplan_autoscaling.inputs.managed_schedulers.aks import AKS
 from stowplan_autoscaling.inputs.scheduler_files import profiles_by_name
+from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.loading.kept_fields import TRIGGER_SETTINGS
-from stowplan_autoscaling.loading.kinds import WITHHELD
 from stowplan_autoscaling.loading.pools.autoscaler_groups import group_limits
 from stowplan_autoscaling.loading.running_schedulers import running_schedulers
 

@@ -8,19 +8,23 @@ from __future__ import annotations
 
 import json
 from collections import defaultdict
+from collections.abc import Mapping
 from hashlib import sha256
 from typing import Any
 
 import msgspec
 
 from stowplan_autoscaling.inputs.config_maps import NAMES
+from stowplan_autoscaling.inputs.converters import CONVERTERS
+from stowplan_autoscaling.inputs.converters.converter import NEEDS
+from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.inputs.scaler_metrics import ARRIVAL_METRICS, scaler_metrics
-from stowplan_autoscaling.inputs.shapes import OTHERS, Keep, Shape, fields
+from stowplan_autoscaling.inputs.shapes import OTHERS, WITHHELD, Keep, Shape, fields
 from stowplan_autoscaling.loading import kept_fields
 from stowplan_autoscaling.loading.downward import READS, reads_of
 from stowplan_autoscaling.loading.heaps import HEAPS, heaps_of
 from stowplan_autoscaling.loading.kept_fields import SECRET_NAME
-from stowplan_autoscaling.loading.kinds import KINDS, WITHHELD, kind_of
+from stowplan_autoscaling.loading.kinds import KINDS, kind_of
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.pools.autoscaler_flags import autoscaler_arguments, is_autoscaler
 from stowplan_autoscaling.loading.pools.flag_checksums import flag_checksums
@@ -44,6 +48,7 @@ def redact(value: Object) -> Object:
     derived = {HEAPS: heaps_of(value), READS: reads_of(value)} if row is not None and meta.get("uid") else {}
     if row is not None and meta.get("uid"):
         derived[ARRIVAL_METRICS] = [metric.index for metric in scaler_metrics(value) if metric.is_arrival_rate]
+    needs = _needs_of(value) if row is not None else None
     earlier = value.pop(WITHHELD, None)
     # A stored object no longer shows the flags that were withheld.
     of_flags = {} if earlier and meta.get("uid") else flag_checksums(value)
@@ -54,6 +59,8 @@ def redact(value: Object) -> Object:
     for name, facts in derived.items():
         if facts:
             value["status"] = {**at(value, "status"), name: msgspec.to_builtins(facts)}
+    if needs is not None:
+        value["status"] = {**at(value, "status"), NEEDS: needs}
     # Users do not apply changes to objects that a controller owns, so these need no checksums.
     if row is not None and not meta.get("ownerReferences"):
         checksums = {path: _checksum(values) for path, values in walk.withheld.items() if not path.startswith("status")}
@@ -63,6 +70,14 @@ def redact(value: Object) -> Object:
         if checksums := checksums | of_flags | (earlier if isinstance(earlier, dict) else {}):
             value[WITHHELD] = checksums
     return value
+
+
+def _needs_of(value: Object) -> Mapping[str, Any] | None:
+    """Return the needs of a converted workload. The loader reports a malformed one later."""
+    try:
+        return CONVERTERS[value["kind"]].needs(value) if value["kind"] in CONVERTERS else None
+    except FieldError:
+        return None
 
 
 def redacted_configuration(configuration: Object) -> Object:

@@ -5,6 +5,8 @@ import pytest
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.rollout_check import Releases, rollout_findings
 from stowplan_autoscaling.inputs import InputError
+from stowplan_autoscaling.inputs.converters import CONVERTERS
+from stowplan_autoscaling.loading.fields import RULES
 from stowplan_operator.planning import plan, prepared
 from stowplan_operator.planning.gate import statuses_of
 from support.edits import proposed, snapshot_of
@@ -20,6 +22,12 @@ QUOTA = {
     "metadata": {"name": "q"},
     "spec": {"hard": {"requests.cpu": "7"}},
 }
+
+
+def dynamic(*weights, whole=100, **more):
+    steps = [step for weight in weights for step in ({"setWeight": weight}, {"pause": {}})]
+    routing = {**ROUTING["trafficRouting"], "maxTrafficWeight": whole}
+    return {"canary": {"trafficRouting": routing, "dynamicStableScale": True, "steps": steps, **more}}
 
 
 def rollout(strategy, cpu="1", replicas=3):
@@ -41,7 +49,12 @@ def sides(arguments):
         (BLUE_GREEN, "1300m", [QUOTA], "leave room in the quota for 3 more pods"),
         (BLUE_GREEN, "1300m", [], ""),
         (ROUTED, "1300m", [], ""),
-        (DYNAMIC, "1500m", [], ""),
+        (DYNAMIC, "1500m", [], "make room for 3 more pods"),
+        (dynamic(50), "1500m", [], ""),
+        (dynamic(50), "1700m", [], "make room for 2 more pods"),
+        (dynamic(33, 66), "1700m", [], "make room for 2 more pods"),
+        (dynamic(1, 2, whole=3), "1700m", [], ""),
+        (dynamic(1, 2, whole=3), "2100m", [], "make room for 1 more pod"),
         ({"canary": {}}, "1500m", [], ""),
     ],
 )
@@ -59,6 +72,84 @@ def test_the_next_rollout_needs_room_for_both_revisions(write, strategy, cpu, ot
 def test_a_blue_green_rollout_without_room_fails_the_gate(write, cpu, is_harm):
     old = rollout(BLUE_GREEN)
     assert ("harm" in statuses_of(plan(*write([old], [old], [rollout(BLUE_GREEN, cpu)]), seeds=1))) == is_harm
+
+
+REQUIRED = {"antiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {}}}
+PREFERRED = {"antiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": {"weight": 1}}}
+EXPERIMENT = {"canary": {"steps": [{"experiment": {"templates": [{"name": "hunter2", "specRef": "canary"}]}}]}}
+
+
+@pytest.mark.parametrize(
+    ("strategy", "left_out"),
+    [
+        (EXPERIMENT, "experiment step"),
+        ({"canary": REQUIRED}, "required antiAffinity"),
+        ({"blueGreen": REQUIRED}, "required antiAffinity"),
+        ({"blueGreen": {"previewReplicaCount": 4}}, "4 canary or preview replicas"),
+        ({"canary": {**ROUTING, "steps": [{"setCanaryScale": {"replicas": 4}}]}}, "4 canary or preview replicas"),
+        (dynamic(50, minPodsPerReplicaSet=2), "minPodsPerReplicaSet"),
+        ({"blueGreen": {"previewReplicaCount": 1, **PREFERRED}}, ""),
+        ({"canary": {**ROUTING, "steps": [{"setCanaryScale": {"weight": 100}}], "minPodsPerReplicaSet": 2}}, ""),
+        ({"canary": {"steps": [{"setWeight": 20}, {"pause": {}}], "canaryMetadata": {"labels": {"a": "b"}}}}, ""),
+    ],
+)
+def test_what_a_rollout_needs_beyond_the_run_is_a_gap_for_a_change_of_its_size(write, strategy, left_out):
+    old, new = rollout(strategy), rollout(strategy, "1100m")
+    found = rollout_findings(*sides(write([old], [old], [new])), ["Deployment default/web"])
+    assert [left_out in gap.reason for gap in found.gaps] == ([True] if left_out else [])
+
+
+def test_placement_by_an_ephemeral_label_is_a_gap():
+    value = rollout({"canary": {"stableMetadata": {"labels": {"role": "stable"}}}})
+    value["spec"]["template"]["spec"]["topologySpreadConstraints"] = [{"matchLabelKeys": ["role"]}]
+    assert "ephemeral labels" in CONVERTERS["Rollout"].left_out(*snapshot_of([value]))[0]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_new", [False, True])
+def test_the_gap_withholds_the_verdict(write, is_new):
+    old = [workload("other")] if is_new else [rollout(EXPERIMENT)]
+    report = plan(*write(old, old, [*old[:is_new], rollout(EXPERIMENT, "1100m")]), seeds=1)
+    assert "rollout-not-simulated" in [gap.code for gap in report.coverage.gaps_of("proposed")]
+
+
+@pytest.mark.parametrize(
+    ("strategy", "left_out"),
+    [(dynamic(50), ["its steps"]), ({"canary": PREFERRED}, ["its antiAffinity"]), (EXPERIMENT, []), (ROUTED, [])],
+)
+def test_a_snapshot_of_an_earlier_version_lacks_the_needs_also_when_it_is_stored_again(strategy, left_out):
+    (stored,) = snapshot_of([rollout(strategy)])
+    assert snapshot_of([stored]) == [stored]
+    stored.pop("status", None)
+    parts = CONVERTERS["Rollout"].left_out(*snapshot_of([stored]))
+    assert [part.partition(",")[0] for part in parts] == left_out
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "is_gap"),
+    [
+        ({"canary": {}}, BLUE_GREEN, True),
+        (dynamic(50), dynamic(80), True),
+        (dynamic(50), dynamic(50, canaryService="next"), False),
+    ],
+)
+@pytest.mark.slow
+def test_a_change_of_the_strategy_is_not_evaluated_unless_it_has_no_effect(write, old, new, is_gap):
+    report = plan(*write([rollout(old)], [rollout(old)], [rollout(new)]), seeds=1)
+    assert ("not-evaluated" in statuses_of(report)) == is_gap
+
+
+def test_every_field_of_the_crd_is_accounted_for(repository):
+    """A field that only the rule for the whole strategy covers could need room without anybody knowing."""
+    lines = (repository / "tests/support/rollout_fields.txt").read_text().splitlines()
+    paths = {line for line in lines if not line.startswith("#")}
+    own = {f"spec.{path}" for path in CONVERTERS["Rollout"].effects}
+    assert paths - own - RULES["apps", "Deployment"].keys() == {
+        "spec.template",
+        "spec.strategy.canary",
+        "spec.strategy.blueGreen",
+    }
+    assert own <= paths
 
 
 def test_a_snapshot_says_only_that_traffic_is_routed():

@@ -35,7 +35,9 @@ class DeploymentStrategy(ApiStruct, frozen=True, kw_only=True):
     type: str = ROLLING_UPDATE
     rolling_update: RollingUpdateDeployment = RollingUpdateDeployment()
     keeps_old_pods: bool = False
-    """Not in the API: set for an Argo Rollout whose old pods all stay until all new ones are available."""
+    """Not in the API: set for an Argo Rollout whose old pods stay until a whole surge of new ones is available."""
+    canary_weights: tuple[int, ...] = ()
+    """Not in the API: the traffic weights of its steps, from which the surge follows. The last one is all traffic."""
 
 
 class DeploymentSpec(ApiStruct, frozen=True, kw_only=True):

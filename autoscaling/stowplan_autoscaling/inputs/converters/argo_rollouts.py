@@ -1,13 +1,12 @@
 """An Argo Rollout at rest is a Deployment: same replicas, selector, template and scale subresource.
 
-Canary steps, pauses and analysis are not modelled. The fields follow RolloutSpec in pkg/apis/rollouts/v1alpha1/types.go
-of Argo Rollouts.
+The fields follow RolloutSpec in pkg/apis/rollouts/v1alpha1/types.go of Argo Rollouts.
 """
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any, ClassVar, Final
 
 import msgspec
@@ -15,11 +14,11 @@ import msgspec
 from stowplan_autoscaling.ecosystem.workloads import ARGO_ROLLOUT
 from stowplan_autoscaling.inputs.decode import explain, without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.inputs.shapes import Shape, fields, presence
+from stowplan_autoscaling.inputs.shapes import WITHHELD, Shape, fields, presence
 
-from .converter import Converter, Effect, Object, TemplateRef
+from .argo_strategies import Needs, Strategy
+from .converter import NEEDS, Converter, Effect, Object, TemplateRef
 
-_PERCENT: Final = re.compile(r"[0-9]{1,9}%")
 _SHARED: Final = (
     "replicas",
     "selector",
@@ -30,6 +29,22 @@ _SHARED: Final = (
     "paused",
 )
 _OWN: Final = ("workloadRef", "strategy", "rollbackWindow", "progressDeadlineAbort", "restartAt", "analysis")
+_DELAYS: Final = "abortScaleDownDelaySeconds scaleDownDelayRevisionLimit scaleDownDelaySeconds"
+"""These say how long the room for both revisions is needed, and not how much."""
+_CANARY: Final = {
+    Effect.PODS: "dynamicStableScale",
+    Effect.ROLLOUT: "maxSurge maxUnavailable",
+    Effect.AS_RECORDED: "antiAffinity canaryMetadata minPodsPerReplicaSet replicaProgressThreshold stableMetadata "
+    f"steps trafficRouting {_DELAYS}",
+    Effect.NONE: "analysis canaryService pingPong stableService",
+}
+_BLUE_GREEN: Final = {
+    # activeService is required, so it shows a change to or from this strategy.
+    Effect.AS_RECORDED: "activeMetadata activeService antiAffinity autoPromotionEnabled autoPromotionSeconds "
+    f"previewMetadata previewReplicaCount {_DELAYS}",
+    # Its maxUnavailable applies only to restartAt.
+    Effect.NONE: "maxUnavailable postPromotionAnalysis prePromotionAnalysis previewService",
+}
 
 
 class _WorkloadRef(msgspec.Struct, rename="camel"):
@@ -40,20 +55,10 @@ class _WorkloadRef(msgspec.Struct, rename="camel"):
     scale_down: str = "never"
 
 
-class _Strategy(msgspec.Struct, rename="camel"):
-    canary: dict[str, Any] = {}
-    blue_green: dict[str, Any] | None = None
-
-    @property
-    def keeps_old_pods(self) -> bool:
-        """Return whether the stable ReplicaSet stays at full size until the new one is available."""
-        is_routed = "trafficRouting" in self.canary
-        return self.blue_green is not None or (is_routed and not self.canary.get("dynamicStableScale"))
-
-
 class _Spec(msgspec.Struct, rename="camel"):
+    replicas: int = 1
     workload_ref: _WorkloadRef | None = None
-    strategy: _Strategy = msgspec.field(default_factory=_Strategy)
+    strategy: Strategy = msgspec.field(default_factory=Strategy)
 
 
 class _Rollout(msgspec.Struct):
@@ -66,6 +71,25 @@ def _spec_of(rollout: Mapping[str, Any]) -> _Spec:
         return msgspec.convert(value, _Rollout).spec
     except msgspec.ValidationError as error:
         raise explain(error, value) from None
+
+
+def _withheld(rollout: Object) -> set[str]:
+    """Return the names of the strategy's fields that a stored object has only a checksum of."""
+    paths = rollout.get(WITHHELD) or ()
+    return {path.rpartition(".")[2] for path in map(str, paths) if path.startswith("spec.strategy.")}
+
+
+def _needs_of(rollout: Object) -> Needs | None:
+    """Return the needs of a Rollout, stored or not, or None if a snapshot of an earlier version lacks them."""
+    status = rollout.get("status")
+    if isinstance(status, dict) and NEEDS in status:
+        with suppress(msgspec.ValidationError):
+            return msgspec.convert(status[NEEDS], Needs)
+    if _withheld(rollout):
+        return None
+    strategy, template = _spec_of(rollout).strategy, rollout["spec"].get("template")
+    pod = template.get("spec") if isinstance(template, dict) else None
+    return strategy.needs(pod if isinstance(pod, dict) else {})
 
 
 def _by_revision(value: Any) -> Any:
@@ -85,9 +109,10 @@ class ArgoRollouts(Converter):
 
     effects: ClassVar[Mapping[str, Effect]] = {
         "workloadRef": Effect.PODS,
-        "strategy": Effect.AS_RECORDED,
-        **dict.fromkeys(("strategy.canary.maxSurge", "strategy.canary.maxUnavailable"), Effect.ROLLOUT),
         **dict.fromkeys(("analysis", "progressDeadlineAbort", "restartAt", "rollbackWindow"), Effect.NONE),
+        "strategy": Effect.AS_RECORDED,
+        **{f"strategy.canary.{name}": effect for effect, names in _CANARY.items() for name in names.split()},
+        **{f"strategy.blueGreen.{name}": effect for effect, names in _BLUE_GREEN.items() for name in names.split()},
     }
     # The steps of an analysis carry arguments in plain text.
     kept: ClassVar[Shape] = fields(
@@ -104,6 +129,21 @@ class ArgoRollouts(Converter):
         if ref is None:
             return None
         return TemplateRef(ref.kind, ref.name, ref.scale_down in {"onsuccess", "progressively"})
+
+    def needs(self, workload: Object) -> Object | None:
+        """Return the numbers of the steps, which are withheld."""
+        needs = _needs_of(workload)
+        # Empty needs tell a preferred antiAffinity from the unknown one of an earlier version's snapshot.
+        is_told = needs != Needs() or "antiAffinity" in _withheld(workload) or _spec_of(workload).strategy.anti_affinity
+        return msgspec.to_builtins(needs) if needs is not None and is_told else None
+
+    def left_out(self, workload: Object) -> list[str]:
+        """Return the parts of the strategy that need more room than the Deployment's rollout."""
+        spec = _spec_of(workload)
+        if (needs := _needs_of(workload)) is not None:
+            return list(spec.strategy.left_out(needs, spec.replicas))
+        decisive = {"antiAffinity", "steps"} if spec.strategy.is_stepwise else {"antiAffinity"}
+        return [f"its {name}, which only a new snapshot has" for name in sorted(decisive & _withheld(workload))]
 
     def check(self, workload: Object) -> None:
         """Refuse a field of spec that Rollouts do not have."""
@@ -124,13 +164,5 @@ class ArgoRollouts(Converter):
             spec |= {"template": theirs.get("template"), "selector": spec.get("selector") or theirs.get("selector")}
         if "template" in spec:
             spec["template"] = _by_revision(spec["template"])
-        canary = own.strategy.canary
-        rolling = {name: canary[name] for name in ("maxSurge", "maxUnavailable") if name in canary}
-        for name, amount in rolling.items():
-            if isinstance(amount, str) and not _PERCENT.fullmatch(amount):
-                message = f"{shown(amount)}: must be an integer or a percentage such as 25%"
-                raise FieldError(f"spec.strategy.canary.{name}", message)
-        spec["strategy"] = {"type": "RollingUpdate", "rollingUpdate": rolling}
-        if own.strategy.keeps_old_pods:
-            spec["strategy"] |= {"rollingUpdate": {"maxSurge": "100%", "maxUnavailable": 0}, "keepsOldPods": True}
+        spec["strategy"] = own.strategy.of_deployment(_needs_of(workload))
         return {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": workload.get("metadata"), "spec": spec}

@@ -11,6 +11,8 @@ from stowplan_autoscaling.inputs.shapes import Shape
 
 Object = Mapping[str, Any]
 
+NEEDS: Final = "rolloutNeeds"
+"""This key of a stored workload's status has the result of `Converter.needs`."""
 TWIN_SUFFIX: Final = "-deployment"
 """A Deployment gets this if a converted workload takes its name, as happens to the target of a workloadRef."""
 
@@ -20,7 +22,7 @@ class Effect(Enum):
 
     PODS = "simulated: it decides which pods run"
     ROLLOUT = "simulated: it decides how a rollout goes"
-    AS_RECORDED = "a change of it is not simulated"
+    AS_RECORDED = "simulated as the cluster has it, or named by `left_out`, or only a matter of time; a change is a gap"
     NONE = "it affects neither where nor how many pods run"
 
 
@@ -55,3 +57,11 @@ class Converter(ABC):
     def template_ref(self, workload: Object) -> TemplateRef | None:
         """Return where the workload takes its pod template from, or None if it has its own."""
         return None
+
+    def needs(self, workload: Object) -> Object | None:
+        """Return what a snapshot must know of the fields that it withholds, without their text."""
+        return None
+
+    def left_out(self, workload: Object) -> list[str]:
+        """Return what the workload's rollouts need room for and the Deployment's do not, as noun phrases."""
+        return []

@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from stowplan_autoscaling.inputs.decode import field_path
 from stowplan_autoscaling.inputs.errors import FieldError
-from stowplan_autoscaling.loading.kinds import WITHHELD
+from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.spec.errors import near
 
 _TABLE: Final = Path(__file__).with_name("api_fields.json")

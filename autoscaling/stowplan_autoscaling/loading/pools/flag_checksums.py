@@ -8,9 +8,10 @@ from collections.abc import Iterator, Mapping
 from hashlib import sha256
 from typing import Any, Final
 
+from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.loading.fields import CONTROLLERS
 from stowplan_autoscaling.loading.kept_fields import SECRET_NAME
-from stowplan_autoscaling.loading.kinds import FLAG_CHECKSUM, WITHHELD
+from stowplan_autoscaling.loading.kinds import FLAG_CHECKSUM
 from stowplan_autoscaling.loading.owners import at, entries, template_in
 
 from .autoscaler_flags import is_autoscaler, is_read_flag, words_of

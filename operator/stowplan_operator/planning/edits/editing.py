@@ -17,10 +17,11 @@ from stowplan_autoscaling.inputs.errors import AbsentError, FieldError, InputErr
 from stowplan_autoscaling.inputs.keys import CONVERTED, Key
 from stowplan_autoscaling.inputs.leaves import changed_leaves
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
+from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.loading.changed_fields import LOAD
 from stowplan_autoscaling.loading.checks.api_fields import check_fields
 from stowplan_autoscaling.loading.fields import RULES
-from stowplan_autoscaling.loading.kinds import WITHHELD, kind_of
+from stowplan_autoscaling.loading.kinds import kind_of
 from stowplan_autoscaling.loading.owners import RECORDED_POD, at, controller_in, target_in
 from stowplan_autoscaling.loading.showing import is_stored
 from stowplan_autoscaling.spec.errors import some_of

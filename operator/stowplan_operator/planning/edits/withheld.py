@@ -10,7 +10,7 @@ from typing import Any, Final
 from stowplan_autoscaling.fitting.snapshot import Object
 from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.inputs.leaves import changed_leaves
-from stowplan_autoscaling.loading.kinds import WITHHELD
+from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.loading.owners import at, entries, template_in
 from stowplan_autoscaling.loading.pools.autoscaler_flags import autoscaler_arguments, is_autoscaler
 from stowplan_autoscaling.loading.pools.karpenter_flags import is_karpenter, karpenter_arguments

@@ -7,7 +7,8 @@ replica counts that large are refused before.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from itertools import pairwise
 from typing import Final
 
 from stowplan_autoscaling.cluster.int_or_percent import scaled_value
@@ -23,10 +24,31 @@ def is_rolling(deployment: Deployment) -> bool:
     return deployment.spec.strategy.type == ROLLING_UPDATE
 
 
+def canary_surge(weights: Sequence[int], replicas: int) -> int:
+    """Return the most extra pods that a step of an Argo Rollout with dynamicStableScale needs.
+
+    The canary grows to its new weight while the stable pods still have the traffic of the step before, and both counts
+    are rounded up. This follows CalculateReplicaCountsForTrafficRoutedCanary of Argo Rollouts.
+    """
+    whole = weights[-1]
+
+    def pods(weight: int) -> int:
+        return math.ceil(replicas * weight / whole)
+
+    return max(pods(weight) + pods(whole - before) for before, weight in pairwise((0, *weights))) - replicas
+
+
+def _surge(deployment: Deployment) -> int:
+    strategy, replicas = deployment.spec.strategy, deployment.spec.replicas
+    if strategy.canary_weights:
+        return canary_surge(strategy.canary_weights, replicas)
+    return scaled_value(strategy.rolling_update.max_surge, replicas, round_up=True)
+
+
 def fenceposts(deployment: Deployment) -> tuple[int, int]:
     """maxSurge and maxUnavailable as numbers; not both 0."""
     limits = deployment.spec.strategy.rolling_update
-    surge = scaled_value(limits.max_surge, deployment.spec.replicas, round_up=True)
+    surge = _surge(deployment)
     unavailable = scaled_value(limits.max_unavailable, deployment.spec.replicas, round_up=False)
     return surge, 1 if surge == 0 and unavailable == 0 else unavailable
 
@@ -68,8 +90,7 @@ def new_size(deployment: Deployment, replica_sets: Iterable[ReplicaSet], current
     replicas = deployment.spec.replicas
     if not is_rolling(deployment):
         return replicas
-    surge = scaled_value(deployment.spec.strategy.rolling_update.max_surge, replicas, round_up=True)
-    room = replicas + surge - total(replica_sets)
+    room = replicas + _surge(deployment) - total(replica_sets)
     return current if room <= 0 else current + min(room, replicas - current)
 
 

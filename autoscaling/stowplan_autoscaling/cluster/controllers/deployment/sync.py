@@ -339,18 +339,19 @@ class DeploymentSync:
         return cleaned + removed > 0
 
     def _switch_over(self, old: list[ReplicaSet], new: ReplicaSet) -> Generator[int, None, bool]:
-        """Keep the stable ReplicaSet at full size until the new one is available, and return whether any was resized.
+        """Shrink the stable ReplicaSet only by whole surges of available pods, and return whether any was resized.
 
         This follows rollout/bluegreen.go of Argo Rollouts, without its pauses and delays. Deployments never get here.
         """
         replicas = self._d.spec.replicas
-        stable = None
-        if new.status.available_replicas < replicas:
+        stable, replaced = None, 0
+        if (available := new.status.available_replicas) < replicas:
+            replaced = available - available % arithmetic.max_surge(self._d)
             # The later revisions are rollouts that never finished.
             stable = min(old, key=revisions.revision_of)
         is_resized = False
         for each in old:
-            size = replicas if each is stable else 0
+            size = replicas - replaced if each is stable else 0
             is_resized |= size != each.spec.replicas
             yield from self._resize(each, size)
         return is_resized
