@@ -7,7 +7,7 @@ stored them. Whatever shows a result to people starts from `RealNames.view` of i
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, TypeVar
 
 import msgspec
@@ -17,9 +17,14 @@ from .workloads import ARGO_ROLLOUT, simulated_kind
 _Result = TypeVar("_Result")
 
 
-def stored_entry(kind: str, path: str) -> str:
-    """Return how the field `rollouts` of a result lists a workload. The format's first kind goes without saying."""
-    return path if kind == ARGO_ROLLOUT.name else f"{kind} {path}"
+def converted_among(objects: Iterable[tuple[str, str]]) -> tuple[str, ...]:
+    """Return the field `rollouts` of a result, given the kind and namespace/name of each object as it was written.
+
+    It lists the converted workloads whose stored name no other object has. The format's first kind goes without saying.
+    """
+    written = set(objects)
+    converted = ((kind, path) for kind, path in written if (simulated_kind(kind), path) not in written)
+    return tuple(sorted(path if kind == ARGO_ROLLOUT.name else f"{kind} {path}" for kind, path in converted))
 
 
 class RealNames:

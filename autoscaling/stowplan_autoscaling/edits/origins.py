@@ -6,14 +6,16 @@ from collections.abc import Iterable
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from stowplan_autoscaling.ecosystem.real_names import stored_entry
+from stowplan_autoscaling.ecosystem.real_names import converted_among
 from stowplan_autoscaling.inputs.converters.converter import TWIN_SUFFIX
 from stowplan_autoscaling.inputs.keys import CONVERTED, Key
 from stowplan_autoscaling.loading.checks.autoscalers import scaled_object_of
 from stowplan_autoscaling.loading.converting import referenced
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import target_of
-from stowplan_autoscaling.loading.pools.group_objects import editable_groups
+from stowplan_autoscaling.loading.pools.group_objects import editable_groups, group_objects
+
+from .edit import Object, written_key
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -21,13 +23,7 @@ if TYPE_CHECKING:
 
 def rollouts_of(simulations: Iterable[LoadedSimulation]) -> tuple[str, ...]:
     """Return the field `rollouts` of a result."""
-    return converted_among(manifest.ref for loaded in simulations for manifest in loaded.written)
-
-
-def converted_among(objects: Iterable[Key]) -> tuple[str, ...]:
-    """Return the entries of `RealNames` for the converted workloads whose stored name no other object has."""
-    written = set(objects)
-    return tuple(sorted(stored_entry(key.kind, key.path) for key in written if key.simulated not in written))
+    return converted_among((manifest.kind, manifest.key) for loaded in simulations for manifest in loaded.written)
 
 
 class Origins:
@@ -64,6 +60,11 @@ class Origins:
     def node_groups(self) -> dict[str, str]:
         """Map each node group of the Cluster Autoscaler to the name under which --set edits it."""
         return editable_groups(self.loaded.written)
+
+    @cached_property
+    def group_objects(self) -> dict[str, Object]:
+        """Map the name of each node group, and of the autoscaler, to the object that --set edits."""
+        return {str(written_key(value)): value for value in group_objects(self.loaded.written)}
 
     @cached_property
     def _scalers(self) -> dict[str, Manifest]:

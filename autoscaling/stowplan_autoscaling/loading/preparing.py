@@ -99,7 +99,7 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
         )
         objects = with_live_replicas(objects, live)
         is_same = base.spec == spec and [each.value for each in live] == [each.value for each in objects]
-        is_same = is_same and not changes.unknown
+        is_same = is_same and not changes.unknown and not candidate.gaps
         is_same = is_same and pools_before == [each.value for each in pools.all]
         is_same = is_same and priorities_before == manifests.settings.data(AUTOSCALER_PRIORITIES)
         warnings.extend(without_effect(spec.candidates, candidate, is_same=is_same))

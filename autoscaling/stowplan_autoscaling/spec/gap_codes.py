@@ -49,6 +49,12 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         part="change",
         bears_on="Always",
     ),
+    "setting-not-offered": GapCode(
+        "The provider refuses a setting of [a node group or autoscaler](../node-groups.md#what-a-provider-refuses), "
+        "so the run leaves it out",
+        part="change",
+        bears_on="Always",
+    ),
     "rollout-not-simulated": GapCode(
         "The change resizes a workload whose [rollouts](../workloads.md#argo-rollouts-and-helm-hooks) need more room "
         "than a run gives them",

@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.changes.manifests import Diff, Entry
 from stowplan_autoscaling.changes.view import by_importance
-from stowplan_autoscaling.edits.edit import ObjectEdit
+from stowplan_autoscaling.ecosystem.real_names import converted_among
+from stowplan_autoscaling.edits.edit import ObjectEdit, written_key
 from stowplan_autoscaling.experiment.static_updates import refused_update
 from stowplan_autoscaling.fitting.directory import PROPOSED
 from stowplan_autoscaling.fitting.snapshot import Object, key_of
@@ -80,6 +81,7 @@ class ProposedChange:
         self.refusals: list[StaticFinding] = []
         """The updates of Jobs that the API server would refuse. A run does not know the Jobs that have finished."""
         self._needs_run = bool(proposal.migrate or not proposal.base)
+        self._cluster: Sequence[Object] = ()
         _check_options(proposal)
         resources = self._edits.files.resources if proposal.sets or proposal.patches else []
         if proposal.migrate and len(self._edits.alternatives) > 1:
@@ -192,6 +194,12 @@ class ProposedChange:
         """Return the gaps of the changes that no run applies. The loader finds those of the others."""
         return gaps_of(entry for entry in self._entries if not entry.is_simulated or entry.outgrows_limit)
 
+    @property
+    def rollouts(self) -> tuple[str, ...]:
+        """Return the field `rollouts` of an answer without runs."""
+        keys = map(written_key, (*self._cluster, *(pair.latest for pair in self._pairs)))
+        return converted_among((key.kind, key.path) for key in keys)
+
     def baseline(self, cluster: Sequence[Object]) -> list[Object]:
         """Return a cluster's objects with the scheduler profiles that only the base shows."""
         from .scheduler_baseline import with_base_schedulers
@@ -211,6 +219,7 @@ class ProposedChange:
             self._warn_of_idle_namespace()
             return None
         self._resolve_namespaces(cluster)
+        self._cluster = cluster
         pairs = under_old_names(self._pairs, cluster) + self._newer_accounts(cluster)
         profiles = running_schedulers(cluster, self._third_party).profiles
         alternatives = self._edits.applied_to(cluster, pairs, profiles, self.warnings, recorded=recorded)
@@ -267,7 +276,7 @@ class ProposedChange:
             load_factors=edited.load_factors,
             patches=edited.patches,
             group_edits=edited.group_edits,
-            gaps=[*gaps, *change.gaps],
+            gaps=[*gaps, *edited.gaps, *change.gaps],
         )
 
     def _change(self, pairs: Sequence[ObjectEdit], cluster: Sequence[Object]) -> Change:

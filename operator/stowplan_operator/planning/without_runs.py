@@ -6,6 +6,8 @@ import shutil
 from contextlib import ExitStack
 from pathlib import Path
 
+from msgspec.structs import replace
+
 from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, RUNS_FOLDER, TABLE_FILE, ComparisonReport
 from stowplan_autoscaling.experiment.directory import claimed
 from stowplan_autoscaling.experiment.reviewing import without_runs
@@ -20,9 +22,10 @@ from .change import ProposedChange
 
 def answer_from(proposed: ProposedChange, review: Review) -> ComparisonReport:
     """Return the comparison that a review decides."""
-    return without_runs(
+    report = without_runs(
         review, proposed.gaps, proposed.warnings, name=WRITTEN_NAME, baseline=CURRENT, candidate=PROPOSED
     )
+    return replace(report, rollouts=proposed.rollouts)
 
 
 def write_answer(proposed: ProposedChange, review: Review, results: str, lock: ExitStack) -> ComparisonReport:

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from stowplan_autoscaling.ecosystem.clouds import CLOUDS, cloud_of, group_labels, group_of
-from stowplan_autoscaling.ecosystem.real_names import RealNames, stored_entry
+from stowplan_autoscaling.ecosystem.real_names import RealNames, converted_among
 from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.inputs.keys import CONVERTED
 from support.priced_clusters import grouped, write_catalog
@@ -61,7 +61,7 @@ def test_a_node_s_id_names_its_cloud_and_otherwise_its_labels_do(labels, provide
 
 def test_a_view_has_the_real_names_in_keys_and_values_but_of_no_namesake():
     stored = {"Deployment shop/web": ("Deployment shop/web-2", "StatefulSet shop/web", 1.5, "Deployment shop/web.")}
-    assert RealNames([stored_entry("Rollout", "shop/web")]).view(stored) == {
+    assert RealNames(converted_among([("Rollout", "shop/web"), ("Deployment", "shop/web-2")])).view(stored) == {
         "Rollout shop/web": ("Deployment shop/web-2", "StatefulSet shop/web", 1.5, "Rollout shop/web.")
     }
 

@@ -9,6 +9,7 @@ from stowplan_autoscaling.inputs.converters import CONVERTERS
 from stowplan_autoscaling.loading.fields import RULES
 from stowplan_operator.planning import plan, prepared
 from stowplan_operator.planning.gate import statuses_of
+from support.commands import invoke
 from support.edits import proposed, snapshot_of
 from support.pull_requests import workload
 
@@ -137,6 +138,14 @@ def test_a_snapshot_of_an_earlier_version_lacks_the_needs_also_when_it_is_stored
 def test_a_change_of_the_strategy_is_not_evaluated_unless_it_has_no_effect(write, old, new, is_gap):
     report = plan(*write([rollout(old)], [rollout(old)], [rollout(new)]), seeds=1)
     assert ("not-evaluated" in statuses_of(report)) == is_gap
+
+
+def test_an_answer_without_runs_names_the_real_kind(write):
+    old = rollout(BLUE_GREEN)
+    write([old], [old], [rollout(BLUE_GREEN, "100")])
+    options = "--snapshot cluster.yaml --no-prometheus --base base.yaml -f new.yaml --fail-on harm --results out"
+    text = invoke("plan", *options.split(), code=3).output
+    assert ("harms Rollout default/web" in text, "Deployment" in text, "Simulated" in text) == (True, False, False)
 
 
 def test_every_field_of_the_crd_is_accounted_for(repository):

@@ -1,16 +1,20 @@
 """The results say how to change a node group or the Cluster Autoscaler, and how to change it back."""
 
 import subprocess
+from types import SimpleNamespace
 
 import pytest
 import yaml
 
 from stowplan_autoscaling.edits.groups.steps import CLUSTER, Note, command, script_of
+from stowplan_autoscaling.edits.origins import Origins
+from stowplan_autoscaling.edits.remedies.node_groups import ROWS
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.pools.autoscaler_flags import check_new_flags
+from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions, default_flags
 from support.edits import proposed
-from support.priced_clusters import AKS, EKS, GKE, grouped
+from support.priced_clusters import AKS, EKS, GKE, grouped, write_catalog
 
 WORK = [("work", 2, 2, 5)]
 
@@ -35,7 +39,7 @@ def written(folder, cluster, *sets):
     ],
 )
 def test_each_provider_gets_its_own_command(tmp_path, label, argument, change, undo):
-    assert written(tmp_path, grouped(WORK, label, None), argument).warnings == []
+    assert written(tmp_path, grouped([*WORK, ("other", 1, 1, 1)], label, None), argument).warnings == []
     assert change in (tmp_path / "patches/proposed/node-groups.sh").read_text()
     assert undo in (tmp_path / "undo/proposed/node-groups.sh").read_text()
 
@@ -43,14 +47,82 @@ def test_each_provider_gets_its_own_command(tmp_path, label, argument, change, u
 @pytest.mark.parametrize(
     ("label", "argument", "warning"),
     [
-        (GKE, "autoscaler/default:threshold=0.7", "GKE does not offer --scale-down-utilization-threshold"),
-        (AKS, "autoscaler/default:expander=price", "AKS does not offer --expander=price"),
-        (AKS, "autoscaler/default:unneededTime=90s", "AKS does not offer --scale-down-unneeded-time=90s"),
+        (GKE, "nodepool/work:min=3", "GKE adds no nodes only to reach the minimum"),
+        (AKS, "nodepool/work:instanceTypes=m6a.xlarge", "AKS needs a new node pool"),
         (EKS, "nodepool/work:capacityType=spot", "EKS needs a new node group"),
     ],
 )
-def test_the_answer_says_what_a_provider_does_not_offer(tmp_path, label, argument, warning):
+def test_the_answer_names_the_steps_that_are_left(tmp_path, label, argument, warning):
     assert warning in written(tmp_path, grouped(WORK, label, None), argument).warnings[0]
+
+
+def with_system_pools(*names):
+    cluster = grouped([("system", 2, 2, 3), ("other", 1, 1, 3), *WORK], AKS, None)
+    for node in cluster.of("Node"):
+        labels = node["metadata"]["labels"]
+        labels["kubernetes.azure.com/mode"] = "system" if labels[AKS] in names else "user"
+    return cluster
+
+
+def regional(*sizes):
+    cluster = grouped([(f"z{number}", size, 1, 5) for number, size in enumerate(sizes)], GKE, None)
+    groups = []
+    for node in cluster.of("Node"):
+        meta = node["metadata"]
+        zone = meta["labels"][GKE]
+        meta["labels"][GKE], meta["name"] = "users", f"gke-users-{zone}-{meta['name']}"
+        groups.append({"name": f"gke-users-{zone}-grp", "health": {"minSize": 1, "maxSize": 5}})
+    cluster.of("ConfigMap")[0]["data"]["status"] = yaml.safe_dump({"nodeGroups": groups})
+    return cluster
+
+
+@pytest.mark.parametrize(
+    ("cluster", "sets", "refusal"),
+    [
+        (grouped(WORK, GKE, None), "autoscaler/default:threshold=0.7", "offer --scale-down-utilization-threshold"),
+        (grouped(WORK, AKS, None), "autoscaler/default:expander=price", "AKS does not offer --expander=price"),
+        (grouped(WORK, AKS, None), "autoscaler/default:unneededTime=90s", "offer --scale-down-unneeded-time=90s"),
+        (with_system_pools("system"), "nodepool/system:min=0", "a minimum of 0"),
+        (with_system_pools("system"), "nodepool/system:max=0", "without a system node pool"),
+        (with_system_pools("system"), "nodepool/system:min=0 nodepool/system:max=0", "without a system node pool"),
+        (with_system_pools("system", "other"), "nodepool/system:max=0 nodepool/other:max=0", "without a system"),
+        (with_system_pools("system"), "nodepool/system:capacityType=spot", "spot nodes"),
+        (regional(1, 3), "nodepool/users-a:min=0", "one zone"),
+    ],
+)
+def test_what_a_provider_refuses_is_neither_simulated_nor_scripted(tmp_path, cluster, sets, refusal):
+    proposal, change = proposed(cluster.items, sets=sets.split())
+    proposal.write_patches(str(tmp_path))
+    assert not change.group_edits
+    assert {(gap.code, refusal in gap.reason) for gap in change.gaps} == {("setting-not-offered", True)}
+    result = run_script(tmp_path)
+    assert (result.returncode, result.stdout) == (1, "")
+
+
+@pytest.mark.parametrize(
+    "sets", ["nodepool/system:min=1", "nodepool/work:min=0", "nodepool/system:min=0 nodepool/system:max=0"]
+)
+def test_a_system_pool_may_shrink_and_may_go_while_another_stays(sets):
+    _, change = proposed(with_system_pools("system", "other").items, sets=sets.split())
+    assert change.group_edits
+    assert not change.gaps
+
+
+@pytest.mark.parametrize(
+    ("cluster", "code", "cause", "target", "values"),
+    [
+        (with_system_pools("system"), "node-kept", "pool-minimum", "NodePool system", ["1"]),
+        (with_system_pools("system"), "node-kept", "pool-minimum", "NodePool work", ["0"]),
+        (with_system_pools("other"), "node-kept", "pool-minimum", "NodePool other", []),
+        (grouped(WORK, GKE, None), "node-kept", "utilization-threshold", "", []),
+        (grouped(WORK, AKS, None), "node-kept", "utilization-threshold", "", ["0.7"]),
+    ],
+)
+def test_no_remedy_is_a_setting_that_the_provider_refuses(tmp_path, cluster, code, cause, target, values):
+    write_catalog(tmp_path)
+    origins = Origins(load_simulation(cluster.write(tmp_path, instanceTypesFile="types.csv")))
+    problem = SimpleNamespace(origins=origins, names=[target], evidence={"nodes": 2})
+    assert [setting.value for setting in ROWS[code, cause](problem).settings] == values
 
 
 @pytest.mark.parametrize("field", ["command", "args"])
@@ -92,18 +164,22 @@ def test_every_flag_takes_its_own_default():
     assert AutoscalingOptions.from_flags(default_flags()) == AutoscalingOptions()
 
 
-def run_script(folder, desired_size=2, **variables):
-    """Run the script with shell functions in place of aws and kubectl. They print their arguments."""
+def run_script(folder, desired_size=2, total="", side="patches", **variables):
+    """Run the script with shell functions in place of the programs. They answer queries, and print other calls."""
     mocks = f"""
-        aws() {{ case $2 in describe-*) echo {desired_size};; *) echo "$@";; esac; }}
+        aws() {{ case $2 in describe-*) echo {desired_size};; wait) ;; *) echo "$@";; esac; }}
+        az() {{ case $3 in show) echo {desired_size};; *) echo "$@";; esac; }}
+        gcloud() {{ case $3 in describe) echo {total};; *) echo "$@";; esac; }}
         kubectl() {{ echo "$@"; }}
     """
-    script = mocks + (folder / "patches/proposed/node-groups.sh").read_text()
-    environment = {"CLUSTER": "prod", "PATH": str(folder), **variables}
+    script = mocks + (folder / side / "proposed/node-groups.sh").read_text()
+    environment = {"CLUSTER": "prod", "LOCATION": "here", "RESOURCE_GROUP": "ours", "PATH": str(folder), **variables}
     return subprocess.run(["/bin/sh"], input=script, env=environment, capture_output=True, text=True, check=False)
 
 
-@pytest.mark.parametrize(("label", "setting"), [(EKS, "min=3"), ("alpha.eksctl.io/nodegroup-name", "max=3")])
+@pytest.mark.parametrize(
+    ("label", "setting"), [(EKS, "min=3"), (AKS, "max=3"), ("alpha.eksctl.io/nodegroup-name", "max=3")]
+)
 @pytest.mark.parametrize(("desired_size", "code"), [(3, 0), (5, 1)])
 def test_the_script_does_not_shrink_a_group_that_has_grown(tmp_path, label, setting, desired_size, code):
     cluster = grouped(WORK, label, None)
@@ -111,16 +187,68 @@ def test_the_script_does_not_shrink_a_group_that_has_grown(tmp_path, label, sett
         node.setdefault("spec", {})["providerID"] = "aws:///a/i-0"
     written(tmp_path, cluster, f"nodepool/work:{setting}")
     result = run_script(tmp_path, desired_size)
-    assert (result.returncode, "update-" in result.stdout) == (code, code == 0)
+    assert (result.returncode, "update" in result.stdout) == (code, code == 0)
 
 
 def test_a_group_is_drained_last_and_only_in_a_named_context(tmp_path):
     written(tmp_path, grouped([("old", 1, 1, 1), *WORK], EKS, None), "nodepool/old:max=0", "nodepool/work:max=9")
     assert run_script(tmp_path).stdout == ""
-    resize, drain, delete = run_script(tmp_path, KUBE_CONTEXT="live").stdout.splitlines()
+    resize, _, _, drain, delete = run_script(tmp_path, KUBE_CONTEXT="live").stdout.splitlines()
     assert "maxSize=9" in resize
     assert f"--context live --selector {EKS}=old" in drain
     assert "delete-nodegroup" in delete
+
+
+@pytest.mark.parametrize(
+    ("label", "stop", "resume"),
+    [
+        (EKS, "minSize=4,maxSize=4", "minSize=1,maxSize=6"),
+        (GKE, "--no-enable-autoscaling", "--enable-autoscaling --min-nodes 1 --max-nodes 6"),
+        (AKS, "--disable-cluster-autoscaler", "--enable-cluster-autoscaler --min-count 1 --max-count 6"),
+    ],
+)
+def test_no_removed_group_can_take_a_node_or_a_pod_once_one_is_drained(tmp_path, label, stop, resume):
+    written(tmp_path, grouped([("old-a", 1, 1, 6), ("old-b", 1, 1, 6), *WORK], label, None), "nodepool/old-*:max=0")
+    result = run_script(tmp_path, desired_size=4, KUBE_CONTEXT="live")
+    calls = result.stdout.splitlines()
+    assert result.returncode == 0
+    for call, word in zip(calls, [stop, stop, "cordon", "cordon", *["drain", "delete"] * 2], strict=True):
+        assert word in call
+    undone = run_script(tmp_path, side="undo", KUBE_CONTEXT="live").stdout
+    assert (undone.count(resume), undone.count("uncordon")) == (2, 2)
+
+
+def test_an_empty_eks_group_keeps_the_smallest_maximum_that_eks_takes(tmp_path):
+    written(tmp_path, grouped([("old", 1, 0, 6), *WORK], EKS, None), "nodepool/old:max=0")
+    assert "minSize=0,maxSize=1" in run_script(tmp_path, desired_size=0, KUBE_CONTEXT="live").stdout
+
+
+@pytest.mark.parametrize(
+    ("label", "flags", "sets"),
+    [
+        (EKS, None, ["nodepool/*:max=0"]),
+        (EKS, None, ["nodepool/old:max=0", "nodepool/work:instanceTypes=m6a.xlarge"]),
+        (EKS, ["--nodes=1:6:old"], ["nodepool/old:max=0"]),
+        (GKE, [], ["nodepool/old:max=0"]),
+    ],
+    ids=["the last groups", "room that is made by hand", "a flag", "the cluster's own autoscaler"],
+)
+def test_nothing_is_drained_while_a_manual_step_is_open(tmp_path, label, flags, sets):
+    assert written(tmp_path, grouped([("old", 1, 1, 6), *WORK], label, flags), *sets).warnings
+    result = run_script(tmp_path, KUBE_CONTEXT="live")
+    assert (result.returncode, result.stdout, "not complete" in result.stderr) == (1, "", True)
+
+
+@pytest.mark.parametrize(("total", "code"), [("", 0), ("9", 1)])
+def test_bounds_per_zone_are_not_mixed_with_a_gke_pool_s_total_limits(tmp_path, total, code):
+    written(tmp_path, regional(1, 3), "nodepool/users:max=8")
+    result = run_script(tmp_path, total=total)
+    assert (result.returncode, "--max-nodes 8" in result.stdout) == (code, not code)
+    assert ("--total-max-nodes" in result.stderr) == bool(code)
+
+
+def test_every_zone_of_a_regional_pool_counts_for_its_new_maximum(tmp_path):
+    assert "does not shrink users" in written(tmp_path, regional(1, 3), "nodepool/users:max=2").warnings[0]
 
 
 def test_a_script_that_only_describes_the_change_fails(tmp_path):
@@ -135,7 +263,7 @@ def test_a_change_of_bounds_that_a_flag_sets_is_marked_incomplete(tmp_path, labe
     """The autoscaler ignores the cloud's bounds of such a group, so no command makes the change."""
     proposal = written(tmp_path, grouped(WORK, label, ["--nodes=2:5:work"]), f"nodepool/work:{setting}")
     assert any(step in warning for warning in proposal.warnings)
-    assert (tmp_path / "patches/proposed/node-groups.sh").read_text().endswith("exit 1\n")
+    assert run_script(tmp_path, KUBE_CONTEXT="live").returncode == 1
 
 
 @pytest.mark.parametrize(("label", "is_complete"), [(EKS, True), (GKE, False), (AKS, False)])

@@ -89,6 +89,12 @@ def notice_taints() -> tuple[str, ...]:
     return tuple(cloud.notice_taint for cloud in CLOUDS if cloud.notice_taint)
 
 
+def is_system_node(labels: Labels) -> bool:
+    """Return whether a node is in a system pool of its service."""
+    mark = service_of_group(labels).system_label
+    return mark is not None and mark in labels.items()
+
+
 def is_serverless(labels: Labels) -> bool:
     """Return whether a node is no instance, as Fargate's and virtual kubelets are not."""
     marks = [VIRTUAL_KUBELET, *(cloud.serverless_label for cloud in CLOUDS if cloud.serverless_label)]

@@ -9,34 +9,17 @@ from typing import Final
 import msgspec
 
 from stowplan_autoscaling.ecosystem.clouds.azure import AKS
-from stowplan_autoscaling.ecosystem.clouds.gcp import GKE
 from stowplan_autoscaling.edits.edit import Object, ObjectEdit
 from stowplan_autoscaling.edits.patches import Patch
-from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.loading.pools.autoscaler_flags import is_repeatable
 from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, AutoscalerOrigin
-from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
 
-from .providers import group_steps
-from .settings import changed_values, without_repeated_zones
+from .offers import aks_setting, offer_for
+from .providers import group_steps, removal_steps
+from .settings import changed_values, is_removal
 from .steps import CLUSTER, RESOURCE_GROUP, Note, Step, command
 
 APPENDS: Final = "The last value of a flag counts, so this appends. If a shell starts the autoscaler, edit its script."
-
-_AKS_DURATIONS: Final = {
-    **dict.fromkeys(("scan-interval", "new-pod-scale-up-delay", "scale-down-delay-after-delete"), ("s", SECOND)),
-    **dict.fromkeys(
-        "max-node-provision-time scale-down-delay-after-add scale-down-unneeded-time scale-down-unready-time".split(),
-        ("m", MINUTE),
-    ),
-}
-"""AKS takes each of these as a whole number of one unit."""
-_AKS_OTHERS: Final = frozenset(
-    "balance-similar-node-groups daemonset-eviction-for-empty-nodes daemonset-eviction-for-occupied-nodes "
-    "ignore-daemonsets-utilization max-graceful-termination-sec max-total-unready-percentage ok-total-unready-count "
-    "scale-down-utilization-threshold skip-nodes-with-local-storage skip-nodes-with-system-pods".split()
-)
-_AKS_EXPANDERS: Final = ("least-waste", "most-pods", "priority", "random")
 
 
 @dataclass(slots=True)
@@ -53,10 +36,14 @@ class Instructions:
 
 
 def instructions_for(edits: Sequence[ObjectEdit]) -> Instructions:
-    """Return the instructions for edits that `group_edits_of` has accepted."""
-    result = Instructions()
-    # Removals come last, since their pods may need the room that the other edits make.
-    for edit in sorted(without_repeated_zones(edits), key=lambda edit: changed_values(edit).get("max") == 0):
+    """Return the instructions for edits that `check_group_edits` has accepted."""
+    edits, refusals = offer_for(edits)
+    result = Instructions([Note(f"{reason}.", is_limit=True) for reason in refusals])
+    removals = []
+    for edit in edits:
+        if is_removal(edit):
+            removals.append(edit)
+            continue
         if edit.target.kind != AUTOSCALER:
             result.steps += group_steps(edit)
             continue
@@ -66,10 +53,15 @@ def instructions_for(edits: Sequence[ObjectEdit]) -> Instructions:
             continue
         for flag in list(filter(is_repeatable, flags)):
             result.steps.append(
-                Note(f"In the autoscaler's Deployment, give --{flag} once for each of: {flags.pop(flag) or 'none'}.")
+                Note(
+                    f"In the autoscaler's Deployment, give --{flag} once for each of: {flags.pop(flag) or 'none'}.",
+                    is_limit=True,
+                )
             )
         if flags:
             result.patches.append(_patch(origin, flags))
+    # Removals come last, since their pods may need the room that the other edits make.
+    result.steps += removal_steps(removals)
     return result
 
 
@@ -84,30 +76,11 @@ def _patch(origin: AutoscalerOrigin, flags: Mapping[str, str]) -> tuple[Object, 
 
 
 def _managed_steps(service: str, flags: Mapping[str, str]) -> Iterator[Step]:
-    profile = []
-    for flag, text in flags.items():
-        if service == GKE.name:
-            yield Note(
-                f"GKE does not offer --{flag}, only the profiles balanced and optimize-utilization.", is_limit=True
-            )
-        elif service != AKS.name:
-            yield Note(f"Set --{flag}={text} where your provider or operator configures the Cluster Autoscaler.")
-        elif setting := _aks_setting(flag, text):
-            profile.append(setting)
-        else:
-            yield Note(f"AKS does not offer --{flag}={text}.", is_limit=True)
-    if profile:
-        cluster = ("--resource-group", RESOURCE_GROUP, "--name", CLUSTER)
-        yield command("az aks update", *cluster, "--cluster-autoscaler-profile", ",".join(profile))
-
-
-def _aks_setting(flag: str, text: str) -> str:
-    """Return a flag as an entry of AKS's autoscaler profile, or "" if that cannot express it."""
-    if flag in _AKS_DURATIONS:
-        suffix, unit = _AKS_DURATIONS[flag]
-        count, rest = divmod(getattr(AutoscalingOptions.from_flags({flag: text}), flag.replace("-", "_")), unit)
-        return "" if rest else f"{flag}={count}{suffix}"
-    if flag == "max-scale-down-parallelism":
-        return f"max-empty-bulk-delete={text}"
-    is_offered = flag in _AKS_OTHERS or (flag == "expander" and text in _AKS_EXPANDERS)
-    return f"{flag}={text}" if is_offered else ""
+    if service != AKS.name:
+        for flag, text in flags.items():
+            place = "where your provider or operator configures the Cluster Autoscaler"
+            yield Note(f"Set --{flag}={text} {place}.", is_limit=True)
+        return
+    profile = ",".join(aks_setting(flag, text) for flag, text in flags.items())
+    cluster = ("--resource-group", RESOURCE_GROUP, "--name", CLUSTER)
+    yield command("az aks update", *cluster, "--cluster-autoscaler-profile", profile)

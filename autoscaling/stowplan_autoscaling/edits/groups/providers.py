@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from stowplan_autoscaling.ecosystem.clouds import service_named
@@ -12,19 +12,61 @@ from stowplan_autoscaling.ecosystem.clouds.gcp import GKE
 from stowplan_autoscaling.edits.edit import ObjectEdit
 
 from .settings import changed_values, origin_of
-from .steps import CLUSTER, KUBE_CONTEXT, LOCATION, RESOURCE_GROUP, Command, Note, SizeCheck, Step, Variable, command
+from .steps import (
+    CLUSTER,
+    KUBE_CONTEXT,
+    LOCATION,
+    RESOURCE_GROUP,
+    Barrier,
+    Command,
+    Expansion,
+    Guard,
+    Note,
+    Query,
+    Step,
+    Variable,
+    Word,
+    command,
+)
 
 
 def group_steps(edit: ObjectEdit) -> list[Step]:
-    """Return the steps that make the edit of a node group."""
+    """Return the steps that make an edit of a node group, other than its removal."""
+    return list(_group(edit).steps())
+
+
+def removal_steps(edits: Sequence[ObjectEdit]) -> Iterator[Step]:
+    """Yield the steps that remove node groups. As in the run, none takes a node or a pod once the first is drained."""
+    groups = list(map(_group, edits))
+    for group in groups:
+        yield from group.preconditions()
+    if groups and len(groups) == groups[0].origin.groups:
+        yield Note("No node group would be left: first add nodes that can take all pods.", is_limit=True)
+    groups = [group for group in groups if group.has_commands]
+    if not groups:
+        return
+    yield Barrier()
+    for group in groups:
+        yield from group.stop_growth()
+    for group in groups:
+        yield group.kubectl("cordon")
+    for group in groups:
+        yield group.kubectl("drain --ignore-daemonsets --delete-emptydir-data")
+        yield from group.delete()
+
+
+def _group(edit: ObjectEdit) -> _Group:
     origin = origin_of(edit)
     is_of_machines = any(name.startswith("Machine") for name in origin.ids)
     provider = _Machines if is_of_machines else _PROVIDERS.get(origin.service, _Group)
-    return list(provider(edit).steps())
+    return provider(edit)
 
 
 class _Group:
     """A group of a provider without a known command line."""
+
+    has_commands = False
+    """Whether commands remove it."""
 
     def __init__(self, edit: ObjectEdit) -> None:
         self.origin, self.changed = origin_of(edit), changed_values(edit)
@@ -35,18 +77,36 @@ class _Group:
 
     def steps(self) -> Iterator[Step]:
         if self.old.get("max") == 0:
-            yield Note(f"Create the node group {self.name} again, with {self._instances}.")
-        elif self.new.get("max") == 0:
-            if self.origin.is_in_flags:
-                yield Note(
-                    f"First remove the Cluster Autoscaler's --nodes flag for {self.name}, by hand.", is_limit=True
-                )
-            yield from self.remove()
-        else:
-            if self.changed.keys() & {"min", "max"}:
-                yield from self._change_bounds()
-            if self.changed.keys() & {"instanceType", "capacityType"}:
-                yield from self.replace()
+            yield from self._restore()
+            return
+        if self.changed.keys() & {"min", "max"}:
+            yield from self._change_bounds()
+        if self.changed.keys() & {"instanceType", "capacityType"}:
+            yield from self.replace()
+
+    @property
+    def is_autoscaled(self) -> bool:
+        return "min" in self.old
+
+    @property
+    def takes_bounds(self) -> bool:
+        """Return whether `resize` reaches the autoscaler. That of a service is off in a cluster that runs its own."""
+        return self.service.autoscaler_flags is None or not self.origin.has_own_autoscaler
+
+    def _restore(self) -> Iterator[Step]:
+        """Undo a removal, which may have stopped half-way."""
+        size = f"{self.origin.nodes} nodes"
+        if self.is_autoscaled:
+            size = f"a minimum of {self.least} and a maximum of {self.new.get('max') or 'its former size'}"
+        if self.origin.zones:
+            size += " per zone"
+        has_commands = self.has_commands and self.takes_bounds and not self.origin.is_in_flags
+        text = f"Create the node group {self.name} again if it was deleted, with {self._instances} and {size}."
+        yield Note(text, is_limit=not has_commands)
+        if has_commands and self.is_autoscaled:
+            yield from self.resume_growth()
+        if self.has_commands:
+            yield self.kubectl("uncordon")
 
     @property
     def _instances(self) -> str:
@@ -58,10 +118,7 @@ class _Group:
         return int(max(self.new["min"], min(self.origin.nodes, self.new.get("max") or self.origin.nodes)))
 
     def _change_bounds(self) -> Iterator[Step]:
-        if self.size < self.origin.nodes:
-            yield Note(f"First drain and remove all but {self.size} of the nodes of {self.name}, as the run did.")
-        # Where the service has an autoscaler, `resize` configures that one. It is off in a cluster that runs its own.
-        if self.service.autoscaler_flags is None or not self.origin.has_own_autoscaler:
+        if self.takes_bounds:
             yield from self.resize()
         elif not self.origin.is_in_flags:
             yield Note(
@@ -78,28 +135,62 @@ class _Group:
                 is_limit=True,
             )
 
+    def size_check(self, query: Command, most: int) -> Iterator[Step]:
+        """Stop before the provider shrinks the group without a drain. It may have grown since the snapshot."""
+        yield Query("size", query)
+        reason = f"This would cut {self.name} to {most} nodes, ignoring PodDisruptionBudgets."
+        remedy = "Drain and remove the other nodes first, or plan again with a new snapshot."
+        yield Guard(f'"$size" -le {most}', f"{reason} {remedy}")
+
     def resize(self) -> Iterator[Step]:
         bounds = " and ".join(f"{end} {self.changed[end]}" for end in ("min", "max") if end in self.changed)
-        yield Note(f"Give {self.name} {bounds} in the tool that manages it.")
-
-    def remove(self) -> Iterator[Step]:
-        yield Note(f"Drain the nodes of {self.name}, and delete it in the tool that manages it.")
+        if self.size < self.origin.nodes:
+            yield Note(f"First drain and remove all but {self.size} of the nodes of {self.name}, as the run did.")
+        yield Note(f"Give {self.name} {bounds} in the tool that manages it.", is_limit=True)
 
     def replace(self) -> Iterator[Step]:
-        yield Note(f"Give {self.name} {self._instances} in the tool that manages it, and roll its nodes.")
+        yield Note(
+            f"Give {self.name} {self._instances} in the tool that manages it, and roll its nodes.", is_limit=True
+        )
+
+    def preconditions(self) -> Iterator[Step]:
+        """Yield what has to be done by hand for a removal."""
+        if self.origin.is_in_flags:
+            yield Note(f"First remove the Cluster Autoscaler's --nodes flag for {self.name}, by hand.", is_limit=True)
+        elif self.is_autoscaled and not self.takes_bounds:
+            yield Note(
+                f"First take {self.name} out of the Cluster Autoscaler's auto-discovery, by hand.", is_limit=True
+            )
+        if not self.has_commands:
+            yield Note(
+                f"Stop the autoscaler from growing {self.name}, then drain its nodes, and delete it in the tool that "
+                "manages it.",
+                is_limit=True,
+            )
+
+    def stop_growth(self) -> Iterator[Step]:
+        """Keep the autoscaler from adding nodes for the evicted pods, which the deletion would remove too."""
+        yield from ()
+
+    def resume_growth(self) -> Iterator[Step]:
+        yield from self.resize()
+
+    def delete(self) -> Iterator[Step]:
+        yield from ()
 
     def recreate(self, limit: str, how: str) -> Iterator[Step]:
         """Yield notes alone: a snapshot lacks the networks, roles and disks that the new group needs."""
         yield Note(limit, is_limit=True)
         yield Note(
-            f"Create a group with the bounds, labels and taints of {self.name}, using `{how}`. Then drain and delete "
-            f"{self.name}. Pods that select it by its name need the new name."
+            f"Create a group with the bounds, labels and taints of {self.name}, using `{how}`. Then stop the "
+            f"autoscaler from growing {self.name}, drain it and delete it. Pods that select it by its name need the "
+            "new name."
         )
 
-    def drain(self) -> Step:
+    def kubectl(self, verb: str) -> Step:
         # The current context may be another cluster with a group of the same name.
         nodes = ("--context", KUBE_CONTEXT, "--selector", f"{self.service.group_label}={self.name}")
-        return command("kubectl drain --ignore-daemonsets --delete-emptydir-data", *nodes)
+        return command(f"kubectl {verb}", *nodes)
 
 
 class _Machines(_Group):
@@ -126,7 +217,7 @@ class _AutoScalingGroup(_Group):
                 "--query=AutoScalingGroups[0].DesiredCapacity",
                 "--output=text",
             )
-            yield SizeCheck(self.name, query, self.new["max"])
+            yield from self.size_check(query, self.new["max"])
         group = ["--auto-scaling-group-name", self.origin.ids[0], *self.region]
         yield command(
             "aws autoscaling update-auto-scaling-group", *group, "--min-size", self.least, "--max-size", self.most
@@ -134,25 +225,46 @@ class _AutoScalingGroup(_Group):
 
 
 class _Eks(_AutoScalingGroup):
-    def _command(self, verb: str, *arguments: str) -> Command:
+    has_commands = True
+
+    def _command(self, verb: str, *arguments: Word) -> Command:
         return command(
-            "aws eks", verb, "--cluster-name", CLUSTER, "--nodegroup-name", self.name, *self.region, *arguments
+            f"aws eks {verb}", "--cluster-name", CLUSTER, "--nodegroup-name", self.name, *self.region, *arguments
         )
+
+    @property
+    def _desired_size(self) -> Command:
+        return self._command("describe-nodegroup", "--query=nodegroup.scalingConfig.desiredSize", "--output=text")
+
+    def _scale(self, sizes: Word) -> Iterator[Step]:
+        yield self._command("update-nodegroup-config", "--scaling-config", sizes)
+        # The update returns before it is in force.
+        yield self._command("wait nodegroup-active")
 
     def resize(self) -> Iterator[Step]:
         sizes = [f"{end}Size={self.changed[end]}" for end in ("min", "max") if self.changed.get(end) is not None]
         if not sizes:
-            yield Note(f"The snapshot does not hold the maximum of {self.name}.")
+            yield Note(f"The snapshot does not hold the maximum of {self.name}.", is_limit=True)
             return
         if self.size != self.origin.nodes:
-            # EKS refuses bounds that exclude the desired size. The group may have grown since the snapshot.
-            query = self._command("describe-nodegroup", "--query=nodegroup.scalingConfig.desiredSize", "--output=text")
-            yield SizeCheck(self.name, query, self.size)
+            # EKS refuses bounds that exclude the desired size.
+            yield from self.size_check(self._desired_size, self.size)
             sizes.append(f"desiredSize={self.size}")
-        yield self._command("update-nodegroup-config", "--scaling-config", ",".join(sizes))
+        yield from self._scale(",".join(sizes))
 
-    def remove(self) -> Iterator[Step]:
-        yield self.drain()
+    def stop_growth(self) -> Iterator[Step]:
+        if self.is_autoscaled:
+            # The minimum keeps the autoscaler from removing a drained node and adding another. No maximum is below 1.
+            yield Query("size", self._desired_size)
+            yield from self._scale(Expansion("minSize=$size,maxSize=$((size > 0 ? size : 1))"))
+
+    def resume_growth(self) -> Iterator[Step]:
+        if isinstance(self.most, Variable):
+            yield from self._scale(Expansion(f"minSize={self.least},maxSize=${{{self.most.name}:?}}"))
+        else:
+            yield from self._scale(f"minSize={self.least},maxSize={self.most}")
+
+    def delete(self) -> Iterator[Step]:
         yield self._command("delete-nodegroup")
 
     def replace(self) -> Iterator[Step]:
@@ -166,26 +278,40 @@ class _Eks(_AutoScalingGroup):
 
 
 class _Gke(_Group):
-    def steps(self) -> Iterator[Step]:
-        if self.origin.is_one_zone:
-            yield Note(f"GKE has no settings for one zone of a node pool: plan nodepool/{self.name}.", is_limit=True)
-        else:
-            yield from super().steps()
+    has_commands = True
 
-    def _command(self, verb: str, *arguments: str | Variable) -> Step:
+    def _command(self, verb: str, *arguments: Word) -> Command:
         return command(
             "gcloud container node-pools", verb, self.name, "--cluster", CLUSTER, "--location", LOCATION, *arguments
         )
 
     def resize(self) -> Iterator[Step]:
+        yield Query("total", self._command("describe", "--format=value(autoscaling.totalMaxNodeCount)"))
+        yield Guard(
+            '-z "$total"',
+            f"{self.name} has limits for all zones together, and the run had them per zone. GKE refuses a mix: "
+            "set --total-min-nodes and --total-max-nodes instead.",
+        )
+        yield from self.resume_growth()
+        sizes = self.origin.zone_sizes or (self.origin.nodes,)
+        if "max" in self.changed and self.new["max"] is not None and max(sizes) > self.new["max"]:
+            text = f"GKE does not shrink {self.name} to its maximum: drain and remove the other nodes, as the run did."
+            yield Note(text, is_limit=True)
+        if "min" in self.changed and min(sizes) < self.new["min"]:
+            text = f"GKE adds no nodes only to reach the minimum of {self.name}"
+            yield Note(f"{text}: use `gcloud container clusters resize`.", is_limit=True)
+
+    def stop_growth(self) -> Iterator[Step]:
+        if self.is_autoscaled and self.takes_bounds:
+            yield self._command("update", "--no-enable-autoscaling")
+
+    def resume_growth(self) -> Iterator[Step]:
         yield Note("These bounds are per zone.")
         yield self._command("update", "--enable-autoscaling", "--min-nodes", self.least, "--max-nodes", self.most)
-        if self.size > self.origin.nodes:
-            yield Note("GKE does not add nodes only to reach a minimum: use `gcloud container clusters resize`.")
 
-    def remove(self) -> Iterator[Step]:
-        yield self.drain()
-        yield self._command("delete")
+    def delete(self) -> Iterator[Step]:
+        # Without a terminal, gcloud would refuse after the drain.
+        yield self._command("delete", "--quiet")
 
     def replace(self) -> Iterator[Step]:
         if "capacityType" not in self.changed:
@@ -198,18 +324,28 @@ class _Gke(_Group):
 
 
 class _Aks(_Group):
-    def _command(self, verb: str, *arguments: str | Variable) -> Step:
+    has_commands = True
+
+    def _command(self, verb: str, *arguments: Word) -> Command:
         cluster = ("--resource-group", RESOURCE_GROUP, "--cluster-name", CLUSTER)
         return command("az aks nodepool", verb, *cluster, "--name", self.name, *arguments)
 
     def resize(self) -> Iterator[Step]:
-        yield self._command(
-            "update", "--update-cluster-autoscaler", "--min-count", self.least, "--max-count", self.most
-        )
+        if self.changed.get("max") is not None:
+            yield from self.size_check(self._command("show", "--query=count", "--output=tsv"), self.new["max"])
+        yield self._bounds("--update-cluster-autoscaler")
 
-    def remove(self) -> Iterator[Step]:
-        yield Note("AKS refuses to delete the last system node pool.")
-        yield self.drain()
+    def _bounds(self, flag: str) -> Command:
+        return self._command("update", flag, "--min-count", self.least, "--max-count", self.most)
+
+    def stop_growth(self) -> Iterator[Step]:
+        if self.is_autoscaled and self.takes_bounds:
+            yield self._command("update", "--disable-cluster-autoscaler")
+
+    def resume_growth(self) -> Iterator[Step]:
+        yield self._bounds("--enable-cluster-autoscaler")
+
+    def delete(self) -> Iterator[Step]:
         yield self._command("delete")
 
     def replace(self) -> Iterator[Step]:

@@ -33,19 +33,36 @@ def without_repeated_zones(edits: Sequence[ObjectEdit]) -> list[ObjectEdit]:
     return [edit for edit in edits if changed_values(edit) not in ({}, of_pools.get(edit.target.name))]
 
 
-def group_edits_of(edits: Sequence[ObjectEdit]) -> Object:
-    """Return spec.groupEdits, which is empty if nothing changes. Raises InputError."""
-    groups: dict[str, Object] = {}
-    flags: dict[str, str] = {}
+def is_removal(edit: ObjectEdit) -> bool:
+    """Return whether an edit removes a node group."""
+    return edit.target.kind != AUTOSCALER and changed_values(edit).get("max") == 0
+
+
+def removed_groups(edits: Sequence[ObjectEdit]) -> list[GroupOrigin]:
+    """Return the node groups that the edits remove as a whole."""
+    return [origin for origin in map(origin_of, filter(is_removal, edits)) if not origin.is_one_zone]
+
+
+def check_group_edits(edits: Sequence[ObjectEdit]) -> None:
+    """Raise InputError for a setting that no node group or autoscaler can have."""
     for edit in without_repeated_zones(edits):
         try:
             if edit.target.kind == AUTOSCALER:
-                flags = changed_values(edit)
-                check_new_flags(flags, edit.latest["spec"])
-                continue
-            _check_group(edit)
+                check_new_flags(changed_values(edit), edit.latest["spec"])
+            else:
+                _check_group(edit)
         except FieldError as error:
             raise InputError.of(edit.source, "", error) from None
+
+
+def group_edits_of(edits: Sequence[ObjectEdit]) -> Object:
+    """Return spec.groupEdits for the edits of an `Offer`. It is empty if nothing changes."""
+    groups: dict[str, Object] = {}
+    flags: dict[str, str] = {}
+    for edit in edits:
+        if edit.target.kind == AUTOSCALER:
+            flags = changed_values(edit)
+            continue
         for name in origin_of(edit).zones or (edit.target.name,):
             groups.setdefault(name, {}).update(changed_values(edit))
     return {"groups": groups, "flags": flags} if groups or flags else {}
@@ -56,6 +73,6 @@ def _check_group(edit: ObjectEdit) -> None:
         group = GroupEdit.model_validate(edit.latest["spec"])
     except ValidationError as error:
         raise field_error(error, GroupEdit) from None
-    is_removal = group.max == 0 and "min" not in changed_values(edit)
-    if group.min is not None and group.max is not None and group.min > group.max and not is_removal:
+    is_plain_removal = is_removal(edit) and "min" not in changed_values(edit)
+    if group.min is not None and group.max is not None and group.min > group.max and not is_plain_removal:
         raise FieldError("", f"the minimum of {edit.target.name}, {group.min}, would be above its maximum, {group.max}")

@@ -18,10 +18,19 @@ class Variable(NamedTuple):
     name: str
 
 
+class Expansion(NamedTuple):
+    """A word of ours that the shell expands. It never holds a user's text."""
+
+    text: str
+
+
+Word = str | Variable | Expansion
+
+
 class Command(NamedTuple):
     """The words of a command."""
 
-    words: Sequence[str | Variable]
+    words: Sequence[Word]
 
 
 class Note(NamedTuple):
@@ -31,15 +40,25 @@ class Note(NamedTuple):
     is_limit: bool = False
 
 
-class SizeCheck(NamedTuple):
-    """A step that stops the script if `query` prints a size above `most` for the group."""
+class Query(NamedTuple):
+    """A step that sets a variable of the shell to what a command prints."""
 
-    group: str
-    query: Command
-    most: int
+    variable: str
+    command: Command
 
 
-Step = Command | Note | SizeCheck
+class Guard(NamedTuple):
+    """A step that stops the script with `reason` unless `test`, an expression of the shell's `test`, holds."""
+
+    test: str
+    reason: str
+
+
+class Barrier:
+    """The script does not go past this step if a limit stands before it."""
+
+
+Step = Command | Note | Query | Guard | Barrier
 
 CLUSTER: Final = Variable("CLUSTER")
 KUBE_CONTEXT: Final = Variable("KUBE_CONTEXT")
@@ -47,7 +66,7 @@ LOCATION: Final = Variable("LOCATION")
 RESOURCE_GROUP: Final = Variable("RESOURCE_GROUP")
 
 
-def command(program: str, *arguments: str | Variable) -> Command:
+def command(program: str, *arguments: Word) -> Command:
     """Return a command. `program` has its fixed words, separated by spaces."""
     return Command([*program.split(), *arguments])
 
@@ -61,16 +80,22 @@ def script_of(steps: Sequence[Step]) -> bytes:
         "set -e",
     ]
     lines += dict.fromkeys(f': "${{{word.name}:?}}"' for word in words if isinstance(word, Variable))
+    is_incomplete = False
     for step in steps:
-        if isinstance(step, Note):
-            lines += [f"# {line}" for line in wrap(one_line(step.text), 116, break_on_hyphens=False)]
-        elif isinstance(step, SizeCheck):
-            reason = f"This would cut {step.group} to {step.most} nodes, ignoring PodDisruptionBudgets."
-            stop = _stop(f"{reason} Drain and remove the other nodes first, or plan again with a new snapshot.")
-            lines += [f"size=$({_line(step.query)})", f'[ "$size" -le {step.most} ] || {{ {stop}; }}']
-        else:
-            lines.append(_line(step))
-    if not words or any(isinstance(step, Note) and step.is_limit for step in steps):
+        match step:
+            case Note():
+                lines += [f"# {line}" for line in wrap(one_line(step.text), 116, break_on_hyphens=False)]
+                is_incomplete |= step.is_limit
+            case Query():
+                lines.append(f"{step.variable}=$({_line(step.command)})")
+            case Guard():
+                lines.append(f"[ {step.test} ] || {{ {_stop(step.reason)}; }}")
+            case Barrier() if is_incomplete:
+                lines.append(_stop("The change is not complete: settle the comments above, then delete this line."))
+                is_incomplete = False
+            case Command():
+                lines.append(_line(step))
+    if is_incomplete or not words:
         lines.append(_stop("The change is not complete: read the comments in this script."))
     return "\n".join([*lines, ""]).encode(errors="replace")
 
@@ -83,5 +108,7 @@ def _stop(message: str) -> str:
     return f"echo {_quoted(message)} >&2; exit 1"
 
 
-def _quoted(word: str | Variable) -> str:
+def _quoted(word: Word) -> str:
+    if isinstance(word, Expansion):
+        return f'"{word.text}"'
     return f'"${word.name}"' if isinstance(word, Variable) else shlex.quote(one_line(word))

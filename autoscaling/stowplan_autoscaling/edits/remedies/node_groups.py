@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from copy import deepcopy
 from math import ceil
 from typing import Final
 
+from stowplan_autoscaling.edits.edit import ObjectEdit
+from stowplan_autoscaling.edits.groups.offers import offer_for
+from stowplan_autoscaling.edits.setters import set_key
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, AUTOSCALER_NAME, GROUP
 from stowplan_autoscaling.spec.node_pools import NodePool
@@ -14,12 +18,20 @@ from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec
 from .remedy import ANY, Problem, Remedy, Row, Rows, Setting
 
 
+def _is_offered(problem: Problem, setting: Setting) -> bool:
+    old = problem.origins.group_objects[setting.target]
+    new = deepcopy(old)
+    set_key(new, setting.key, setting.value)
+    return not offer_for([ObjectEdit("", old, new)]).refusals
+
+
 def _flag(key: str, value: str, helps: Callable[[ClusterAutoscalerSpec], bool] = lambda _: True) -> Row:
     def row(problem: Problem) -> Remedy:
         today = problem.origins.loaded.spec.supply.cluster_autoscaler
         if today is None or not problem.origins.node_groups or not helps(today):
             return Remedy()
-        return Remedy(settings=[Setting(f"{AUTOSCALER} {AUTOSCALER_NAME}", key, value)])
+        setting = Setting(f"{AUTOSCALER} {AUTOSCALER_NAME}", key, value)
+        return Remedy(settings=[setting]) if _is_offered(problem, setting) else Remedy()
 
     return row
 
@@ -33,8 +45,12 @@ def _groups(problem: Problem) -> Iterator[tuple[str, NodePool]]:
 
 def _lower_minimum(problem: Problem) -> Remedy:
     spare = ceil(int(problem.evidence.get("nodes", 1)) / max(len(problem.names), 1))
-    minimums = {target: max(pool.min - spare, 0) for target, pool in _groups(problem)}
-    return Remedy(settings=[Setting(target, "min", str(count)) for target, count in minimums.items()])
+    settings: dict[str, Setting] = {}
+    for target, pool in _groups(problem):
+        lower = (Setting(target, "min", str(count)) for count in range(max(pool.min - spare, 0), pool.min))
+        if setting := next((setting for setting in lower if _is_offered(problem, setting)), None):
+            settings[target] = setting
+    return Remedy(settings=list(settings.values()))
 
 
 def _double_maximum(problem: Problem) -> Remedy:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from stowplan_autoscaling.ecosystem.clouds import manager_of
+from stowplan_autoscaling.ecosystem.clouds import is_system_node, manager_of
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Leaf, changed_leaves
 from stowplan_autoscaling.inputs.shapes import WITHHELD
@@ -49,6 +49,12 @@ class GroupOrigin(msgspec.Struct, frozen=True, kw_only=True):
     is_one_zone: bool = False
     has_own_autoscaler: bool = False
     """Whether the autoscaler runs in the cluster, in place of the provider's."""
+    zone_sizes: tuple[int, ...] = ()
+    """The nodes in each of `zones`."""
+    is_system: bool = False
+    groups: int = 0
+    """The cluster has this many node groups, of which `system_groups` are system pools. Zones do not count apart."""
+    system_groups: int = 0
 
 
 class AutoscalerOrigin(msgspec.Struct, frozen=True, kw_only=True):
@@ -92,12 +98,15 @@ def _object(kind: str, name: str, spec: Object, origin: GroupOrigin | Autoscaler
 
 def _pools(groups: Sequence[DumpedGroup], flags: Mapping[str, str] | None) -> Iterator[Object]:
     flagged = {entry.split(":", 2)[-1] for entry in (flags or {}).get("nodes", "").split(",")}
+    labels = {group.label for group in groups}
+    systems = {group.label for group in groups if is_system_node(labels_of_node(group.example))}
     for group in groups:
         pool = group.pool
         spec: Object = {"instanceType": pool.instance_types[0], "capacityType": pool.capacity_types[0]}
         if group.is_autoscaled:
             spec |= {"min": pool.min, "max": pool.max}
-        zones = tuple(other.pool.name for other in groups if other.label == group.label)
+        sizes = {other.pool.name: other.size for other in groups if other.label == group.label}
+        zones = tuple(sizes)
         origin = GroupOrigin(
             service=_service(group),
             name=group.label,
@@ -106,10 +115,14 @@ def _pools(groups: Sequence[DumpedGroup], flags: Mapping[str, str] | None) -> It
             nodes=group.size,
             is_in_flags=not flagged.isdisjoint(group.ids),
             has_own_autoscaler=flags is not None,
+            is_system=group.label in systems,
+            groups=len(labels),
+            system_groups=len(systems),
         )
         yield _object(GROUP, pool.name, spec, msgspec.structs.replace(origin, is_one_zone=len(zones) > 1))
         if len(zones) > 1 and pool.name == zones[0]:
-            yield _object(GROUP, pool_name_of(group.label), spec, msgspec.structs.replace(origin, zones=zones))
+            whole = msgspec.structs.replace(origin, zones=zones, zone_sizes=tuple(sizes.values()))
+            yield _object(GROUP, pool_name_of(group.label), spec, whole)
 
 
 def _service(group: DumpedGroup) -> str:
@@ -133,7 +146,8 @@ def _autoscaler_origin(manifests: Sequence[Manifest], service: str) -> Autoscale
             index=index,
             field="command" if "command" in withheld and "args" not in withheld else "args",
         )
-    return AutoscalerOrigin(service=service)
+    # The limits of a service's own autoscaler do not apply to one that an operator runs in the cluster.
+    return AutoscalerOrigin(service=service if running_flags(manifests) is None else "")
 
 
 def editable_groups(manifests: Sequence[Manifest]) -> dict[str, str]:

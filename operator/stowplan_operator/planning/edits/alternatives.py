@@ -10,7 +10,8 @@ from stowplan_autoscaling.edits.candidate import candidate_patches
 from stowplan_autoscaling.edits.component import Components, manifest_of
 from stowplan_autoscaling.edits.edit import Identity, ObjectEdit
 from stowplan_autoscaling.edits.groups.instructions import instructions_for
-from stowplan_autoscaling.edits.groups.settings import group_edits_of
+from stowplan_autoscaling.edits.groups.offers import offer_for
+from stowplan_autoscaling.edits.groups.settings import check_group_edits, group_edits_of
 from stowplan_autoscaling.fitting.simulation import PROPOSED
 from stowplan_autoscaling.fitting.snapshot import Object
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
@@ -18,6 +19,8 @@ from stowplan_autoscaling.loading.changed_fields import SCHEDULER
 from stowplan_autoscaling.loading.owners import RECORDED_POD
 from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, GROUP, group_objects, is_group_object
 from stowplan_autoscaling.results.undo import UndoReport
+from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.spec.recording import Gap
 from stowplan_operator.resources.documents import configuration_of
 from stowplan_operator.resources.scheduler_profile import KIND as PROFILE_KIND
 from stowplan_scheduler.config.schema import CONFIGURATION_KIND
@@ -43,6 +46,8 @@ class EditedManifests(NamedTuple):
     patches: Sequence[Object] = ()
     """The candidate's patches for groups of one-off pods."""
     group_edits: Mapping[str, object] = {}
+    gaps: Sequence[Gap] = ()
+    """The settings that the provider refuses, which `group_edits` leaves out."""
 
 
 class Edits:
@@ -95,7 +100,7 @@ class Edits:
             for assignment in editor.idle:
                 if all(assignment in other.assignments for other in self.alternatives):
                     warnings.append(f"{assignment.option} changes nothing: that is the present value")
-            group_edits = _group_edits(editor.edited.values(), warnings)
+            group_edits, gaps = _group_edits(editor.edited.values(), warnings)
             # The templates of one-off pods are no objects of the cluster, so no file can patch them.
             templates = [editor.edited.pop(key) for key in list(editor.edited) if key.kind == RECORDED_POD]
             patches = candidate_patches(ObjectEdit("", edit.old, edit.new) for edit in templates)
@@ -107,7 +112,7 @@ class Edits:
             self.has_unpatched |= bool(patches or editor.load_factors)
             result.append(
                 EditedManifests(
-                    name, alternative.description, pairs, editor.load_factors, has_settings, patches, group_edits
+                    name, alternative.description, pairs, editor.load_factors, has_settings, patches, group_edits, gaps
                 )
             )
         self.used_namespace = lookup.used_namespace
@@ -132,12 +137,13 @@ class Edits:
         return group_objects(list(map(manifest_of, cluster)))
 
 
-def _group_edits(edited: Iterable[EditedObject], warnings: list[str]) -> Object:
-    """Return spec.groupEdits, and warn of what the provider does not offer. Raises InputError."""
+def _group_edits(edited: Iterable[EditedObject], warnings: list[str]) -> tuple[Object, list[Gap]]:
+    """Return spec.groupEdits and a gap for each refused setting. Warn of manual steps. Raises InputError."""
     edits = [ObjectEdit(" ".join(edit.sources), edit.old, edit.new) for edit in edited if is_group_object(edit.old)]
-    spec = group_edits_of(edits)
-    warnings += instructions_for(edits).limits
-    return spec
+    check_group_edits(edits)
+    offered, refusals = offer_for(edits)
+    warnings += instructions_for(offered).limits
+    return group_edits_of(offered), [new_gap("setting-not-offered", reason) for reason in refusals]
 
 
 def _pairs(edited: Mapping[Identity, EditedObject], given: Sequence[ObjectEdit]) -> list[ObjectEdit]:
