@@ -57,6 +57,13 @@ def test_the_history_is_not_read_for_a_deployment():
     ("argument", "said"),
     [
         ("ephemeralrunner/ci/linx:cpu=1", "the history has the one-off pods ephemeralrunner/ci/linux"),
+        (
+            "autoscalingrunnerset/ci/linux:minRunners=5",
+            "not simulated. To ask about warm spare capacity, plan placeholder",
+        ),
+        ("deploy/shop/web:expander=least-waste", "use --set autoscaler/default:expander=VALUE"),
+        ("deploy/shop/web:maxReplicas=5", "use --set hpa/NAMESPACE/NAME:max=VALUE"),
+        ("deploy/shop/web:nodeSelector={a: b}", "spec.template.spec.nodeSelector=VALUE"),
         ("job/build:cpu=1", "ambiguous: name one of job/ci/build"),
         ("ephemeralrunner/linux:cpu=9", "above its limit"),
         ("job/ci/build:spec.backoffLimit=0", "only the fields under spec.template"),

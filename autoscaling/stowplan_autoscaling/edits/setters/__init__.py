@@ -13,6 +13,7 @@ from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.pools.group_objects import is_group_object
 
 from . import autoscalers, node_groups, node_pools, scheduler, workloads
+from .elsewhere import place_of
 
 _SETTERS: Final = (
     workloads.setters_of,
@@ -47,6 +48,9 @@ def set_key(value: Object, key: str, text: str) -> None:
         setters[word](value, name, text)
         return
     if is_group_object(value):
+        # A node group is a "nodepool" too, but has none of Karpenter's keys.
+        if (place := place_of(word)) and "nodepool/" not in place:
+            raise FieldError("", f"unknown key {shown(key)}; {place}")
         raise node_groups.unknown_key(value, key)
     steps = parse_path(key)
     if steps[0] == "template" or steps[:2] == ["spec", "template"]:
@@ -61,6 +65,7 @@ def set_key(value: Object, key: str, text: str) -> None:
         example = "spec.template.spec.containers[0].image" if is_workload else f"spec.{key}"
         allowed = ", ".join([*setters, f"a field path such as {example}"])
         hint = f"did you mean {close[0]}?" if close else f"a {value['kind']} takes {allowed}"
+        hint = place_of(word) or hint
         raise FieldError("", f"unknown key {shown(key)}; {hint}")
     assign(value, steps, text)
 

@@ -59,6 +59,10 @@ _KINDS: Final = _SHORT_NAMES | {
 
 _OF_GROUPS: Final = ("Pod", *BATCH)
 """These simulated kinds may also name a group of one-off pods."""
+_NOT_SIMULATED: Final = (
+    "the settings of this kind are not simulated. To ask about warm spare capacity, plan placeholder pods with -f "
+    "(pause pods of a negative priority). To ask about requests, set them on the pods that it makes"
+)
 _TYPO: Final = 0.82
 
 
@@ -164,8 +168,10 @@ class Lookup:
             if templates:
                 return templates
             if groups := sorted(set(map(spelled, self._recorded()))):
-                reason = str(error) if is_simulated else "matches nothing"
                 groups.sort(key=lambda name: not name.startswith(wanted.kind.lower()))
+                reason = str(error)
+                if not is_simulated:
+                    reason = "matches nothing" if groups[0].startswith(f"{wanted.kind.lower()}/") else _NOT_SIMULATED
                 raise FieldError("", f"{reason}; the history has the one-off pods {some_of(groups, 5)}") from None
             if is_simulated:
                 raise
