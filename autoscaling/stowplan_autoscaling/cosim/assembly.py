@@ -176,6 +176,7 @@ class Assembly:
             on_decision=self.attempts.decided,
         )
         self.storage = StorageSystem(self.world, self.kubelets, scheduler.stores) if simulation.storage else None
+        self.scheduler = scheduler
         self.stores = scheduler.stores
         self.supply = None
         if self.provider is not None:

@@ -150,6 +150,7 @@ class Run:
             seconds,
             stopped=stopped,
             diagnose=None if self._drill else partial(self._diagnosis.findings, observed=observed),
+            explain=None if self._drill else self._diagnosis.explanations,
             jobs=self._jobs.report(),
             gpus=self._gpus.report(),
             gangs=self._gangs.report(),

@@ -72,7 +72,7 @@ def judged(
         weakened=tuple(weakened),
         findings=tuple(sorted(findings, key=lambda each: each.code == "upgrade-slowed")),
         gaps=tuple(map(report_of, gaps)),
-        duration_seconds=recovery.seconds if kind == "upgrade" and has_ended else None,
+        duration_seconds=recovery.seconds if kind == "upgrade" and has_ended else recovery.upgrade_seconds,
         recovery_seconds=recovery.seconds if kind not in {"upgrade", "traffic"} and has_ended else None,
         hourly_cost_before=recovery.hourly_before if kind == "spot" and recovery.hourly_before else None,
         hourly_cost_after=recovery.hourly_after if kind == "spot" and recovery.hourly_before else None,
@@ -142,22 +142,23 @@ def _slowed(recovery: Recovery) -> Iterator[Finding]:
 
 def _of_harms(kind: str, harms: Sequence[WorkloadHarm]) -> Iterator[Finding]:
     """Yield one finding for each kind of harm and cause, the lasting ones first."""
-    groups: dict[tuple[int, str, str], list[WorkloadHarm]] = defaultdict(list)
+    groups: dict[tuple[int, str, str, str], list[WorkloadHarm]] = defaultdict(list)
     for each in sorted(harms, key=lambda each: (-each.down_seconds, -each.missing, -each.lost_seconds)):
         cause = "spot-only" if kind == "spot" and each.cause in _SPOT_ONLY else each.cause or "pod-start-up"
         if each.missing:
-            groups[0, "drill-not-recovered", cause].append(each)
+            groups[0, "drill-not-recovered", cause, str(each.reason.get("reason", ""))].append(each)
         elif each.killed:
-            groups[2, "drill-jobs-killed", ""].append(each)
+            groups[2, "drill-jobs-killed", "", ""].append(each)
         elif each.queued:
-            groups[1 if each.is_losing else 3, "drill-jobs-queued", cause].append(each)
+            groups[1 if each.is_losing else 3, "drill-jobs-queued", cause, ""].append(each)
         elif each.down_seconds and each.undrained:
-            groups[2, "drill-down", each.undrained].append(each)
+            groups[2, "drill-down", each.undrained, ""].append(each)
         elif each.down_seconds and not each.is_losing:
-            groups[2, "drill-down", _why_down(kind, each)].append(each)
+            groups[2, "drill-down", _why_down(kind, each), ""].append(each)
         else:
-            groups[1 if each.is_losing else 3, "drill-load-lost", cause].append(each)
-    for (_, code, cause), some in sorted(groups.items()):
+            groups[1 if each.is_losing else 3, "drill-load-lost", cause, ""].append(each)
+    for (_, code, cause, rule), some in sorted(groups.items()):
         down, pods = some[0].down_seconds, sum(each.missing + each.killed for each in some)
         names, cost = [each.workload for each in some], FindingCost(outage_seconds=down)
-        yield finding(code, names, cost, cause=cause, detail=some[0].detail, pods=pods, seconds=down)
+        why: dict[str, float | str] = {"detail": "", **some[0].reason} if rule else {"detail": some[0].detail}
+        yield finding(code, names, cost, cause=cause, pods=pods, seconds=down, **why)

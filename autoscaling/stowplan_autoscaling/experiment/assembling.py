@@ -47,7 +47,7 @@ from .comparison import (
     RunEntry,
 )
 from .coverage import changes_of, coverage_of
-from .findings import findings_of
+from .findings import explanations_of, findings_of
 from .judging.case import case_of
 from .judging.judge import Decision, judge
 from .judging.outcomes import BILLS, COSTS, FOOTPRINT, with_workloads
@@ -446,6 +446,7 @@ def _candidate(
         findings=tuple(each for each in findings if each.cost.monthly or not _is_about(each, placeholders)),
         warnings=plan.loaded[candidate.name].warnings,
         placeholders=tuple(sorted(placeholders)),
+        explanations=explanations_of(by_seed),
         transition=median_transition(list(runs.values())),
     )
 

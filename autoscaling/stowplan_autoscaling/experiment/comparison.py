@@ -173,6 +173,8 @@ class CandidateReport(ReportPart, frozen=True, kw_only=True):
     """The metrics that cannot be predicted. Those that `metrics` still has only repeat the baseline's values."""
     priced_by: Literal["nodes", "requests"] = "nodes"
     """With "requests", `cost` and `costPerMonth` are the baseline's, plus the change at its pools' loaded price."""
+    explanations: tuple[Finding, ...] = ()
+    """The rules that held the replicas and chose the nodes, in the first seed."""
 
     def predicted(self, metric: str) -> Band | None:
         """Return the values of a metric, or None if the candidate has none of its own."""

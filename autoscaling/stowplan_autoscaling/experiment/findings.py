@@ -30,3 +30,18 @@ def findings_of(runs: Mapping[int, Measures]) -> tuple[Finding, ...]:
         one = merged([each for _, each in group])
         found.append(Finding(**asdict(one), text=sentence(one), seeds=tuple(dict.fromkeys(seed for seed, _ in group))))
     return (*sorted(found, key=rank), *(Finding(text=text, seeds=tuple(seeds)) for text, seeds in texts.items()))
+
+
+def explanations_of(runs: Mapping[int, Measures]) -> tuple[Finding, ...]:
+    """Return the explanations of a candidate's first run. Their figures add up only within one run."""
+    if not runs:
+        return ()
+    seed = min(runs)
+    return tuple(
+        Finding(**asdict(explanation), text=_explanation_text(explanation), seeds=(seed,))
+        for explanation in runs[seed].explanations
+    )
+
+
+def _explanation_text(explanation: report.Finding) -> str:
+    return f"{explanation.message}. To change that, {explanation.fix}" if explanation.fix else explanation.message

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from array import array
 from collections import defaultdict
+from collections.abc import Collection
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -51,9 +52,13 @@ class Footprint(ReportPart, frozen=True, kw_only=True):
     restart_seconds: float = 0.0
     peak_replicas: int = 0
     gpus_requested: float = 0.0
+    ready: tuple[float, ...] = ()
+    """The mean ready pods in each sixtieth of the run, if the workload has an autoscaler."""
 
 
-def footprints(folder: str, report: RunReport, loaded: LoadedSimulation) -> dict[str, Footprint]:
+def footprints(
+    folder: str, report: RunReport, loaded: LoadedSimulation, scaled: Collection[str] = ()
+) -> dict[str, Footprint]:
     """Return the footprints by workload. A namespace's pods without a workload count as one, as in "Pod shop/*"."""
     means = _means(folder, report, is_sparse=bool(loaded.spec.sampling.full_period))
     costs = _costs(folder, report, loaded, means)
@@ -72,6 +77,7 @@ def footprints(folder: str, report: RunReport, loaded: LoadedSimulation) -> dict
             restart_seconds=reports[name].restart_seconds if name in reports else 0.0,
             peak_replicas=int(reports[name].replicas.maximum) if name in reports else 0,
             gpus_requested=rounded(gpus.get(name, 0.0)),
+            ready=reports[name].curve if name in reports and name in scaled else (),
         )
         for name in sorted({*means, *costs, *gpus})
     }

@@ -80,6 +80,7 @@ class Measures(ReportPart, frozen=True, kw_only=True):
     transition: Transition | None = None
     pools: tuple[PoolUse, ...] | None = None
     """None in a run that an earlier version measured."""
+    explanations: tuple[Finding, ...] = ()
 
 
 def measure(
@@ -101,7 +102,7 @@ def measure(
     transition = transition_of(folder, report, loaded, stop or (lambda: False))
     if transition is not None:
         values["costPerMonth"] = rounded(transition.hourly_after * _MONTH / _HOUR)
-    by_workload = footprints(folder, report, loaded)
+    by_workload = footprints(folder, report, loaded, set(targets.values()))
     return Measures(
         schema=SCHEMA,
         version=report.inputs.version,
@@ -119,6 +120,7 @@ def measure(
         footprints=by_workload,
         transition=transition,
         pools=pool_uses(folder, report, loaded, by_workload),
+        explanations=report.explanations,
     )
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final, NamedTuple
 
@@ -31,6 +31,19 @@ class Preemption(NamedTuple):
     by_priority: int
 
 
+class MemoryKill(NamedTuple):
+    """The kernel or the kubelet ended a pod on a `node`, for the memory of a pod of the workload `by`.
+
+    That pod `used` more bytes than were `allowed`: by its limit if `is_over_limit`, and otherwise by its request.
+    """
+
+    node: str
+    by: str
+    used: int
+    allowed: int
+    is_over_limit: bool = False
+
+
 class Clues:
     """Those of one run. `targets`: the workload that each entry of spec.demand loads."""
 
@@ -45,6 +58,10 @@ class Clues:
         """By workload: why its pods went with a node whatever their budget said, as a cause of drill-down."""
         self.preempted: dict[str, list[Preemption]] = {}
         """By workload: the preemptions of its pods."""
+        self.memory_kills: dict[str, MemoryKill] = {}
+        """By workload: why it last lost a pod or a container for lack of memory."""
+        self.memory_evictions: Counter[str] = Counter()
+        """By workload: how many of its pods the kubelet evicted."""
         self.unhelped: dict[str, str] = {}
         """By pod key: why the node autoscaler last found no node for it."""
         self.out_of_stock: SupplyRecord | None = None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Sequence
+from operator import attrgetter
 from typing import Final
 
 from .records import AutoscalerSample
@@ -13,7 +14,14 @@ AT_MIN: Final = "TooFewReplicas"
 REVERSAL_WITHIN: Final = 900.0
 """Scaling one way within so many seconds of scaling the other way is a reversal."""
 
-_FAILURES: Final = ("FailedGet", "Invalid", "Ambiguous")
+FAILURES: Final = ("FailedGet", "Invalid", "Ambiguous")
+_STATE: Final = attrgetter("current", "proposed", "desired", "metric", "reason")
+"""Syncs that agree in these fields were decided by the same rule."""
+
+
+def is_at_max(row: AutoscalerSample) -> bool:
+    """Return whether maxReplicas denied a sync the replicas that its metric asked for."""
+    return row.reason == AT_MAX and (row.proposed or 0) > row.desired
 
 
 class Spans:
@@ -42,15 +50,15 @@ class Spans:
 class HpaHistory:
     """That of one HPA.
 
-    `limiting`: by metric, in how many syncs it asked for more than maxReplicas; `limited`: the last of these. `climb`:
-    the sync that began the last series of scale-ups. `most_proposed`: the most replicas that the metrics asked for.
+    `climb`: the sync that began the last series of scale-ups. `most_proposed`: the most replicas that the metrics asked
+    for.
     """
 
     def __init__(self) -> None:
         self.at_max = Spans()
         self.failing = Spans()
-        self.limiting: Counter[str] = Counter()
-        self.limited: dict[str, AutoscalerSample] = {}
+        self._syncs: Counter[object] = Counter()
+        self._latest: dict[object, AutoscalerSample] = {}
         self.climb: AutoscalerSample | None = None
         self.scale_ups: list[AutoscalerSample] = []
         self.last: AutoscalerSample | None = None
@@ -63,20 +71,24 @@ class HpaHistory:
     def take(self, rows: Sequence[AutoscalerSample], reasons: Collection[str], *, has_scaled: bool) -> None:
         """Syncs in their order, with the reasons among them. Most batches need no look at their rows."""
         self.last = rows[-1]
+        states = list(map(_STATE, rows))
+        self._syncs.update(states)
+        self._latest.update(zip(states, rows, strict=True))
         if AT_MAX in reasons or self.at_max.is_open:
             for row in rows:
-                is_limited = row.reason == AT_MAX and (row.proposed or 0) > row.desired
-                self.at_max.take(row.seconds, holds=is_limited)
-                if is_limited:
-                    self.limiting[row.metric] += 1
-                    self.limited[row.metric] = row
-        if self.failing.is_open or any(reason.startswith(_FAILURES) for reason in reasons):
+                self.at_max.take(row.seconds, holds=is_at_max(row))
+        if self.failing.is_open or any(reason.startswith(FAILURES) for reason in reasons):
             for row in rows:
-                self.failing.take(row.seconds, holds=row.reason.startswith(_FAILURES))
+                self.failing.take(row.seconds, holds=row.reason.startswith(FAILURES))
         if has_scaled:
             for row in rows:
                 if row.desired != row.current:
                     self._scale(row)
+
+    def states(self) -> list[tuple[AutoscalerSample, int]]:
+        """Return the last sync of each state that the HPA was in, with the number of such syncs, the oldest first."""
+        states = [(self._latest[state], count) for state, count in self._syncs.items()]
+        return sorted(states, key=lambda state: state[0].seconds)
 
     def _scale(self, row: AutoscalerSample) -> None:
         before, is_up = self._scaled, row.desired > row.current

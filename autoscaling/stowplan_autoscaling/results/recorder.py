@@ -383,6 +383,7 @@ class Recorder:
         *,
         stopped: str = "",
         diagnose: Callable[[RunReport], Iterable[Finding]] | None = None,
+        explain: Callable[[RunReport], Iterable[Finding]] | None = None,
         gangs: tuple[GangReport, ...] = (),
         recovery: Recovery | None = None,
         jobs: JobsReport | None = None,
@@ -391,11 +392,14 @@ class Recorder:
         """The end of the run, complete unless something stopped it. Tells the sink.
 
         `diagnose` is given the report and returns all its findings, with those that need a look at the cluster.
+        `explain` returns its explanations.
         """
         report = self.report(seconds, complete=not stopped, stopped=stopped)
         report = replace(report, gangs=gangs, recovery=recovery, jobs=jobs, gpus=gpus)
         if diagnose is not None:
             report = _with_findings(report, diagnose(report))
+        if explain is not None:
+            report = replace(report, explanations=tuple(explain(report)))
         self._sink.finish(report)
         return report
 

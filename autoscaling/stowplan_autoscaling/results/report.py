@@ -418,6 +418,8 @@ class WorkloadHarm(ReportPart, frozen=True, kw_only=True):
     undrained: str = ""
     cause: str = ""
     detail: str = ""
+    reason: dict[str, float | str] = {}
+    """The evidence of the scheduler's rule behind the cause `constraints`."""
 
 
 class DrainBlocker(ReportPart, frozen=True, kw_only=True):
@@ -469,6 +471,8 @@ class Recovery(ReportPart, frozen=True, kw_only=True):
     harms: tuple[WorkloadHarm, ...] = ()
     blockers: tuple[DrainBlocker, ...] = ()
     old_nodes: int = 0
+    upgrade_seconds: float | None = None
+    """The time until an upgrade had replaced its last node, whether or not all pods came back."""
     short_before: tuple[str, ...] = ()
     misrouted_seconds: float = 0.0
     ended_instances: int = 0
@@ -511,6 +515,8 @@ class RunReport(ReportPart, frozen=True, kw_only=True):
     loops: tuple[LoopReport, ...] = ()
     findings: tuple[str, ...] = ()
     finding_details: tuple[Finding, ...] = ()
+    explanations: tuple[Finding, ...] = ()
+    """The rules that held the replicas and chose the nodes. They have the form of findings, and are no problems."""
     gangs: tuple[GangReport, ...] = ()
     jobs: JobsReport | None = None
     gpus: tuple[GpuNodeReport, ...] = ()

@@ -65,6 +65,8 @@ class StaticFinding(ReportPart, frozen=True, kw_only=True):
     workload: str
     message: str
     fix: str
+    is_downtime: bool = False
+    """Whether each rollout leaves the workload without a ready pod."""
 
 
 class Review(ReportPart, frozen=True, kw_only=True):

@@ -173,3 +173,14 @@ def test_the_undo_of_a_threshold_cannot_show_the_saving_under_steady_load(tmp_pa
     text = plan(tmp_path, applied, "--patch", tmp_path / "out/undo/proposed")
     assert "Whether the change paid is not known: both runs start from the nodes that the change has left" in text
     assert "saving that was predicted: 292 USD" in text
+
+
+@pytest.mark.parametrize(("pattern", "has_effect"), [("^wrok-a$", False), (".*", False), (".*work-a.*", True)])
+def test_patterns_of_the_priority_expander_that_rank_no_group_above_another_are_a_finding(
+    tmp_path, pattern, has_effect
+):
+    cluster = two_groups(flags=["--expander=priority"])
+    metadata = {"name": "cluster-autoscaler-priority-expander", "namespace": "kube-system"}
+    data = {"priorities": f"50:\n- {pattern}\n"}
+    cluster.add({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data})
+    assert ("the priority expander has no effect" in " ".join(plan(tmp_path, cluster).split())) != has_effect

@@ -14,15 +14,18 @@ from stowplan_autoscaling.results.findings import finding, merged
 from stowplan_autoscaling.results.findings.advice import respecting
 from stowplan_autoscaling.results.findings.edits import Fixes
 from stowplan_autoscaling.results.findings.wording import USAGE_UNIT
-from stowplan_autoscaling.results.report import Finding, FindingCost, RunReport, WorkloadReport
+from stowplan_autoscaling.results.report import AutoscalerReport, Finding, FindingCost, RunReport, WorkloadReport
 from stowplan_autoscaling.results.workload_findings import recorded_findings, unrepaired
 from stowplan_autoscaling.spec.option_terms import worded_for
 
 from .blockers import rules_of
 from .hpas import HpaDiagnosis
+from .inert_settings import inert_settings
 from .kept_nodes import KeptNodes
+from .node_choices import NodeChoices
 from .node_limits import groups_at_maximum, node_overheads
 from .reasons import Reasons
+from .replica_rules import ReplicaRules, scaled_objects
 from .resilience import broken_spreads, concentrations, losses
 from .sizes import Sizes
 from .vertical import vertical_findings
@@ -30,6 +33,7 @@ from .what_if import WhatIf
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.assembly import Assembly
+    from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
 
 _MOST_CHECKS: Final = 8
 _LEAST_GAP: Final = 1800.0
@@ -58,6 +62,7 @@ class Diagnosis:
         self._reasons = Reasons(assembly)
         self._sizes = Sizes()
         self._kept = KeptNodes(self._sizes)
+        self._choices = NodeChoices(assembly, self._sizes)
         self._losses: Sequence[Finding] = ()
         self._requested = -1.0
         """The cluster requested this many millicores when the losses were last tried."""
@@ -68,6 +73,11 @@ class Diagnosis:
             self._due.pop()
             self._check()
 
+    def explanations(self, report: RunReport) -> list[Finding]:
+        """Return the rules that held each autoscaler's replicas, and those that chose the new nodes."""
+        held = [explanation for *_, rules in self._hpas(report) for explanation in rules.explanations()]
+        return [*held, *self._choices.explanations()]
+
     def findings(self, report: RunReport, observed: Sequence[Finding] = ()) -> list[Finding]:
         """Return the report's findings and those that need the cluster. A stopped run gets no final check."""
         placeholders = self._placeholders()
@@ -76,12 +86,16 @@ class Diagnosis:
             for each in report.finding_details
             if each.code not in _NORMAL_FOR_PLACEHOLDERS or each.objects[0] not in placeholders
         ]
+        cost = report.cost
+        prices = FindingCost() if cost is None else FindingCost(currency=cost.currency, is_estimate=cost.estimated)
         if report.complete:
             what_if = self._check()
             found += [*concentrations(what_if, self._real), *broken_spreads(what_if)]
             found += [*node_overheads(what_if), *groups_at_maximum(self._assembly, what_if)]
-        cost = report.cost
-        prices = FindingCost() if cost is None else FindingCost(currency=cost.currency, is_estimate=cost.estimated)
+            found += [
+                *self._choices.oversized(what_if, prices),
+                *inert_settings(self._assembly, [rules for *_, rules in self._hpas(report)]),
+            ]
         found += [
             *self._kept.findings(prices, self._real),
             *self._losses,
@@ -128,12 +142,16 @@ class Diagnosis:
         low = (life.workload for key, life in assembly.book.lives.items() if (pods[key].spec.priority or 0) < 0)
         return {each.name for each in low if each is not None and each.replicas} - assembly.loads.groups.keys()
 
-    def _of_hpas(self, report: RunReport) -> Iterator[Finding]:
-        assembly = self._assembly
-        for each in report.autoscalers:
-            hpa = self._world.server.find("HorizontalPodAutoscaler", each.autoscaler)
+    def _hpas(self, report: RunReport) -> Iterator[tuple[HorizontalPodAutoscaler, AutoscalerReport, ReplicaRules]]:
+        scaled = scaled_objects(self._world)
+        for autoscaler in report.autoscalers:
+            hpa = self._world.server.find("HorizontalPodAutoscaler", autoscaler.autoscaler)
             if hpa is not None:
-                yield from HpaDiagnosis(self._world, assembly.book, assembly.loads, hpa, each).findings(report.reached)
+                yield hpa, autoscaler, ReplicaRules(self._world, hpa, scaled.get(autoscaler.autoscaler))
+
+    def _of_hpas(self, report: RunReport) -> Iterator[Finding]:
+        for hpa, autoscaler, rules in self._hpas(report):
+            yield from HpaDiagnosis(self._assembly, hpa, autoscaler, rules).findings(report.reached)
 
     def _other_failures(self, report: RunReport, found: Sequence[Finding]) -> Iterator[Finding]:
         """Yield findings for the failed requests that the other findings leave unexplained."""

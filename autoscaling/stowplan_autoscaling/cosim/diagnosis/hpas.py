@@ -3,21 +3,21 @@
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.demand import Service, WorkQueue
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.results.findings import finding
-from stowplan_autoscaling.results.hpa_history import AT_MIN, HpaHistory
+from stowplan_autoscaling.results.hpa_history import AT_MIN, HpaHistory, is_at_max
 from stowplan_autoscaling.results.report import AutoscalerReport, Finding, FindingCost
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.cosim.load.engine import LoadEngine
-    from stowplan_autoscaling.cosim.observers.pods import PodBook
-    from stowplan_autoscaling.cosim.world import World
+    from stowplan_autoscaling.cosim.assembly import Assembly
     from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
     from stowplan_autoscaling.results import AutoscalerSample
+
+    from .replica_rules import ReplicaRules
 
 _KIND: Final = "HorizontalPodAutoscaler"
 _AT_MAX_SECONDS: Final = 300.0
@@ -37,17 +37,18 @@ class HpaDiagnosis:
     """This class diagnoses one HPA at the end of a run."""
 
     def __init__(
-        self, world: World, book: PodBook, loads: LoadEngine, hpa: HorizontalPodAutoscaler, report: AutoscalerReport
+        self, assembly: Assembly, hpa: HorizontalPodAutoscaler, report: AutoscalerReport, rules: ReplicaRules
     ) -> None:
-        self._world = world
+        self._world = world = assembly.world
+        self._rules = rules
         self._hpa = hpa
         self._report = report
         self._history: HpaHistory = world.recorder.hpa_history(report.autoscaler)
         target = hpa.spec.scale_target_ref
         self._target = f"{target.kind} {hpa.metadata.namespace}/{target.name}"
         self._objects = (f"{_KIND} {report.autoscaler}", self._target)
-        self._workload = book.workloads.get(self._target)
-        group = loads.groups.get(self._target)
+        self._workload = assembly.book.workloads.get(self._target)
+        group = assembly.loads.groups.get(self._target)
         self._usage = None if group is None else group.entries[0].demand.usage
         self._models = [] if group is None else [entry.model for entry in group.entries]
 
@@ -57,8 +58,9 @@ class HpaDiagnosis:
         failed = history.failing.syncs
         if failed >= max(_FAILED_SYNCS, _FAILED_SHARE * report.syncs) or (failed == report.syncs and seconds >= 120):
             yield self._failing()
-        if history.at_max.seconds >= _AT_MAX_SECONDS and not all(map(self._without_start_up, history.limited.values())):
-            yield self._at_max()
+        limited = self._limited() if history.at_max.seconds >= _AT_MAX_SECONDS else []
+        if not all(map(self._without_start_up, limited)):
+            yield self._at_max(limited[0])
         least, last = self._hpa.spec.min_replicas or 0, history.last
         is_idle = report.stopped_by.get(AT_MIN, 0) > report.syncs / 2 and history.most_proposed <= least / 2
         if is_idle and least >= 4 and seconds >= 1800 and last is not None:
@@ -106,11 +108,20 @@ class HpaDiagnosis:
 
     # ---- at the maximum ----------------------------------------------------------------------
 
-    def _at_max(self) -> Finding:
+    def _limited(self) -> list[AutoscalerSample]:
+        """Return the last sync in which each metric asked for more than maxReplicas, the most frequent one first."""
+        syncs: Counter[str] = Counter()
+        latest = {}
+        for row, count in self._history.states():
+            if is_at_max(row):
+                syncs[row.metric] += count
+                latest[row.metric] = row
+        return [latest[metric] for metric, _ in syncs.most_common()]
+
+    def _at_max(self, row: AutoscalerSample) -> Finding:
         history = self._history
-        row = history.limited[history.limiting.most_common(1)[0][0]]
         is_percent = self._is_percent(row.metric)
-        scale, unit = (1, "%") if is_percent else (2**20, "Mi") if row.metric == "memory" else (1, "")
+        scale, unit = self._rules.scale_of(row.metric)
         useful = min((model.bound.useful for model in self._models if model.bound.useful_by), default=None)
         cause = "load"
         if self._is_independent(row, is_percent=is_percent):
@@ -154,8 +165,7 @@ class HpaDiagnosis:
         return needed if row.desired < needed < proposed else proposed
 
     def _is_percent(self, metric: str) -> bool:
-        sources = (each.resource or each.container_resource for each in self._hpa.spec.metrics)
-        return any(each and each.name == metric and each.target.average_utilization is not None for each in sources)
+        return self._rules.scale_of(metric)[1] == "%"
 
     def _is_independent(self, row: AutoscalerSample, *, is_percent: bool) -> bool:
         """Return whether no number of replicas would bring the metric down to its target."""
@@ -184,13 +194,7 @@ class HpaDiagnosis:
     # ---- flapping ----------------------------------------------------------------------------
 
     def _flapping(self) -> Finding:
-        history, behavior = self._history, self._hpa.spec.behavior
-        own = (
-            None
-            if behavior is None or behavior.scale_down is None
-            else behavior.scale_down.stabilization_window_seconds
-        )
-        window = self._world.spec.controllers.hpa.downscale_stabilization / SECOND if own is None else own
+        history, window = self._history, self._rules.window("down")
         metric = "" if history.climb is None else history.climb.metric
         cause = "metric"
         if window < _USUAL_WINDOW:

@@ -26,6 +26,7 @@ from .what_if import WhatIf, empty_node, fullness
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.supply.machines import Machine
+    from stowplan_scheduler.cache.node_info import NodeInfo
     from stowplan_scheduler.framework.pod_info import PodInfo
 
     from .sizes import Sizes
@@ -209,7 +210,7 @@ class DrainRound:
             if causes is None:
                 snapshot.revert()
                 return None
-            yielded += [Blocker(cause, what_if.owner(pod)) for cause in causes]
+            yielded += [self._blocker(cause, pod, name) for cause in causes]
         snapshot.remove(name)
         snapshot.commit()
         for pod in pods:
@@ -227,6 +228,9 @@ class DrainRound:
             return None
         owner = self._what_if.owner(pod)
         limit = _HALF_EMPTY if len(self._hosts[owner] - {source}) >= _ENOUGH_NODES else _NEARLY_EMPTY
+        if (crowded := self._out_of_slots(pod, source)) is not None:
+            self._snapshot.add_pod(pod, crowded.name)
+            return ["pod-limit"]
         for plugin, node in self._what_if.objections(pod).items():
             if plugin in _HARD_RULES and _has_room(self._what_if, pod, node):
                 if self._fullness[source] >= limit:
@@ -234,6 +238,23 @@ class DrainRound:
                     return None
                 self._snapshot.add_pod(pod, node)
                 return [_HARD_RULES[plugin]]
+        return None
+
+    def _blocker(self, cause: str, pod: PodInfo, source: str) -> Blocker:
+        if cause != "pod-limit":
+            return Blocker(cause, self._what_if.owner(pod))
+        limit = self._what_if.info(source).allocatable.allowed_pod_number
+        return Blocker(cause, f"NodePool {self._machines[source].pool.name}", str(limit))
+
+    def _out_of_slots(self, pod: PodInfo, source: str) -> NodeInfo | None:
+        """Return a node of the same pool that would take the pod but for its limit of pods."""
+        for name, machine in self._machines.items():
+            info = self._snapshot.get(name)
+            if info is None or name == source or machine.pool.name != self._machines[source].pool.name:
+                continue
+            is_full = len(info.pods) >= info.allocatable.allowed_pod_number
+            if is_full and self._snapshot.check(pod, name).reasons == ("Too many pods",):
+                return info
         return None
 
     def _preferences_lost(self, pod: PodInfo, source: str) -> list[str]:

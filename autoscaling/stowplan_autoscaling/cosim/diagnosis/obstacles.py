@@ -11,30 +11,28 @@ from stowplan_autoscaling.cosim.observers.pods import PENDING, STARTING, TERMINA
 from stowplan_autoscaling.inputs.keys import JOBS, Key
 from stowplan_autoscaling.inputs.needs import ONE_POD
 from stowplan_autoscaling.loading.freezing import KEPT
+from stowplan_autoscaling.results.findings.wording import reason_clause
 from stowplan_autoscaling.supply.karpenter.disruption.budgets import allowed
 from stowplan_autoscaling.supply.karpenter.disruption.commands import DRIFTED
 from stowplan_autoscaling.supply.karpenter.labels import DO_NOT_DISRUPT, TRUE
 from stowplan_autoscaling.supply.karpenter.pods import is_disruptable
 from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
 from stowplan_scheduler.objects import key_of
-from stowplan_scheduler.selectors import label_selector_matches, required_node_affinity_matches
-from stowplan_scheduler.tolerations import find_untolerated_taint
+
+from .constraints import POD_RULES, Evidence, binding_constraint
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.assembly import Assembly
 
 POOL_LIMIT: Final = ("limits for nodepool", "limits have been exhausted", "max node group size", "is reached")
 """Karpenter and the Cluster Autoscaler use these phrases to say that a pool may not grow."""
-_BY_MESSAGE: Final = {
-    "pool-limit": POOL_LIMIT,
-    "volume": ("PersistentVolume's node affinity", "volume node affinity", "volume zone"),
-    "constraints": ("topology spread", "anti-affinity", "pod affinity"),
-    "no-room": ("Insufficient ",),
-    "max-pods": ("Too many pods",),
+_BY_RULE: Final = {
+    "volume": "volume",
+    "max-pods": "max-pods",
+    **dict.fromkeys(("no-room", "too-large", "no-resource"), "no-room"),
+    **dict.fromkeys(sorted(POD_RULES), "constraints"),
 }
-"""These phrases in node autoscaler and scheduler messages give the cause of a Pending pod. The first match counts,
-because the scheduler checks volumes and constraints only on nodes that have room.
-"""
+"""The cause of a drill's finding, by the scheduler's rule that binds. For any other rule it is no-node."""
 
 
 class Obstacle(NamedTuple):
@@ -88,45 +86,34 @@ def preemption_of(assembly: Assembly, name: str) -> tuple[str, str] | None:
     return None
 
 
+def waits_for_node(assembly: Assembly, life: PodLife) -> bool:
+    """Return whether a Pending pod may get one of the nodes that are on their way."""
+    machines = () if assembly.provider is None else assembly.provider.machines.values()
+    is_refused = assembly.world.recorder.clues.unhelped.get(life.key)
+    return not is_refused and any(machine.is_coming for machine in machines)
+
+
 def why_pending(assembly: Assembly, life: PodLife) -> tuple[str, str]:
     """Return the cause that keeps a pod Pending, and its detail."""
-    clues = assembly.world.recorder.clues
-    scheduler, autoscaler = clues.warning_of(life.key), clues.unhelped.get(life.key, "")
-    machines = () if assembly.provider is None else assembly.provider.machines.values()
-    if not autoscaler and any(each.is_coming for each in machines):
+    if waits_for_node(assembly, life):
         return "node-start-up", ""
-    said = f"{autoscaler} {scheduler}"
-    cause = next((cause for cause, texts in _BY_MESSAGE.items() if any(text in said for text in texts)), "no-node")
-    if cause in {"no-room", "max-pods"} and _is_kept_off_by_siblings(assembly, life):
-        cause = "constraints"
-    return cause, autoscaler if cause == "pool-limit" else scheduler
+    clues = assembly.world.recorder.clues
+    autoscaler = clues.unhelped.get(life.key, "")
+    if any(text in autoscaler for text in POOL_LIMIT):
+        return "pool-limit", autoscaler
+    constraint = binding_constraint(assembly.scheduler, assembly.server.get("Pod", life.key))
+    if constraint is None:
+        return "no-room" if assembly.server.all("Node") else "no-node", clues.warning_of(life.key)
+    return _BY_RULE.get(constraint.rule, "no-node"), reason_clause(constraint.evidence)
 
 
-def _is_kept_off_by_siblings(assembly: Assembly, life: PodLife) -> bool:
-    """Return whether a pod's anti-affinity to its own workload rules out every node that it could use, full or not."""
-    pod, nodes = assembly.server.get("Pod", life.key), assembly.server.all("Node")
-    affinity = pod.spec.affinity
-    if affinity is None or affinity.pod_anti_affinity is None:
-        return False
-    keys = {
-        term.topology_key
-        for term in affinity.pod_anti_affinity.required_during_scheduling_ignored_during_execution
-        if label_selector_matches(term.label_selector, pod.metadata.labels)
-    }
-    hosts = [other.node for other in assembly.book.lives.values() if other.workload is life.workload]
-    taken = {
-        (key, value)
-        for host in hosts
-        if host in nodes
-        for key, value in nodes[host].metadata.labels.items()
-        if key in keys
-    }
-    return not any(
-        taken.isdisjoint(node.metadata.labels.items())
-        and find_untolerated_taint(node.spec.taints, pod.spec.tolerations) is None
-        and required_node_affinity_matches(pod.spec.node_selector, affinity.node_affinity, node.metadata.labels, name)
-        for name, node in nodes.items()
-    )
+def pod_rule_of(assembly: Assembly, lives: Sequence[PodLife]) -> Evidence:
+    """Return the evidence of the spread constraint or pod affinity that keeps the first of these pods Pending."""
+    pending = next((life for life in lives if life.state == PENDING), None)
+    if pending is None:
+        return {}
+    constraint = binding_constraint(assembly.scheduler, assembly.server.get("Pod", pending.key))
+    return constraint.evidence if constraint is not None and constraint.rule in POD_RULES else {}
 
 
 def _why_overloaded(assembly: Assembly, name: str, replicas: int) -> tuple[str, str]:

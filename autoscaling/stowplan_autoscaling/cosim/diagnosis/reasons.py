@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from bisect import bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
+from math import ceil
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
@@ -15,6 +15,8 @@ from stowplan_autoscaling.cluster.objects.batch import COMPLETE, Job, finished_c
 from stowplan_autoscaling.cosim.observers.pods import PENDING, STARTING, PodLife
 from stowplan_autoscaling.keda.objects import PAUSE, PAUSE_REPLICAS, PAUSE_SCALE_OUT, is_set
 from stowplan_autoscaling.kernel import SECOND, nanoseconds
+from stowplan_autoscaling.loading.checks.pool_use import problem_of
+from stowplan_autoscaling.loading.devices import given_devices
 from stowplan_autoscaling.loading.owners import at, target_of
 from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.results.findings import finding, merged
@@ -25,7 +27,9 @@ from stowplan_autoscaling.supply.karpenter.disruption.budgets import UNLIMITED, 
 from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
 from stowplan_autoscaling.supply.loops.karpenter_setup import BLACKLISTED
 from stowplan_scheduler.objects import ObjectMeta, controller_of, key_of
+from stowplan_scheduler.quantity import format_quantity
 
+from .constraints import POD_RULES, ROOM_RULES, Constraint, binding_constraint, matching_pools, pool_constraint
 from .obstacles import POOL_LIMIT, owner_name
 
 if TYPE_CHECKING:
@@ -42,7 +46,11 @@ _RECOVERY: Final = 900.0
 """An autoscaler is assumed to undo a reset of the replicas within this many seconds."""
 _SOLD_OUT: Final = BLACKLISTED / SECOND + 30
 """Karpenter retries an offering that was out of stock within this many seconds."""
-_NO_ROOM: Final = re.compile(r"Insufficient [\w./-]*\w|Too many pods")
+_OF_MEMORY: Final = frozenset({"oom-killed", "pods-evicted", "oom", "node-pressure"})
+"""These codes and causes say that pods were ended for lack of memory."""
+_MIB: Final = 2**20
+_MORE_MEMORY: Final = 1.25
+"""A limit that killed is advised to be this multiple of what the pod used."""
 _AT_ONCE: Final = 60.0
 _SHORT_OF_REPLICAS: Final = frozenset({"throttled", "overloaded"})
 
@@ -85,7 +93,7 @@ class Reasons:
             self._refused[workload.name] = self._refusal(old)
         if life.end and old is not None and (job := _job_of(old)):
             said = "preemption" if life.end == "Preempted" else self._clues.drained_for.get(life.node)
-            self._lost[job] = {"reason": "pods-evicted", "said": said} if said else {}
+            self._lost[job] = {"reason": "pods-evicted", "said": said} if said else self._why_killed(workload.name)
 
     def _pod_forced(self, pod: ClusterPod, pool: str) -> None:
         evidence: Evidence = {
@@ -118,7 +126,10 @@ class Reasons:
     def completed(self, found: Sequence[Finding], report: RunReport) -> list[Finding]:
         """Return the findings with the reasons behind them, and the decisions that are findings by themselves."""
         workloads = {each.workload: each for each in report.workloads}
-        result = [self._explained(each, workloads, report.reached) for each in found]
+        evicted = [
+            finding("pods-evicted", [name], pods=count) for name, count in self._clues.memory_evictions.items() if name
+        ]
+        result = [self._explained(each, workloads, report.reached) for each in (*found, *evicted)]
         told = {(name, each.evidence.get("reason")) for each in result for name in each.objects}
         for name, evidence in self._paused.items():
             if (name, "scaler-paused") not in told:
@@ -144,7 +155,14 @@ class Reasons:
         if found.code == "jobs-failed" and self._failed_jobs:
             objects = tuple(dict.fromkeys(name for name, _ in self._failed_jobs))
             evidence = dict(Counter(tuple(each.items()) for _, each in self._failed_jobs).most_common(1)[0][0])
-        elif found.code == "pods-pending" or (found.code, found.cause) == ("no-ready-pod", "unschedulable"):
+        elif found.code in _OF_MEMORY or found.cause in _OF_MEMORY:
+            evidence = self._why_killed(objects[0])
+        elif found.code == "rollout-stalled" and not found.evidence["detail"]:
+            evidence = self._why_pending(name) or self._why_killed(name) or self._why_not_ready(name)
+        elif found.code in {"pods-pending", "no-pool-fits"} or (found.code, found.cause) == (
+            "no-ready-pod",
+            "unschedulable",
+        ):
             evidence = self._why_pending(name)
             if name in self._clues.preempted:
                 evidence = {"reason": "preempted", "by": self._clues.preempted[name][0].by}
@@ -153,7 +171,9 @@ class Reasons:
         elif (found.code, found.cause) == ("no-ready-pod", "node-lost") and found.cost.outage_seconds >= STUCK:
             evidence = self._why_not_replaced(name)
         elif workload and (found.code == "replicas-not-ready" or found.cause in {"not-started", "pods-not-ready"}):
-            evidence = self._why_late(workload)
+            evidence = self._why_killed(name) or self._why_late(workload)
+            if not evidence and found.code == "replicas-not-ready":
+                evidence = self._why_not_ready(name)
         elif workload and found.code == "requests-failed" and found.cause in _SHORT_OF_REPLICAS:
             evidence = self._why_short(workload, found.cost.unserved, until)
         return (
@@ -192,16 +212,74 @@ class Reasons:
         life = self._assembly.availability.stranded_pod(name)
         return {} if life is None else {"reason": "on-lost-node", "by": f"Pod {life.key}", "said": life.node}
 
+    def _why_killed(self, name: str) -> Evidence:
+        """Return whose memory last cost the workload a pod, if any did."""
+        kill = self._clues.memory_kills.get(name)
+        if kill is None or kill.used <= kill.allowed:
+            return {}
+        enough = kill.used * _MORE_MEMORY if kill.is_over_limit else kill.used
+        return {
+            "reason": "over-limit" if kill.is_over_limit else "over-request",
+            "by": kill.by,
+            "used": _mebibytes(kill.used),
+            "allowed": _mebibytes(kill.allowed),
+            "enough": _mebibytes(enough),
+        }
+
+    def _why_not_ready(self, name: str) -> Evidence:
+        """Return the kubelet's last warning about a pod of the workload that is not ready."""
+        for life in self._waiting.get(name, ()):
+            event = self._clues.warnings.get(f"Pod {life.key}")
+            if life.state == STARTING and event is not None and event.reason != "FailedScheduling":
+                return {"reason": "not-starting", "said": self._clues.warning_of(life.key)}
+        return {}
+
+    @cached_property
+    def _waiting(self) -> dict[str, list[PodLife]]:
+        """Return the pods that are Pending or starting at the end, by workload."""
+        lives: dict[str, list[PodLife]] = defaultdict(list)
+        for life in self._assembly.book.lives.values():
+            if life.state in {PENDING, STARTING}:
+                lives[owner_name(life)].append(life)
+        return lives
+
     def _why_pending(self, name: str) -> Evidence:
-        for key, life in self._assembly.book.lives.items():
-            if life.state != PENDING or owner_name(life) != name:
-                continue
-            pod = self._world.server.get("Pod", key)
-            if life.is_own and (lacking := _NO_ROOM.findall(self._clues.warning_of(key))):
-                return {"reason": "daemon-no-room", "said": ", ".join(lacking), "priority": pod.spec.priority or 0}
-            if key in self._clues.unhelped:
-                return self._refusal(pod)
-        return self._refused.get(name, {})
+        """Return what keeps a workload's pods Pending: a rule of the scheduler, or one of the node autoscaler."""
+        pending = [life for life in self._waiting.get(name, ()) if life.state == PENDING]
+        if not pending:
+            return self._refused.get(name, {})
+        life = next((life for life in pending if life.key in self._clues.unhelped), pending[0])
+        pod = self._world.server.get("Pod", life.key)
+        constraint = binding_constraint(self._assembly.scheduler, pod)
+        lacks_room = constraint is None or constraint.rule in ROOM_RULES
+        if life.is_own and constraint is not None and lacks_room:
+            resource = constraint.facts.get("resource")
+            said = f"Insufficient {resource}" if resource else "Too many pods"
+            return {"reason": "daemon-no-room", "said": said, "priority": pod.spec.priority or 0}
+        if self._assembly.supply is None or life.is_own or not life.attempts:
+            return {} if constraint is None else constraint.evidence
+        return self._why_no_new_node(pod, constraint) or self._refused.get(name, {})
+
+    def _why_no_new_node(self, pod: ClusterPod, constraint: Constraint | None) -> Evidence:
+        """Return why the node autoscaler does not help a pod that `constraint` keeps off the present nodes."""
+        simulation = self._world.simulation
+        refusal = self._refusal(pod) if pod.key in self._clues.unhelped else {}
+        if refusal.get("reason") in {"min-values", "gpu-slices"}:
+            return refusal
+        pools, served = matching_pools(pod, simulation.pools), given_devices(simulation.objects).served
+        if not pools:
+            return refusal if constraint is None else constraint.evidence
+        if misfit := pool_constraint(pod, pools, served):
+            return misfit.evidence
+        if refusal.get("reason") == "pool-limit":
+            bounded = (pool for pool in pools if pool.spec.max or pool.spec.limits)
+            if full := next((pool for pool in bounded if not problem_of(pod, pool, served)), None):
+                bounds = [f"{resource} {amount}" for resource, amount in full.spec.limits.items()]
+                bound = f"limit of {' and '.join(bounds)}" if bounds else f"maximum size of {full.spec.max}"
+                return {**refusal, "pool": full.name, "bound": f"{bound} of NodePool {full.name}"}
+        if refusal.get("reason") == "no-node" and constraint is not None and constraint.rule in {"volume", *POD_RULES}:
+            return constraint.evidence
+        return refusal
 
     def _refusal(self, pod: ClusterPod) -> Evidence:
         """Return why the node autoscaler last launched no node for a pod."""
@@ -262,6 +340,10 @@ class Reasons:
                 yield finding(
                     "disruption-unbudgeted", [f"NodePool {pool}"], cause=cause, said=reason, nodes=nodes, first=first
                 )
+
+
+def _mebibytes(amount: float) -> str:
+    return format_quantity("memory", ceil(amount / _MIB) * _MIB)
 
 
 def _job_of(pod: ClusterPod) -> str:

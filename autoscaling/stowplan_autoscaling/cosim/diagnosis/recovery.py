@@ -27,7 +27,7 @@ from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.report import DrainBlocker, NodeShare, Recovery, RecoveryPoint, WorkloadHarm
 from stowplan_autoscaling.supply.pools import SPOT
 
-from .obstacles import Obstacle, drain_obstacles, owner_name, preemption_of, shortage_of
+from .obstacles import Obstacle, drain_obstacles, owner_name, pod_rule_of, preemption_of, shortage_of, waits_for_node
 from .settling import ScaleDowns
 
 if TYPE_CHECKING:
@@ -337,8 +337,9 @@ class RecoveryWatch:
                 warning = warnings.get(f"Pod {life.key}")
                 if not life.restarts and (warning is None or warning.reason in {"Unhealthy", "FailedScheduling"}):
                     return True
-            elif not life.node and shortage_of(assembly, owner_name(life), [life])[0] == "node-start-up":
-                return True
+            elif not life.node and waits_for_node(assembly, life):
+                if shortage_of(assembly, owner_name(life), [life])[0] == "node-start-up":
+                    return True
         return False
 
     def _obstacles(self, *, only_draining: bool) -> list[Obstacle]:
@@ -369,8 +370,10 @@ class RecoveryWatch:
             # A run can end between two samples, when some pods of the last one are gone.
             workload.lives = [life for life in workload.lives if lives.get(life.key) is life]
         final = self._obstacles(only_draining=False) if self._end != "recovered" else []
+        upgrade_seconds = None
         if upgrade is not None and upgrade.is_done:
             took = self._world.since_start(upgrade.progressed)
+            upgrade_seconds = rounded(max(took - self._begin, 0.0))
         else:
             changes = [self._begin + point.seconds for point in self._timeline[1:]]
             took = min((each for each in changes if each > self._troubled), default=self._troubled)
@@ -390,6 +393,7 @@ class RecoveryWatch:
                 for each in sorted({*self._held, *final})
             ),
             old_nodes=0 if upgrade is None else len(upgrade.old),
+            upgrade_seconds=upgrade_seconds,
             short_before=tuple(sorted({*self._short_before, *(() if self._world.spec.faults else self._rolling())})),
             ended_instances=self._assembly.player.ended,
             overdue=() if upgrade is None else tuple(sorted(upgrade.overdue)),
@@ -441,6 +445,7 @@ class RecoveryWatch:
                     need=self._needs.get(name, ONE_POD),
                     cause=cause[0],
                     detail=cause[1],
+                    reason=pod_rule_of(assembly, each.lives) if cause[0] == "constraints" else {},
                     undrained=self._world.recorder.clues.undrained.get(name, ""),
                 )
 

@@ -7,6 +7,7 @@ The kernel does not wait for the check: it kills at any load update that finds t
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -30,6 +31,7 @@ from stowplan_autoscaling.contention.memory import (
     PRESSURE_TRANSITION,
 )
 from stowplan_autoscaling.kernel import SECOND, Rest
+from stowplan_autoscaling.results.clues import MemoryKill
 from stowplan_scheduler.cache.flags import any_true, true_at
 from stowplan_scheduler.objects import NodeCondition
 
@@ -149,16 +151,36 @@ class MemoryWatch:
         if life is None or pod is None:
             return
         split = self._loads.split_of(pod)
+        name = "" if life.workload is None else life.workload.name
+        if by_limit:
+            used, limit = int(roster.memory[row]), int(roster.memory_limit[row])
+            kill = MemoryKill(life.node, name, used, limit, is_over_limit=True)
+        else:
+            kill = self._overuse(int(roster.node[row]))
         self._world.kernel.disturb()
         if not self._kubelets.kill(key, container=split.killed if by_limit else split.main):
             return
-        name = "" if life.workload is None else life.workload.name
         self._world.recorder.count("oom_kills", name)
+        self._world.recorder.clues.memory_kills[name] = kill
         self._world.event("OOMKilling", f"Pod {key}", why, source="kernel", kind="Warning")
         if roster.alive[row]:
             if (fresh := self._loads.memory.after_restart(name, self._world.spec.duration / SECOND)) is not None:
                 roster.release(row, fresh)
             roster.hold(np.array([row]), np.zeros(1))
+
+    def _overuse(self, node: int) -> MemoryKill:
+        """Return the workload whose pods on a node use most beyond their requests, with its largest pod there."""
+        roster = self._loads.roster
+        rows, used, nodes = self._living()
+        excess: Counter[str] = Counter()
+        largest: dict[str, tuple[int, int]] = {}
+        for row, amount in zip(rows[nodes == node].tolist(), used[nodes == node].tolist(), strict=True):
+            life, request = self._book.lives.get(roster.keys[row]), int(roster.memory_request[row])
+            name = life.workload.name if life is not None and life.workload is not None else f"Pod {roster.keys[row]}"
+            excess[name] += max(amount - request, 0)
+            largest[name] = max(largest.get(name, (0, 0)), (amount, request))
+        name = max(excess, key=excess.__getitem__, default="")
+        return MemoryKill(self._loads.nodes.names[node], name, *largest.get(name, (0, 0)))
 
     # ---- evictions ---------------------------------------------------------------------------
 
@@ -222,9 +244,13 @@ class MemoryWatch:
         message = eviction_message(
             max(available, 0), [(self._loads.split_of(pod).main, used, life.memory)], threshold=HARD_THRESHOLD
         )
+        overuse = self._overuse(node)
         if not self._kubelets.evict(key, EVICTED, message=message):
             return
         life.end = EVICTED
         self._evicting[node] = key, self._world.kernel.now + round(CLEANUP_TIMEOUT * SECOND)
         name = "" if life.workload is None else life.workload.name
         self._world.recorder.count("evictions", name)
+        self._world.recorder.clues.memory_kills[name] = overuse
+        if self._world.has_begun:
+            self._world.recorder.clues.memory_evictions[name] += 1

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
-from . import autoscalers, evictions, jobs, limits, node_groups, node_pools, nodes, placement, replicas
-from .remedy import ANY, Problem, Remedy, Row
+from . import autoscalers, constraints, evictions, jobs, limits, node_groups, node_pools, nodes, placement, replicas
+from .remedy import ANY, REASON, Problem, Remedy, Row
 
 ROWS: Final[tuple[tuple[tuple[str, str], Row], ...]] = (
     *autoscalers.ROWS.items(),
+    *constraints.ROWS.items(),
     *evictions.ROWS.items(),
     *jobs.ROWS.items(),
     *limits.ROWS.items(),
@@ -22,7 +24,9 @@ ROWS: Final[tuple[tuple[tuple[str, str], Row], ...]] = (
 
 
 def remedy_for(problem: Problem) -> Remedy | None:
-    """Return the remedy of the first row that has one."""
+    """Return the remedy of the first row that has one. A reason decides, whatever the symptom is."""
+    if "reason" in problem.evidence:
+        problem = replace(problem, code=REASON, cause=str(problem.evidence["reason"]))
     for (code, cause), row in ROWS:
         if code in {ANY, problem.code} and cause in {ANY, problem.cause}:
             remedy = row(problem)

@@ -1,16 +1,18 @@
-"""Remedies for containers that were throttled or OOM-killed in the recorded history."""
+"""Remedies for containers that were throttled, OOM-killed or evicted."""
 
 from __future__ import annotations
 
+from functools import partial
 from math import ceil, isfinite
 from typing import Final
 
 from stowplan_autoscaling.edits.field_paths import NULL
 from stowplan_autoscaling.loading.limits import limits_of
 from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.spec.recording import Incident
 
-from .remedy import ANY, Problem, Rows, Values, on_templates
+from .remedy import ANY, REASON, Problem, Rows, Values, on_templates
 
 _MORE_MEMORY: Final = 1.5
 
@@ -39,7 +41,15 @@ def _more_memory(problem: Problem, holder: Manifest) -> Values:
     }
 
 
+def _enough_memory(key: str, problem: Problem, holder: Manifest) -> Values:
+    """Return the amount for a pod of one container. The run does not say which of several needs it."""
+    containers = entries(at(holder.value, "spec", "template", "spec"), "containers")
+    return {key: str(problem.evidence["enough"])} if len(containers) == 1 else {}
+
+
 ROWS: Final[Rows] = {
+    (REASON, "over-limit"): on_templates(partial(_enough_memory, "memoryLimit")),
+    (REASON, "over-request"): on_templates(partial(_enough_memory, "memory")),
     ("recorded-throttling", ANY): on_templates(_no_cpu_limit),
     ("recorded-oom-kills", ANY): on_templates(_more_memory),
 }

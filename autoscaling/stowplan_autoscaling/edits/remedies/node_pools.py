@@ -9,6 +9,7 @@ from typing import Final
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.spec.values import parse_duration
+from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
 
 from .remedy import ANY, Problem, Row, Rows, Values, as_value, in_drills, on_objects
 
@@ -52,7 +53,14 @@ def _consolidate_later(pool: Manifest) -> Values:
     return {"consolidateAfter": "30m"} if _consolidate_after(pool) < parse_duration("30m") else {}
 
 
+def _without_type(problem: Problem, pool: Manifest) -> Values:
+    rules = entries(at(pool.value, "spec", "template", "spec"), "requirements")
+    rule = {"key": INSTANCE_TYPE_LABEL, "operator": "NotIn", "values": [problem.evidence["type"]]}
+    return {"spec.template.spec.requirements": as_value([*rules, rule])} if rules else {}
+
+
 ROWS: Final[Rows] = {
+    ("node-oversized", ANY): on_objects(["NodePool"], _without_type),
     ("node-kept", "when-empty"): _on_pools(lambda _: {"consolidationPolicy": "WhenEmptyOrUnderutilized"}),
     ("node-kept", "consolidation-disabled"): _on_pools(lambda _: {"consolidateAfter": "5m"}),
     ("node-kept", "consolidate-after"): _on_pools(_consolidate_sooner),

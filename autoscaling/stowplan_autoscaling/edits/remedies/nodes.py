@@ -1,4 +1,4 @@
-"""Remedies for a drill that runs out of nodes."""
+"""Remedies for a cluster that runs out of nodes."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 from stowplan_scheduler.resources import pod_requests
 
-from .remedy import ANY, Problem, Remedy, Rows, Setting, as_value, in_drills
+from .remedy import ANY, REASON, Problem, Remedy, Rows, Setting, as_value, in_drills
 
 _MOST_NODES: Final = 200
 
@@ -66,6 +66,8 @@ def _copy(node: Manifest, name: str) -> Object:
 def _double_limits(problem: Problem) -> Remedy:
     settings, specs = [], {}
     for pool in problem.origins.loaded.pools:
+        if pool.name != problem.evidence.get("pool", pool.name):
+            continue
         manifest = problem.origins.objects.get(pool.origin)
         if manifest is not None and (limits := at(manifest.value, "spec", "limits")):
             settings.append(Setting(pool.origin, "spec.limits", as_value(_doubled(limits))))
@@ -77,6 +79,11 @@ def _double_limits(problem: Problem) -> Remedy:
     return Remedy(
         settings=settings, spec={"nodePools": specs} if specs else {}, text="double the limits of the node pools"
     )
+
+
+def _raise_limit(problem: Problem) -> Remedy:
+    """Double the limits of the one pool that binds, if they are those of an object."""
+    return Remedy(settings=_double_limits(problem).settings) if "pool" in problem.evidence else Remedy()
 
 
 def _doubled(limits: Object) -> dict[str, str]:
@@ -107,5 +114,6 @@ def _allow_on_demand(problem: Problem) -> Remedy:
 ROWS: Final[Rows] = {
     (ANY, "no-room"): in_drills(_add_nodes),
     (ANY, "pool-limit"): in_drills(_double_limits),
+    (REASON, "pool-limit"): _raise_limit,
     (ANY, "spot-only"): in_drills(_allow_on_demand),
 }

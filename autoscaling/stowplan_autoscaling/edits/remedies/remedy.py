@@ -16,6 +16,8 @@ from stowplan_autoscaling.loading.manifests import Manifest
 
 ANY: Final = "*"
 """In a row of the table, this stands for every code or every cause."""
+REASON: Final = "reason"
+"""This is the code of a problem whose cause is the `reason` of a finding."""
 
 Values = Mapping[str, str]
 """Keys and values as --set takes them."""

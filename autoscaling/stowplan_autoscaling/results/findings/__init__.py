@@ -19,8 +19,9 @@ _Found = TypeVar("_Found", bound=Finding)
 _FREE: Final = FindingCost()
 _ORDER: Final = {code: place for place, code in enumerate(CODES)}
 _MOST_PER_CODE: Final = 2
-_HARMFUL: Final = frozenset({"oom-killed", "recorded-throttling", "pods-killed"})
+_HARMFUL: Final = frozenset({"oom-killed", "recorded-throttling", "pods-killed", "pods-evicted"})
 """Harm that has no figure in a finding's cost."""
+_BROKEN: Final = frozenset({"hpa-failing", "hpa-at-max", "jobs-failed", "recorded-oom-kills", "setting-without-effect"})
 
 
 def finding(
@@ -63,6 +64,11 @@ def is_harmful(found: Finding) -> bool:
     """Return whether a finding describes harm in the run, rather than money or a risk."""
     cost = found.cost
     return bool(cost.unserved or cost.outage_seconds or cost.waiting_seconds) or found.code in _HARMFUL
+
+
+def is_broken(found: Finding) -> bool:
+    """Return whether a finding describes something that does not work today, rather than money or a risk."""
+    return is_harmful(found) or found.code in _BROKEN
 
 
 def top(found: Iterable[_Found], count: int) -> list[_Found]:

@@ -36,7 +36,7 @@ class Code:
 
 
 _PROTECT: Final = "run at least 2 replicas and add a PodDisruptionBudget that keeps one available"
-_ADD_ROOM: Final = "add nodes, raise the node pool's limit, or lower the pod's requests or constraints"
+_ADD_ROOM: Final = "keep room for its pods on the nodes that they may use"
 
 _OUTRANK: Final = "give it a PriorityClass at least as high as that of the other pods, or add capacity"
 
@@ -126,6 +126,10 @@ _KEPT_CAUSES: Final = {
         "of the DoNotSchedule topology spread constraint of {objects}", "raise maxSkew, or allow smaller instance types"
     ),
     "host-port": Cause("of the hostPort of {objects}", "use a Service instead of the hostPort, or run fewer replicas"),
+    "pod-limit": Cause(
+        "of the limit{detail: of %} pods per node in {objects}",
+        "raise maxPods (on EKS, with prefix delegation)",
+    ),
     "disruption-budget": Cause(
         "a disruption budget of {objects} allows 0 nodes",
         "raise the budget, shorten its schedule, or limit it to the reason Drifted",
@@ -263,6 +267,79 @@ _LATE_DRAIN_CAUSES: Final = {
 _NO_REPLICAS: Final = "remove spec.replicas from the manifest, or have your GitOps tool ignore that field"
 _SCALE_EARLIER: Final = "keep spare replicas with a higher minReplicas or a lower target"
 
+_CONSTRAINTS: Final = {
+    "selector-value": Cause(
+        "no node has the label {said} of its nodeSelector, only {present}", "change the nodeSelector to {label}={meant}"
+    ),
+    "selector-key": Cause(
+        "no node has the label {said} of its nodeSelector", "change the key in the nodeSelector to {meant}"
+    ),
+    "node-selector": Cause(
+        "no node has the label {said} of its nodeSelector{present: (nodes have %)}",
+        "take {label} out of the nodeSelector, unless a node is meant to have that label",
+    ),
+    "selector-conflict": Cause("no node has {said} together", "take one of these labels out of the nodeSelector"),
+    "node-affinity": Cause(
+        "no node meets its required node affinity ({said})", "make the node affinity match a node's labels"
+    ),
+    "taint": Cause("it does not tolerate the taint {said} of the nodes that it could use", "tolerate {said}"),
+    "node-condition": Cause(
+        "the nodes that it could use have the taint {said}", "repair the condition that this taint stands for"
+    ),
+    "cordon": Cause("the nodes that it could use are cordoned", "uncordon {said}"),
+    "node-not-ready": Cause("the nodes that it could use are NotReady", "bring back {said}"),
+    "volume": Cause(
+        "no node that it could use can have its volume{claims: %}: {said}",
+        "provide a volume for the claim where a node can attach it",
+    ),
+    "host-port": Cause("its hostPort {said} is taken on every node with room", "use a Service instead of the hostPort"),
+    "anti-affinity": Cause(
+        "its required pod anti-affinity allows one pod for each {said}, and those that it could use have one",
+        "make the anti-affinity preferred",
+    ),
+    "others-anti-affinity": Cause(
+        "the required anti-affinity of other pods keeps it off every node with room",
+        "make the anti-affinity of those pods preferred",
+    ),
+    "pod-affinity": Cause(
+        "its required pod affinity finds no matching pod in the {said} of a node with room",
+        "make the pod affinity preferred",
+    ),
+    "spread": Cause(
+        "its topology spread constraint ({said}) rules out every node with room",
+        "set whenUnsatisfiable: ScheduleAnyway",
+    ),
+    "spread-taints": Cause(
+        "its topology spread constraint ({said}) counts tainted or lost nodes as places to spread to",
+        "set nodeTaintsPolicy: Honor in the constraint",
+    ),
+    "spread-label": Cause(
+        "the nodes with room lack the label {said} of its topology spread constraint",
+        "set topologyKey to a label that the nodes have",
+    ),
+    "no-room": Cause(
+        "a pod requests {asked} {resource}, and the nearest node that it could use has {room} free",
+        "add a node with {asked} {resource} free",
+    ),
+    "too-large": Cause(
+        "a pod requests {asked} {resource}, and the largest node that it could use has {room}",
+        "lower the {resource} request below {room}, since more nodes of this size do not help",
+    ),
+    "no-resource": Cause(
+        "a pod requests {asked} {resource}, and no node that it could use has any", "add a node that has {resource}"
+    ),
+    "max-pods": Cause(
+        "the nodes with room have reached their limit of {said} pods", "raise maxPods (on EKS, with prefix delegation)"
+    ),
+    "scheduling-gate": Cause("its pods have the scheduling gate {said}", "have the gate's controller remove it"),
+    "no-scheduler": Cause("no scheduler is named {said}", "set schedulerName to a scheduler that runs"),
+    "filter": Cause("{by} rejects every node with room: {said}", "give the pod what {by} asks for"),
+}
+"""The scheduler's hard constraints, each with the smallest change that places the pod."""
+
+_READING: Final = "{metric} read {value}{metric_unit} against a target of {target}{metric_unit}"
+_ASKED: Final = f"{_READING} and asked for {{wanted}}"
+
 REASONS: Final[Mapping[str, Cause]] = {
     "preempted": Cause("{by} had preempted its pods", _OUTRANK),
     "on-lost-node": Cause(
@@ -285,7 +362,19 @@ REASONS: Final[Mapping[str, Cause]] = {
         "Karpenter launches no node, because fewer instance types fit the pods than minValues asks for",
         "lower minValues, allow more instance types that are large enough, or set minValuesPolicy to BestEffort",
     ),
-    "pool-limit": Cause("the node autoscaler is at a limit ({said})", "raise the node pool's limits or maximum size"),
+    "pool-limit": Cause("the node autoscaler is at a limit ({said})", "raise the {bound}"),
+    **_CONSTRAINTS,
+    "no-type-fits": Cause(
+        "in NodePool {pool}, a pod {said}", "allow an instance type in NodePool {pool} that holds such a pod"
+    ),
+    "over-limit": Cause(
+        "a pod needed {used} of memory, against a limit of {allowed}", "raise its memory limit to {enough}"
+    ),
+    "over-request": Cause(
+        "a node ran out of memory, because pods of {by} used up to {used} each and requested {allowed}",
+        "raise the memory request of {by} to {enough}",
+    ),
+    "not-starting": Cause("the kubelet reports: {said}", "repair what keeps its containers from becoming ready"),
     "daemon-no-room": Cause(
         "its pods do not fit on their nodes ({said}), and with their priority of {priority} they cannot preempt enough",
         "give the DaemonSet a PriorityClass above that of the other pods; more nodes do not help a DaemonSet",
@@ -297,7 +386,7 @@ REASONS: Final[Mapping[str, Cause]] = {
     "out-of-stock": Cause("the provider had {said}", "allow more instance types, zones or capacity types"),
     "no-node": Cause(
         "the node autoscaler adds no node: {said}",
-        "change the pod's requests or constraints, or add a node pool that meets them",
+        "add a node pool that meets the pod's requests and constraints",
     ),
     "grace-period": Cause(
         "their pods were deleted when the terminationGracePeriod of {by} ran out",
@@ -338,7 +427,7 @@ CODES: Final[Mapping[str, Code]] = {
     "no-pool-fits": Code(
         when="A pod waited a minute or more, and no node pool can launch a node for it.",
         message="no node pool can run the pods of {object} ({reasons}); {pods:pod} waited for up to {longest:duration}",
-        fix="add an instance type or a node pool that fits, or change the pod's requests, selectors or tolerations",
+        fix="add a node pool that meets the pod's requests and constraints",
     ),
     "pods-pending": Code(
         when="Pods have been without a node for ten minutes or more at the end of the run.",
@@ -366,12 +455,12 @@ CODES: Final[Mapping[str, Code]] = {
         when="A Deployment was past its progressDeadlineSeconds, and still had pods of an earlier template.",
         message="the rollout of {object} was past its progress deadline for {seconds:duration}, and old pods kept "
         "running{detail: (%)}",
-        fix="see events.jsonl for why its new pods are not created, scheduled or ready",
+        fix="make room for its new pods, or roll the template back",
     ),
     "replicas-not-ready": Code(
         when="Replicas were not ready for ten minutes or more at a stretch, and no other finding says why.",
         message="{object} had replicas that were not ready for ten minutes or more, {seconds:duration} of replica time",
-        fix="see series/workloads.csv for when and events.jsonl for why, then add capacity or repair the pods",
+        fix="keep spare replicas for the time that its pods take to become ready",
     ),
     "slow-image-pull": Code(
         when="The new pods of a workload spent two minutes or more on average on pulling images, and no other finding "
@@ -383,6 +472,11 @@ CODES: Final[Mapping[str, Code]] = {
         when="Containers were OOM-killed.",
         message="containers of {object} were OOM-killed {kills:time}",
         fix="raise the memory limit, and the request if the node ran out of memory",
+    ),
+    "pods-evicted": Code(
+        when="The kubelet evicted pods because their node was short of memory.",
+        message="the kubelet evicted {pods:pod} of {object}",
+        fix="raise the memory requests on that node to what the pods use",
     ),
     "recorded-oom-kills": Code(
         when="Prometheus or the pods' container statuses show OOM kills in the real cluster. A candidate that "
@@ -424,7 +518,8 @@ CODES: Final[Mapping[str, Code]] = {
         "{free} were free: {cause}",
         causes={
             "spread": Cause(
-                "the scheduler does not pack pods by GPU", "fill one node's GPUs first, with a profile that packs them"
+                "the scheduler does not pack pods by GPU",
+                "fill one node's GPUs first, with a profile that packs them; it moves no running pod",
             ),
             "packed": Cause(
                 "smaller jobs hold a part of each node",
@@ -436,7 +531,7 @@ CODES: Final[Mapping[str, Code]] = {
     "jobs-failed": Code(
         when="Jobs failed, or their CronJob replaced them before they finished.",
         message="{jobs:Job} failed or got replaced before finishing{objects: (%)}",
-        fix="see pods.csv for how their pods ended, then add capacity or raise backoffLimit or activeDeadlineSeconds",
+        fix="raise backoffLimit, since their pods failed more often than it allows",
         is_collective=True,
     ),
     "pods-force-deleted": Code(
@@ -559,6 +654,36 @@ CODES: Final[Mapping[str, Code]] = {
             ),
         },
     ),
+    "setting-without-effect": Code(
+        when="A rule can never be reached, or matches nothing.",
+        message="{cause}",
+        causes={
+            "cooldown": Cause(
+                "cooldownPeriod ({cooldown:duration}) of {object} has no effect: it only delays the step to zero, and "
+                "minReplicaCount is {least}. The HPA's stabilization window of {window:duration} times each scale-down",
+                "set the HPA's behavior.scaleDown.stabilizationWindowSeconds to {seconds} in the ScaledObject",
+            ),
+            "target-above-limit": Cause(
+                "{object} can never scale up on {metric}: with its tolerance, the target of {target}% takes over "
+                "{threshold}%, and the pods' limit is {ceiling}% of their request",
+                "lower the target to {reachable}%",
+            ),
+            "expander-priorities": Cause(
+                "the priority expander has no effect: no pattern of its ConfigMap ranks one node group above "
+                "another, so the choice is left to the expander {by}",
+                "match the names that the provider gives the groups, such as those of the Auto Scaling groups, with a "
+                "pattern like .*NAME.*",
+            ),
+            "spread-selector": Cause(
+                "the topology spread constraint of {object} over {key} has no effect: its labelSelector matches no pod",
+                "set the labelSelector to the labels of its own pods",
+            ),
+            "topology-key": Cause(
+                "the rule that spreads {object} over {key} has no effect: no node has that label",
+                "set topologyKey to a label that the nodes have",
+            ),
+        },
+    ),
     # ---- nodes -------------------------------------------------------------------------------
     "node-kept": Code(
         when="Nodes could be removed, or replaced by cheaper ones, but for this cause. See "
@@ -566,6 +691,13 @@ CODES: Final[Mapping[str, Code]] = {
         message="{nodes:node}{names: (%)} cannot be scaled down because {cause}",
         causes=_KEPT_CAUSES,
         is_collective=True,
+    ),
+    "node-oversized": Code(
+        when="At the end, several nodes of a smaller type of the same NodePool would hold the pods of a node that is "
+        "at least half full, for at most 70% of its price.",
+        message="Karpenter runs {workloads} on {nodes:node} of type {type}, where {count} of type {smaller} would do "
+        "for each: it packs Pending pods onto as few nodes as {object} allows, and never splits a node",
+        fix="take {type} out of the instance types of {object}",
     ),
     "disruption-unbudgeted": Code(
         when="Karpenter disrupted two or more nodes with pods within a minute, while no budget applied to that reason.",
@@ -753,5 +885,67 @@ CODES: Final[Mapping[str, Code]] = {
             "zone": Cause("one zone ({places})", "add a topologySpreadConstraint on topology.kubernetes.io/zone"),
         },
         is_collective=True,
+    ),
+    # ---- explanations ------------------------------------------------------------------------
+    "replicas-held": Code(
+        when="This is an explanation, and no problem: the rule that held an autoscaler's replicas at the end of the "
+        "run, or that overrode its metric in a tenth of the run or more.",
+        message="{object} had {replicas:replica} {when}: {cause}",
+        causes={
+            "target": Cause(f"{_READING}, and the replicas follow it", ""),
+            "rounding": Cause(
+                f"{_READING}, and the count is rounded up: one replica fewer would read {{fewer}}{{metric_unit}}",
+                "raise the target above {fewer}{metric_unit}; as it is, a replica goes only below {lower}{metric_unit}",
+            ),
+            "tolerance": Cause(
+                f"{_READING}, which is within the tolerance of {{tolerance:percent}}, so the autoscaler acts only "
+                "beyond {threshold}{metric_unit}",
+                "move the target, since the tolerance moves with it",
+            ),
+            "unready-pods": Cause(f"{_READING}, but pods that were not ready or had no metric damped the result", ""),
+            "max": Cause(f"{_ASKED}, but {{maximum}} is {{replicas}}", "raise {maximum}"),
+            "min": Cause(f"{_ASKED}, but {{minimum}} is {{replicas}}", "lower {minimum}"),
+            "cooldown": Cause(
+                f"{_READING}, and KEDA keeps the last replica until no trigger has been active for the cooldownPeriod "
+                "of {cooldown:duration}",
+                "lower cooldownPeriod",
+            ),
+            "down-window": Cause(
+                f"{_ASKED}, but the scale-down stabilization window keeps the highest count of {{window:duration}}",
+                "lower behavior.scaleDown.stabilizationWindowSeconds",
+            ),
+            "up-window": Cause(
+                f"{_ASKED}, but the scale-up stabilization window keeps the lowest count of {{window:duration}}",
+                "lower behavior.scaleUp.stabilizationWindowSeconds",
+            ),
+            "down-policy": Cause(
+                f"{_ASKED}, but the scale-down policy allows no larger step", "raise behavior.scaleDown.policies"
+            ),
+            "up-policy": Cause(
+                f"{_ASKED}, but the scale-up policy allows no larger step", "raise behavior.scaleUp.policies"
+            ),
+            "down-disabled": Cause(f"{_ASKED}, but scale-down is disabled", "remove behavior.scaleDown.selectPolicy"),
+            "up-disabled": Cause(f"{_ASKED}, but scale-up is disabled", "remove behavior.scaleUp.selectPolicy"),
+            "no-metric": Cause("its autoscaler could not read all of its metrics, and left the count as it was", ""),
+            "inactive": Cause("no trigger was above its activation threshold, so KEDA kept it at zero", ""),
+            "switched-off": Cause("an HPA does nothing while spec.replicas is 0", "scale the workload to 1"),
+        },
+    ),
+    "node-chosen": Code(
+        when="This is an explanation, and no problem: the rule by which the node autoscaler chose the type or the "
+        "group of new nodes. A run has the five choices that cost most.",
+        message="{object} got {nodes:node} of type {type}{workloads: for %}: {cause}",
+        causes={
+            "cheapest": Cause("it was the cheapest allowed type that held the pods that Karpenter packed together", ""),
+            "replacement": Cause("it was the cheapest allowed type that held the pods of the nodes it replaced", ""),
+            "only-option": Cause("no other node group that may grow would take the pods", ""),
+            "balance": Cause("--balance-similar-node-groups shared the new nodes among similar groups", ""),
+            "priority": Cause("the priority expander ranks it above {others}", ""),
+            "least-waste": Cause("the expander least-waste found that it leaves less unused than {others}", ""),
+            "most-pods": Cause("the expander most-pods found that it takes more pods than {others}", ""),
+            "least-nodes": Cause("the expander least-nodes found that it needs fewer nodes than {others}", ""),
+            "price": Cause("the expander price found it cheaper than {others}", ""),
+            "random": Cause("no expander preferred it to {others}, so the choice was random", ""),
+        },
     ),
 }

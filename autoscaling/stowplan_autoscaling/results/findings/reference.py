@@ -27,6 +27,8 @@ and the change that would address it. With `-o json`, a run has them as data in 
 
 Findings are ranked by these costs, in this order. A comparison merges the findings of its seeds by code, cause and
 objects: the message shows the range of each number, and `evidence` and `cost` are those of the costliest seed.
+
+`explanations`, of a run and of each candidate, has the same fields. Its codes are `replicas-held` and `node-chosen`.
 """
 
 
@@ -55,7 +57,7 @@ def _section(name: str, code: Code) -> Iterator[str]:
 def _table(title: str, causes: Mapping[str, Cause]) -> Iterator[str]:
     yield f"| {title} | In the message | Fix |\n|---|---|---|"
     for cause, texts in causes.items():
-        yield f"| `{cause}` | {_shown(texts.clause)} | {_shown(texts.fix)} |"
+        yield f"| `{cause}` | {_shown(texts.clause)} | {_shown(texts.fix) or '-'} |"
     yield ""
 
 

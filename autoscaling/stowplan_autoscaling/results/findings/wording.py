@@ -7,7 +7,7 @@ becomes a range. A text with a format is optional: `{detail: (%)}` is " (the tex
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from string import Formatter
 from typing import Any, Final
 
@@ -30,6 +30,7 @@ def render(found: Finding, seeds: Sequence[Finding]) -> tuple[str, str]:
     fix = usual_fix(found)
     if found.cause:
         fields["cause"] = _FORMATTER.vformat(code.causes[found.cause].clause, (), fields)
+    fields.setdefault("bound", "node pool's limits or maximum size")
     is_usage = found.evidence.get("unit") == USAGE_UNIT
     fields.setdefault("metric_unit", "" if is_usage else fields.get("unit"))  # Older runs store only `unit`.
     template = (is_usage and code.usage_message) or code.message
@@ -55,6 +56,11 @@ def usual_fix(found: Finding) -> str:
     """Return the template of the fix that a finding's code and cause have, whatever its workloads need."""
     code = CODES[found.code]
     return code.causes[found.cause].fix if found.cause else code.fix
+
+
+def reason_clause(evidence: Mapping[str, float | str]) -> str:
+    """Return the clause of a reason whose evidence is all text."""
+    return _FORMATTER.vformat(REASONS[str(evidence["reason"])].clause, (), evidence)
 
 
 def kept_by(cause: str, objects: Sequence[str], detail: str) -> str:

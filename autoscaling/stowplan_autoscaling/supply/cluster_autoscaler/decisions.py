@@ -198,6 +198,8 @@ class LoopResult:
     scale_down: ScaleDownStatus = field(default_factory=ScaleDownStatus)
     options: list[OptionReport] = field(default_factory=list)
     chosen: str = ""
+    chosen_by: str = ""
+    """The expander that left one option, or "only-option"."""
     failures: list[Failure] = field(default_factory=list)
     groups: dict[str, GroupStatus] = field(default_factory=dict)
     healthy: bool = True

@@ -104,6 +104,7 @@ class ScaleUpOrchestrator:
             _mark_all(this.pods, FILTERED_OUT)
             return self._no_options(this, skipped)
         result.chosen = best.group.id
+        result.chosen_by = self._expanders.decided_by if len(options) > 1 else "only-option"
         return self._carry_out(this, best, fitting, skipped, tracker, result)
 
     def _carry_out(

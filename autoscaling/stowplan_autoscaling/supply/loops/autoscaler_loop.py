@@ -43,7 +43,7 @@ from stowplan_autoscaling.supply.machines import FAILED, INTERRUPTED, LOST, SCAL
 from stowplan_autoscaling.supply.pools import POOL_LABEL, Offer, Pool, provider_id
 
 from .autoscaler_setup import node_group_of, pod_prices_of, priorities_of
-from .base import INTERRUPTION, SupplyLog
+from .base import INTERRUPTION, Launch, SupplyLog
 from .changes import is_same_node, is_same_placement
 from .lost_pods import tell_lost_pods
 from .node_taints import add_taint, remove_taint, set_unschedulable
@@ -140,6 +140,7 @@ class AutoscalerLoop:
         self.rest = Rest(kernel, redo=self._redo, keep=2)
         self.is_up: Callable[[], bool] = lambda: True
         self.intercept_notice: Callable[[str], bool] = lambda _: False
+        self.on_launch: Callable[[Launch], None] = lambda _: None
         provider.listeners.append(self)
         informers.handle("Node", self._node_changed)
         informers.handle("Pod", self._pod_changed)
@@ -471,6 +472,10 @@ class AutoscalerLoop:
         """Plans, and what stands in their way: that once, until it is something else."""
         for group, before, after in result.scale_up.plan:
             self._log.decided(UP, group, after - before, len(result.scale_up.triggered), "PendingPods", result.chosen)
+            kind, pods = self._pools[group].types[0], [pod.key for pod in result.scale_up.triggered]
+            rule = result.chosen_by if group == result.chosen else "balance"
+            others = [option.group for option in result.options if option.group != group]
+            self.on_launch(Launch(group, kind.name, after - before, kind.offers[0].price, pods, rule, others))
         said: dict[tuple[str, str], str] = {}
         for group, reasons in result.scale_up.skipped.items():
             said[UP, group] = "; ".join(reasons)

@@ -2,14 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Final, Protocol
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.supply.machines import Machine
 
 INTERRUPTION: Final = "Interruption"
 """The loop of whoever answers notices of the provider."""
+
+
+class Launch(NamedTuple):
+    """New nodes of one type, each at `price` an hour, for the pods with these keys.
+
+    `rule` chose the type or the group, as a cause of node-chosen. `passed_over` has the other groups that would do.
+    """
+
+    pool: str
+    instance_type: str
+    nodes: int
+    price: float
+    pods: Sequence[str]
+    rule: str
+    passed_over: Sequence[str] = ()
 
 
 class SupplyLoop(Protocol):
@@ -19,6 +34,8 @@ class SupplyLoop(Protocol):
     """Returns whether the autoscaler has a ready pod. It decides nothing without one."""
     intercept_notice: Callable[[str], bool]
     """Gets the node of each spot notice first, and returns True if the loop is not to drain it."""
+    on_launch: Callable[[Launch], None]
+    """Told of each decision to add nodes for pods."""
 
     def start(self) -> None:
         """Begin: objects that are there have been announced by then."""

@@ -115,7 +115,10 @@ def test_a_missing_image_is_named(tmp_path):
 def test_pending_pods_are_named_with_the_reason_of_the_scheduler(tmp_path):
     played = play(tmp_path, scene(deployment(resources={"requests": {"cpu": "99"}}), duration="11m"))
     assert played.codes == ["no-ready-pod"]
-    assert outage(played).message.endswith("its pods were Pending (0/1 nodes are available: 1 Insufficient cpu)")
+    assert outage(played).message.endswith(
+        "its pods were Pending (0/1 nodes are available: 1 Insufficient cpu); a pod requests 99 cpu, and the largest "
+        "node that it could use has 16"
+    )
 
 
 def test_the_first_start_is_no_outage(tmp_path):
@@ -185,7 +188,9 @@ def test_a_pod_that_stays_on_a_lost_node_is_blamed_on_that_node(tmp_path, kind, 
         assert "ResourceQuota" not in found.fix
 
 
-@pytest.mark.parametrize(("duration", "cause"), [("3m", "node-lost"), ("18m", "unschedulable")])
-def test_a_lost_node_does_not_hold_a_pod_that_is_or_will_be_replaced(tmp_path, duration, cause):
+@pytest.mark.parametrize(
+    ("duration", "cause", "reason"), [("3m", "node-lost", None), ("18m", "unschedulable", "node-not-ready")]
+)
+def test_a_lost_node_does_not_hold_a_pod_that_is_or_will_be_replaced(tmp_path, duration, cause, reason):
     found = outage(play(tmp_path, on_a_lost_node("Deployment", ["node-1"], duration)))
-    assert (found.cause, found.evidence.get("reason")) == (cause, None)
+    assert (found.cause, found.evidence.get("reason")) == (cause, reason)

@@ -38,6 +38,8 @@ class ExpanderChain:
     def __init__(self, names: Sequence[str], context: ExpanderContext) -> None:
         """Raises ExpanderError for a name that is unknown, comes twice, or comes after `random`."""
         self._context = context
+        self.decided_by = RANDOM
+        """The expander that made the last choice."""
         self._names: list[str] = []
         self._by_priority = by_priority(context.priorities)
         for index, name in enumerate(names):
@@ -65,7 +67,9 @@ class ExpanderChain:
         for name in self._names:
             left = self._filter(name, cluster_size)(left)
             if len(left) == 1:
+                self.decided_by = name
                 return left[0]
+        self.decided_by = RANDOM
         return self._any(left)
 
     def _filter(self, name: str, cluster_size: int) -> Filter:

@@ -1,0 +1,146 @@
+"""Say why the node autoscaler launched the types that it did, and find nodes that smaller ones would undercut."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from math import ceil
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
+from stowplan_autoscaling.supply.pools import node_of
+
+from .kept_nodes import HOURS_A_MONTH
+from .obstacles import owner_name
+from .what_if import WhatIf, empty_node, fullness
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.cosim.assembly import Assembly
+    from stowplan_autoscaling.results.report import Finding, FindingCost
+    from stowplan_autoscaling.supply.loops.base import Launch
+    from stowplan_autoscaling.supply.machines import Machine
+    from stowplan_autoscaling.supply.pools import MachineType, Offer
+
+    from .sizes import Sizes
+
+_MOST_EXPLAINED: Final = 5
+_MOST_EXAMINED: Final = 10
+"""Only this many of the dearest nodes are tried on smaller types."""
+_MOST_TYPES: Final = 3
+_WORTH_SPLITTING: Final = 0.7
+"""Smaller nodes are a finding if they cost at most this share of the large one."""
+_WELL_FILLED: Final = 0.5
+"""An emptier node is a matter for consolidation, which the finding node-kept covers."""
+
+
+@dataclass(slots=True)
+class _Purchases:
+    """The launches of one type in one pool under one rule. `pods` counts the pods that asked, by workload."""
+
+    nodes: int = 0
+    hourly: float = 0.0
+    pods: Counter[str] = field(default_factory=Counter)
+    others: Counter[str] = field(default_factory=Counter)
+
+
+class NodeChoices:
+    """The launches of one run."""
+
+    def __init__(self, assembly: Assembly, sizes: Sizes) -> None:
+        self._assembly = assembly
+        self._sizes = sizes
+        self._purchases: dict[tuple[str, str, str], _Purchases] = defaultdict(_Purchases)
+        if assembly.supply is not None:
+            assembly.supply.on_launch = self._launched
+
+    def _launched(self, launch: Launch) -> None:
+        lives = self._assembly.book.lives
+        purchases = self._purchases[launch.pool, launch.instance_type, launch.rule]
+        purchases.nodes += launch.nodes
+        purchases.hourly += launch.nodes * launch.price
+        purchases.pods.update(owner_name(lives[key]) for key in launch.pods if key in lives)
+        purchases.others.update(launch.passed_over)
+
+    def explanations(self) -> Iterator[Finding]:
+        """Yield an explanation for each of the choices that cost most."""
+        dearest = sorted(self._purchases.items(), key=lambda item: (-item[1].hourly, item[0]))
+        for (pool, instance_type, rule), purchases in dearest[:_MOST_EXPLAINED]:
+            workloads = [name for name, _ in purchases.pods.most_common()]
+            yield finding(
+                "node-chosen",
+                [f"NodePool {pool}", f"InstanceType {instance_type}", *workloads],
+                cause=rule,
+                nodes=purchases.nodes,
+                type=instance_type,
+                workloads=some_of(workloads, 2),
+                others=some_of(sorted(purchases.others)),
+            )
+
+    def oversized(self, what_if: WhatIf, prices: FindingCost) -> Iterator[Finding]:
+        """Yield a finding for each type of Karpenter's whose pods several smaller nodes would hold for much less."""
+        provider = self._assembly.provider
+        if provider is None or not isinstance(self._assembly.supply, KarpenterLoop):
+            return
+        machines = [machine for name, machine in provider.machines.items() if what_if.movable.get(name)]
+        machines = [machine for machine in machines if fullness(what_if.info(machine.node)) >= _WELL_FILLED]
+        machines.sort(key=lambda machine: (-machine.offer.price, machine.node))
+        splits: dict[tuple[str, str], list[tuple[Machine, MachineType, int, float]]] = defaultdict(list)
+        for machine in machines[:_MOST_EXAMINED]:
+            for smaller, offer, count in self._cheaper_splits(what_if, machine)[:_MOST_TYPES]:
+                if _holds(what_if, machine, smaller, offer, count):
+                    saving = machine.offer.price - count * offer.price
+                    splits[machine.pool.name, machine.type.name].append((machine, smaller, count, saving))
+                    break
+        for (pool, instance_type), found in splits.items():
+            machine, smaller, count, _ = found[0]
+            owners = Counter(map(what_if.owner, what_if.movable[machine.node]))
+            yield finding(
+                "node-oversized",
+                [f"NodePool {pool}"],
+                replace(prices, monthly=sum(saving for *_, saving in found) * HOURS_A_MONTH),
+                nodes=len(found),
+                type=instance_type,
+                workloads=some_of([name for name, _ in owners.most_common()], 1),
+                count=count,
+                smaller=smaller.name,
+            )
+
+    def _cheaper_splits(self, what_if: WhatIf, machine: Machine) -> list[tuple[MachineType, Offer, int]]:
+        """Return the types of which two or more nodes could hold the node's requests for much less, cheapest first."""
+        requested, own = what_if.info(machine.node).requested, machine.offer
+        movable = [pod.shape.node_requested for pod in what_if.movable[machine.node]]
+        cpu, memory = sum(pod.milli_cpu for pod in movable), sum(pod.memory for pod in movable)
+        largest_cpu, largest_memory = max(pod.milli_cpu for pod in movable), max(pod.memory for pod in movable)
+        splits = []
+        for size in self._sizes.of(machine.pool):
+            # Every node pays for the DaemonSets again.
+            room_cpu, room_memory = size.cpu - requested.milli_cpu + cpu, size.memory - requested.memory + memory
+            if room_cpu < max(largest_cpu, 1) or room_memory < max(largest_memory, 1):
+                continue
+            # Room that is too small for the largest pod may stay unused.
+            count = max(_nodes_for(cpu, room_cpu, largest_cpu), _nodes_for(memory, room_memory, largest_memory))
+            for offer in size.type.offers:
+                is_alike = (offer.zone, offer.capacity_type) == (own.zone, own.capacity_type)
+                if is_alike and count > 1 and 0 < count * offer.price <= _WORTH_SPLITTING * own.price:
+                    splits.append((size.type, offer, count))
+        return sorted(splits, key=lambda split: (split[2] * split[1].price, split[2], split[0].name))
+
+
+def _nodes_for(total: int, room: int, largest: int) -> int:
+    return ceil(total / (room - room % largest)) if largest else 1
+
+
+def _holds(what_if: WhatIf, machine: Machine, smaller: MachineType, offer: Offer, count: int) -> bool:
+    """Return whether the scheduler's filters let the node's pods onto `count` nodes of a smaller type."""
+    names: Sequence[str] = [f"{machine.node}-part-{index}" for index in range(count)]
+    pods = what_if.unbound(what_if.movable[machine.node])
+    with what_if.trial() as snapshot:
+        snapshot.remove(machine.node)
+        for name in names:
+            snapshot.add(empty_node(node_of(machine.pool, smaller, offer, name, ready=True)))
+        return all(any(snapshot.schedule(pod, name).is_success for name in names) for pod in pods)

@@ -1,0 +1,147 @@
+"""Name the rule that held an HPA's replicas, from the records of its syncs."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+from stowplan_autoscaling.hpa.objects import DISABLED_POLICY, HorizontalPodAutoscalerBehavior, HPAScalingRules
+from stowplan_autoscaling.hpa.tolerance import tolerances_of
+from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.loading.checks.autoscalers import scaled_object_of
+from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.hpa_history import AT_MAX, AT_MIN, FAILURES
+from stowplan_autoscaling.results.report import Finding, FindingCost
+from stowplan_scheduler.objects import key_of
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.cosim.world import World
+    from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
+    from stowplan_autoscaling.keda.objects import ScaledObject
+    from stowplan_autoscaling.results import AutoscalerSample
+
+_NOTABLE: Final = 0.1
+"""A rule that no longer holds at the end is named if it held in this share of the syncs."""
+_FOLLOWING: Final = frozenset({"target", "rounding", "tolerance", "unready-pods"})
+"""Under these rules the replicas follow the metric as closely as an HPA can."""
+
+
+class ReplicaRules:
+    """The rules of one HPA, which may be the one that KEDA made for `scaled`."""
+
+    def __init__(self, world: World, hpa: HorizontalPodAutoscaler, scaled: ScaledObject | None) -> None:
+        self.hpa = hpa
+        self.scaled = scaled
+        self._defaults = world.spec.controllers.hpa
+        self._behavior = hpa.spec.behavior or HorizontalPodAutoscalerBehavior()
+        self.tolerances = tolerances_of(hpa.spec.behavior, float(self._defaults.tolerance))
+        self._history = world.recorder.hpa_history(key_of(hpa.metadata))
+        target = hpa.spec.scale_target_ref
+        self.workload = f"{target.kind} {hpa.metadata.namespace}/{target.name}"
+        self.scaler = f"ScaledObject {scaled.key}" if scaled else f"HorizontalPodAutoscaler {key_of(hpa.metadata)}"
+
+    @property
+    def has_asked_for_more(self) -> bool:
+        """Return whether the metrics ever asked for more replicas than there were."""
+        return any((row.proposed or 0) > row.current for row, _ in self._history.states())
+
+    def explanations(self) -> Iterator[Finding]:
+        """Yield the rule that holds the replicas at the end, and those that overrode the metric for long before."""
+        last = self._history.last
+        if last is None:
+            return
+        syncs: Counter[str] = Counter()
+        latest: dict[str, AutoscalerSample] = {}
+        for row, count in self._history.states():
+            rule = self.rule_of(row)
+            syncs[rule] += count
+            latest[rule] = row
+        final = self.rule_of(last)
+        yield self._explanation(final, last, "at the end")
+        for rule, count in syncs.most_common():
+            share = count / syncs.total()
+            if rule != final and rule not in _FOLLOWING and share >= _NOTABLE:
+                yield self._explanation(rule, latest[rule], f"earlier, as in {share:.0%} of the run")
+
+    def rule_of(self, row: AutoscalerSample) -> str:
+        """Return the cause of replicas-held that decided a sync."""
+        if row.proposed is None:
+            if row.reason.startswith(FAILURES):
+                return "no-metric"
+            if not row.current:
+                return "inactive" if self.scaled else "switched-off"
+            return "max" if row.current > row.desired else "min"
+        if row.proposed > row.desired:
+            if row.reason == AT_MAX or row.desired >= self.hpa.spec.max_replicas:
+                return "max"
+            return self._slowed("up", self._behavior.scale_up, row)
+        if row.proposed < row.desired:
+            if row.reason == AT_MIN or row.desired <= (self.hpa.spec.min_replicas or 0):
+                return "cooldown" if self.scaled and not self.scaled.spec.min_replica_count else "min"
+            return self._slowed("down", self._behavior.scale_down, row)
+        if row.desired != row.current or row.value is None or not row.target:
+            return "target"
+        ratio = row.value / row.target
+        if math.ceil(ratio * row.current) != row.current:
+            return "tolerance" if self.tolerances.is_within(ratio) else "unready-pods"
+        return "rounding" if ratio < 1 and row.current > 1 else "target"
+
+    def window(self, direction: str) -> float:
+        """Return the seconds of the stabilization window for scaling "up" or "down"."""
+        rules = self._behavior.scale_up if direction == "up" else self._behavior.scale_down
+        if rules is not None and rules.stabilization_window_seconds is not None:
+            return rules.stabilization_window_seconds
+        return 0 if direction == "up" else self._defaults.downscale_stabilization / SECOND
+
+    def scale_of(self, metric: str) -> tuple[int, str]:
+        """Return the divisor and the unit in which a metric's values are shown."""
+        for spec in self.hpa.spec.metrics:
+            source = spec.resource or spec.container_resource
+            if source and source.name == metric and source.target.average_utilization is not None:
+                return 1, "%"
+        return (2**20, "Mi") if metric == "memory" else (1, "")
+
+    def _slowed(self, direction: str, rules: HPAScalingRules | None, row: AutoscalerSample) -> str:
+        if rules is not None and rules.select_policy == DISABLED_POLICY:
+            return f"{direction}-disabled"
+        is_limited = row.reason in {"ScaleUpLimit", "ScaleDownLimit"} or not self.window(direction)
+        return f"{direction}-policy" if is_limited else f"{direction}-window"
+
+    def _explanation(self, rule: str, row: AutoscalerSample, when: str) -> Finding:
+        evidence: dict[str, float | str] = {"minimum": "minReplicas", "maximum": "maxReplicas"}
+        if self.scaled is not None:
+            evidence = {"minimum": "minReplicaCount", "maximum": "maxReplicaCount"}
+            evidence["cooldown"] = self.scaled.cooldown_period
+        scale, unit = self.scale_of(row.metric)
+        value, goal = (row.value or 0.0) / scale, (row.target or 0.0) / scale
+        if rule == "rounding":
+            evidence["lower"] = goal * (row.current - 1) / row.current
+            evidence["fewer"] = value * row.current / (row.current - 1)
+        elif rule == "tolerance":
+            tolerance = self.tolerances.scale_up if value > goal else self.tolerances.scale_down
+            evidence["tolerance"] = tolerance
+            evidence["threshold"] = goal * (1 + tolerance if value > goal else 1 - tolerance)
+        elif rule.endswith("-window"):
+            evidence["window"] = self.window(rule.removesuffix("-window"))
+        return finding(
+            "replicas-held",
+            [self.workload, self.scaler],
+            FindingCost(),
+            cause=rule,
+            when=when,
+            replicas=row.desired,
+            wanted=row.proposed or 0,
+            metric=row.metric,
+            value=value,
+            target=goal,
+            metric_unit=unit,
+            **evidence,
+        )
+
+
+def scaled_objects(world: World) -> dict[str, ScaledObject]:
+    """Return the ScaledObjects by the key of the HPA that KEDA makes for each."""
+    objects = map(scaled_object_of, world.simulation.of("ScaledObject"))
+    return {f"{scaled.metadata.namespace}/{scaled.hpa_name}": scaled for scaled in objects}

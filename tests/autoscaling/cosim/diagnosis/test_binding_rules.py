@@ -1,0 +1,216 @@
+"""Each control loop names the rule that bound an object, and the edit that a finding offers removes the finding."""
+
+import copy
+
+import pytest
+
+from autoscaling.cosim.scenes import deployment, hpa, node, play, scene, steps, visits
+from autoscaling.cosim.test_supply import pooled
+from stowplan_autoscaling.edits.setters import set_key
+
+HOST = "kubernetes.io/hostname"
+WEB = {"matchLabels": {"app": "web"}}
+CONTROL_PLANE = {"key": "node-role.kubernetes.io/control-plane", "effect": "NoSchedule"}
+GPU = {"key": "dedicated", "value": "gpu", "effect": "NoSchedule"}
+APART = {
+    "podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": HOST, "labelSelector": WEB}]}
+}
+ZONE_RULE = {"key": "zone", "operator": "In", "values": ["mars"]}
+ON_MARS = {
+    "nodeAffinity": {
+        "requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [{"matchExpressions": [ZONE_RULE]}]}
+    }
+}
+SPREAD = {"maxSkew": 1, "topologyKey": HOST, "whenUnsatisfiable": "DoNotSchedule", "labelSelector": WEB}
+
+
+def web(replicas=1, container=None, **pod):
+    workload = deployment(replicas=replicas, **(container or {}))
+    workload["spec"]["template"]["spec"] |= pod
+    return workload
+
+
+def requesting(**requests):
+    return {"resources": {"requests": requests}}
+
+
+def on_nodes(workload, **worker):
+    """Two workers with the label disk=ssd, and a control plane that always has room."""
+    workers = [node(name, {HOST: name, "disk": "ssd"}) | {"spec": worker} for name in ("a", "b")]
+    control = node("control", {HOST: "control"}) | {"spec": {"taints": [CONTROL_PLANE]}}
+    simulation = scene(workload, duration="11m")
+    simulation["spec"]["cluster"] = {"objects": [*workers, control]}
+    return simulation
+
+
+def with_edits(simulation, finding):
+    simulation = copy.deepcopy(simulation)
+    objects = {
+        f"{value['kind']} shop/{value['metadata']['name']}": value
+        for value in simulation["spec"]["workloads"]["objects"]
+    }
+    for edit in finding.edits:
+        set_key(objects[edit.object], edit.key, edit.value)
+    return simulation
+
+
+def with_reason(played):
+    return [finding for finding in played.report.finding_details if "reason" in finding.evidence]
+
+
+PENDING = {
+    "selector-value": (on_nodes(web(nodeSelector={"disk": "sdd"})), "change the nodeSelector to disk=ssd", True),
+    "selector-key": (on_nodes(web(nodeSelector={"disks": "ssd"})), "change the key in the nodeSelector to disk", False),
+    "node-selector": (on_nodes(web(nodeSelector={"team": "a"})), "no node has the label team=a", True),
+    "node-affinity": (on_nodes(web(affinity=ON_MARS)), "(zone In mars)", False),
+    "taint": (on_nodes(web(), taints=[GPU]), "tolerate dedicated=gpu:NoSchedule", True),
+    "cordon": (on_nodes(web(), unschedulable=True), "uncordon a, b", False),
+    "anti-affinity": (on_nodes(web(3, affinity=APART)), f"one pod for each {HOST}", True),
+    "spread-taints": (on_nodes(web(3, topologySpreadConstraints=[SPREAD])), "set nodeTaintsPolicy: Honor", True),
+    "spread": (
+        on_nodes(web(3, topologySpreadConstraints=[SPREAD | {"minDomains": 3, "nodeTaintsPolicy": "Honor"}])),
+        f"maxSkew 1 over {HOST}",
+        False,
+    ),
+    "spread-label": (on_nodes(web(topologySpreadConstraints=[SPREAD | {"topologyKey": "rack"}])), "label rack", False),
+    "host-port": (on_nodes(web(3, {"ports": [{"containerPort": 80, "hostPort": 80}]})), "hostPort 80", False),
+    "no-room": (
+        on_nodes(web(3, requesting(cpu="3"))),
+        "requests 3 cpu, and the nearest node that it could use has 1",
+        False,
+    ),
+    "too-large": (on_nodes(web(1, requesting(memory="20Gi"))), "lower the memory request below 16Gi", False),
+    "scheduling-gate": (on_nodes(web(schedulingGates=[{"name": "quota"}])), "scheduling gate quota", False),
+    "taint, of a pool": (pooled(web(), pool={"taints": [GPU]}, duration="2m"), "tolerate dedicated=gpu", True),
+    "no-type-fits": (pooled(web(1, requesting(cpu="9")), duration="2m"), "requests more cpu than m4 has", False),
+    "pool-limit": (
+        pooled(web(7), pool={"limits": {"cpu": "4"}}, duration="11m"),
+        "raise the limit of cpu 4 of NodePool general",
+        False,
+    ),
+}
+
+
+@pytest.mark.parametrize("case", PENDING)
+def test_a_pending_pod_gets_its_constraint_and_the_smallest_change(tmp_path, case):
+    simulation, text, has_edit = PENDING[case]
+    found = with_reason(play(tmp_path / "before", simulation))[0]
+    assert found.evidence["reason"] == case.partition(",")[0]
+    assert text in f"{found.message}. {found.fix}"
+    assert bool(found.edits) == has_edit
+    if has_edit:
+        assert with_reason(play(tmp_path / "after", with_edits(simulation, found))) == []
+
+
+def scaled(replicas, load, *, most=10, behavior=None, limit=None, duration="8m"):
+    """Each request a second takes 1% of a pod's CPU request, and the target is 50%."""
+    autoscaler = hpa(most=most)
+    if behavior:
+        autoscaler["spec"]["behavior"] = behavior
+    resources = {"requests": {"cpu": "1"}} | ({"limits": {"cpu": limit}} if limit else {})
+    workload = deployment(replicas=replicas, resources=resources)
+    return scene(workload, autoscaler, demand=[visits(load, idleCPU="0")], settle="2m", duration=duration)
+
+
+SLOWLY = {"stabilizationWindowSeconds": 0, "policies": [{"type": "Pods", "value": 1, "periodSeconds": 1800}]}
+HELD = {
+    "rounding": (scaled(3, steps(("0s", 120))), "cpu read 40% against a target of 50%, and the count is rounded up"),
+    "tolerance": (scaled(4, steps(("0s", 212))), "acts only beyond 55%"),
+    "max": (scaled(2, steps(("0s", 160)), most=2), "asked for 4, but maxReplicas is 2"),
+    "down-window": (scaled(4, steps(("0s", 200), ("5m", 90))), "keeps the highest count of 5 min"),
+    "down-policy": (scaled(8, steps(("0s", 90)), behavior={"scaleDown": SLOWLY}), "policy allows no larger step"),
+    "down-disabled": (
+        scaled(8, steps(("0s", 90)), behavior={"scaleDown": {"selectPolicy": "Disabled"}}),
+        "scale-down is disabled",
+    ),
+    "up-policy": (scaled(2, steps(("0s", 400)), behavior={"scaleUp": SLOWLY}), "policy allows no larger step"),
+}
+
+
+@pytest.mark.parametrize("rule", HELD)
+def test_an_hpa_names_the_rule_that_holds_its_replicas(tmp_path, rule):
+    simulation, text = HELD[rule]
+    held = play(tmp_path, simulation).report.explanations[0]
+    assert (held.code, held.cause) == ("replicas-held", rule)
+    assert text in held.message
+
+
+@pytest.mark.parametrize(
+    ("expander", "rule", "pool"), [("least-waste", "least-waste", "small"), ("least-nodes", "least-nodes", "large")]
+)
+def test_the_cluster_autoscaler_names_the_expander_that_chose_a_group(tmp_path, expander, rule, pool):
+    simulation = pooled(
+        web(3, requesting(cpu="3")), engine="clusterAutoscaler", settings={"expander": [expander]}, duration="2m"
+    )
+    simulation["spec"]["instanceTypes"] = [
+        {"name": name, "capacity": {"cpu": cpu, "memory": "16Gi"}, "price": "1"}
+        for name, cpu in (("s", "4"), ("l", "64"))
+    ]
+    simulation["spec"]["nodePools"] = [
+        {"name": "small", "instanceTypes": ["s"]},
+        {"name": "large", "instanceTypes": ["l"]},
+    ]
+    chosen = play(tmp_path, simulation).report.explanations[0]
+    assert (chosen.cause, chosen.objects[0]) == (rule, f"NodePool {pool}")
+    assert "for Deployment shop/web" in chosen.message
+
+
+@pytest.mark.parametrize(("price", "is_found"), [("6", True), ("0.9", False)])
+def test_a_large_node_is_a_finding_only_if_smaller_ones_cost_much_less(tmp_path, price, is_found):
+    simulation = pooled(web(14), pool={"instanceTypes": ["s", "l"]}, duration="3m")
+    simulation["spec"]["instanceTypes"] = [
+        {"name": "s", "capacity": {"cpu": "4", "memory": "16Gi"}, "price": "0.2"},
+        {"name": "l", "capacity": {"cpu": "16", "memory": "900Gi"}, "price": price},
+    ]
+    played = play(tmp_path, simulation)
+    assert played.report.explanations[0].message.startswith("NodePool general got 1 node of type l for Deployment")
+    assert [found.evidence["smaller"] for found in played.found("node-oversized")] == ["s"] * is_found
+
+
+def using(memory, workload):
+    return scene(workload, demand=[visits(steps(("0s", 1)), memory=memory)], memory="8Gi", duration="3m")
+
+
+@pytest.mark.parametrize(
+    ("reason", "simulation", "text"),
+    [
+        ("over-request", using("3Gi", web(3, requesting(memory="100Mi"))), "used up to 3Gi each and requested 100Mi"),
+        ("over-limit", using("1Gi", web(1, {"resources": {"limits": {"memory": "900Mi"}}})), "a limit of 900Mi"),
+    ],
+)
+def test_a_pod_that_lacks_memory_names_whose_usage_was_above_what(tmp_path, reason, simulation, text):
+    found = with_reason(play(tmp_path / "before", simulation))[0]
+    assert found.evidence["reason"] == reason
+    assert text in found.message
+    after = play(tmp_path / "after", with_edits(simulation, found)).report.contention
+    assert (after.oom_kills, after.evictions) == (0, 0)
+
+
+def keda(**spec):
+    trigger = {"type": "cpu", "metricType": "Utilization", "metadata": {"value": "50"}}
+    spec = {"scaleTargetRef": {"name": "web"}, "minReplicaCount": 1, "triggers": [trigger], **spec}
+    metadata = {"name": "web", "namespace": "shop"}
+    scaler = {"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject", "metadata": metadata, "spec": spec}
+    return scene(deployment(), scaler, duration="2m")
+
+
+def limited(target):
+    return scene(deployment(resources={"limits": {"cpu": "1"}}), hpa(percent=target), duration="2m")
+
+
+def spreading(**rule):
+    return on_nodes(web(2, topologySpreadConstraints=[SPREAD | {"whenUnsatisfiable": "ScheduleAnyway"} | rule]))
+
+
+@pytest.mark.parametrize(
+    ("cause", "inert", "sound"),
+    [
+        ("cooldown", keda(cooldownPeriod=1800), keda(cooldownPeriod=300)),
+        ("target-above-limit", limited(95), limited(85)),
+        ("spread-selector", spreading(labelSelector={"matchLabels": {"app": "wbe"}}), spreading()),
+        ("topology-key", spreading(topologyKey="rack"), spreading()),
+    ],
+)
+def test_a_setting_that_can_never_take_effect_is_a_finding(tmp_path, cause, inert, sound):
+    assert [found.cause for found in play(tmp_path / "inert", inert).found("setting-without-effect")] == [cause]
+    assert play(tmp_path / "sound", sound).found("setting-without-effect") == []
