@@ -27,6 +27,7 @@ nav:
   - Apply, undo, and see whether it paid: docs/undo.md
   - Pack jobs, CI runners and GPUs: docs/jobs.md
   - See who costs what: docs/costs.md
+  - Ask why: docs/why.md
   - Find out why a node stays: docs/why-a-node-stays.md
   - Change node groups: docs/node-groups.md
   - Use or migrate to Karpenter: docs/karpenter.md

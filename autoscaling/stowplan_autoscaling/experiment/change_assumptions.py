@@ -67,9 +67,10 @@ def _scheduler(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[st
         for name in new - old - {""}:
             yield f"Workloads are given schedulerName: {name}; the profile alone moves no pod."
     if rerouted:
+        namespaces = "namespace" if len(rerouted) == 1 else "namespaces"
         yield (
-            f"Only new pods in {some_of(rerouted)} change their scheduler, and only if the admission policy for "
-            "stowplan.io/profile is installed; running pods stay until they are replaced."
+            f"Only new pods in the {namespaces} {some_of(rerouted)} change their scheduler, and only if the admission "
+            "policy for stowplan.io/profile is installed; running pods stay until they are replaced."
         )
 
 

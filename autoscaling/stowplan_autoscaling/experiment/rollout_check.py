@@ -19,6 +19,7 @@ from stowplan_autoscaling.spec.recording import Gap
 from stowplan_scheduler.objects import Affinity, claim_keys
 from stowplan_scheduler.resources import pod_requests
 
+from .placeholders import placeholders_of
 from .static_checks import may_get_unknown_nodes
 from .static_references import replica_bounds
 from .wording import counted
@@ -110,13 +111,14 @@ def rollout_findings(before: Releases, after: Releases, changed: Sequence[str]) 
     unfinished += [name for name in holdups if name in before.workloads and name not in earlier]
     gaps = list(_left_out(after.loaded, affected))
     findings = RolloutFindings([], [], skipped=affected[_MOST_REHEARSED:], unfinished=unfinished, gaps=gaps)
+    placeholders = placeholders_of(after.loaded)
     for name, holdup in holdups.items():
         if name in unfinished:
             continue
         was = earlier.get(name)
         if holdup.hangs and not (was and was.hangs):
             findings.hanging.append(_finding(after, name, holdup))
-        elif was is None:
+        elif was is None and name in before.workloads and name not in placeholders:
             findings.slowed.append(_finding(after, name, holdup))
     for name in changed:
         if before.usual.get(name) and after.stops_all_pods(name) and not before.stops_all_pods(name):
@@ -147,6 +149,7 @@ def _downtime(releases: Releases, name: str) -> StaticFinding:
         workload=name,
         message=f"leaves {name} without a ready pod during each rollout",
         fix="use a RollingUpdate that takes down fewer pods than there are replicas",
+        is_downtime=True,
     )
 
 

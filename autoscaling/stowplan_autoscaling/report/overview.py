@@ -12,6 +12,7 @@ from stowplan_autoscaling.experiment.comparison import ComparisonReport, CurveRe
 from stowplan_autoscaling.experiment.judging.outcomes import NOT_RUNNING
 from stowplan_autoscaling.experiment.run_tables import Floats
 from stowplan_autoscaling.experiment.wording.cost_tables import shown_candidate
+from stowplan_autoscaling.experiment.wording.subject import Subject
 from stowplan_autoscaling.spec.measures import split_metric
 
 from . import palette
@@ -69,8 +70,9 @@ def overview(comparison: ComparisonReport, services: Sequence[str], documents: D
 
 
 def before_and_after(comparison: ComparisonReport, documents: Documents) -> Child:
-    """Return one chart of the baseline and the best candidate: the first of harm, cost and size that differs."""
-    best = shown_candidate(comparison).name
+    """Return one chart of the baseline and the best candidate: harm, or else what the change governs, or the cost."""
+    subject = Subject(comparison, shown_candidate(comparison))
+    best = subject.candidate.name
     names = list(dict.fromkeys((comparison.baseline, best)))
     wanted = []
     for ruling in comparison.rulings_of(best, "harm"):
@@ -80,6 +82,10 @@ def before_and_after(comparison: ComparisonReport, documents: Documents) -> Chil
         elif family in {NOT_RUNNING, "capacityWait"}:
             wanted.append("pending")
         wanted.append("ready")
+    if subject.changes_autoscalers:
+        wanted += ["replicas", "ready"]
+    elif subject.has_moved("podsWaited"):
+        wanted.append("pending")
     found = [_curves(comparison, name) for name in (*wanted, "cost", "nodes", "ready", "cpuRequested")]
     pairs = [{name: curves[name] for name in names} for curves in found if all(name in curves for name in names)]
     if not pairs:

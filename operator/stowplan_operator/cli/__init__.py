@@ -58,7 +58,7 @@ COMMANDS = tuple(
 )
 @click.version_option(__version__, "--version", message="%(prog)s %(version)s", prog_name="stowplan")
 def cli() -> None:
-    """See what scheduler profiles, HPAs and node pools do together before you apply them.
+    """Predict what a change does to the cost and availability of a Kubernetes cluster, before you apply it.
 
     \b
     Start with one of these:

@@ -11,6 +11,7 @@ from stowplan_autoscaling.experiment.judging.case import Case
 from stowplan_autoscaling.experiment.judging.judge import judge
 from stowplan_autoscaling.experiment.judging.statistics import paired
 from stowplan_autoscaling.experiment.wording.parts import is_poor
+from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_autoscaling.results.outages import Outage
 from stowplan_autoscaling.spec.measures import need_measure
@@ -219,3 +220,30 @@ def test_the_replicas_of_a_changed_workload_are_weighed_without_the_noise_of_oth
 
     decision = decided(runs((100, 101), 100), runs(hours, cost))
     assert (decision.differences["replicaHours"].outcome, decision.needs_more_seeds) == (outcome, needs_more)
+
+
+@pytest.mark.parametrize(("changes", "kind"), [({}, "noise"), (CLUSTER, "undecided")])
+def test_what_chance_did_to_another_workload_leaves_a_clear_result_clear(changes, kind):
+    metric = "workRepeated.shop/mail"
+    before = [run({"costPerMonth": 1000, metric: 0})] * 2
+    after = [run({"costPerMonth": 1230, metric: hours}, cpu_requested=14) for hours in (0.02, 0)]
+    decision = decided(before, after, changes)
+    assert {ruling.metric: ruling.kind for ruling in decision.rulings} == {"costPerMonth": "price", metric: kind}
+    assert not decision.suspected | decision.unsettled
+
+
+@pytest.mark.parametrize(
+    ("ready", "cpu", "same_load", "kind"),
+    [
+        pytest.param((8, 8, 8), 8, {WEB}, "price", id="more pods throughout"),
+        pytest.param((8, 4, 8), 8, {WEB}, "harm", id="fewer pods for a time"),
+        pytest.param((8, 8, 8), 4, {WEB}, "harm", id="more pods that request less together"),
+        pytest.param((8, 8, 8), 8, (), "harm", id="more load"),
+    ],
+)
+def test_an_autoscaler_at_its_maximum_is_no_harm_while_the_workload_has_as_much_as_today(ready, cpu, same_load, kind):
+    metric = "capacityWait.shop/web"
+    before = run({metric: 0}, pods=6, cpu_requested=6, ready=(6, 6, 6))
+    after = run({metric: 3500}, pods=8, cpu_requested=cpu, ready=ready)
+    hpa = SimpleNamespace(target=Key("HorizontalPodAutoscaler", "shop", "web"), workloads=(WEB,))
+    assert kinds(before, after, {"records": [hpa]}, same_load=same_load) == [kind]

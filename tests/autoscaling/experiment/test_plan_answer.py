@@ -14,13 +14,16 @@ from stowplan_autoscaling.experiment.judging.statistics import band, paired
 from stowplan_autoscaling.experiment.runner import InProcess, Runner
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.inputs import InputError
+from stowplan_autoscaling.one_line import shortened_apart
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
+from stowplan_autoscaling.results.report import FindingCost
 from stowplan_autoscaling.results.review import FieldChange, ObjectChange, Review
 from stowplan_operator.cli.output.answer import print_answer
 from stowplan_operator.cli.output.compare_tables import print_comparison
 from support.simulations import write
 
 WEB, API = "Deployment shop/web", "Deployment shop/api"
+MORE_SEEDS = "The real one may lie outside; --seeds 8 narrows the estimate."
 
 
 def backtest(web_error):
@@ -138,9 +141,10 @@ def test_details_say_nothing_twice(planned):
     ("costs", "sentence"),
     [
         ([400], ""),
-        ([400, 410, 410], ""),
-        ([400, 500, 500], "The saving varies by seed, from 230 USD to 330 USD a month."),
-        ([900, 900, 1000], "The added cost varies by seed, from 170 USD to 270 USD a month."),
+        ([400, 404, 404], ""),
+        ([400, 500, 500], f"The saving varies by seed, from 230 USD to 330 USD a month. {MORE_SEEDS}"),
+        ([900, 900, 1000], f"The added cost varies by seed, from 170 USD to 270 USD a month. {MORE_SEEDS}"),
+        ([400, 500] * 4, "The saving varies by seed, from 230 USD to 330 USD a month."),
     ],
 )
 def test_a_cost_that_depends_on_the_seed_says_so(planned, costs, sentence):
@@ -168,3 +172,61 @@ def test_a_change_of_plugins_is_put_in_words(planned, path, old, new, text):
     fields = (FieldChange(path=path, old=old, new=new, bearing="capacity"), weight)
     change = ObjectChange(kind="Scheduler", namespace="", name="a", action="changed", bearing="capacity", fields=fields)
     assert f"Scheduler a: {text} Cost" in shown(replace(planned(11), review=Review(diff=(change,))))
+
+
+@pytest.mark.parametrize(
+    ("costs", "text"),
+    [([407, 407], "Saves 323 USD a month (44%)."), ([390, 424], "Saves about 320 USD a month (44%).")],
+)
+def test_a_saving_has_only_the_digits_that_its_seeds_support(planned, costs, text):
+    report, metric = planned(11), "costPerMonth"
+    candidates = tuple(
+        replace(candidate, metrics=candidate.metrics | {metric: band(values)})
+        for candidate, values in zip(report.candidates, ([730] * 2, costs), strict=True)
+    )
+    cost = paired("web-11", "today", metric, [(value, 730) for value in costs], better="lower", tolerance=7)
+    assert shown(replace(report, candidates=candidates, differences=(replace(cost, outcome="better"),))).startswith(
+        text
+    )
+
+
+def test_a_replay_that_is_far_off_is_said_in_the_headline(planned):
+    report = planned(11)
+    assert "far off" not in shown(report)
+    total = replace(report.backtest.totals[0], error=-0.3)
+    headline = answer_of(replace(report, backtest=replace(report.backtest, totals=(total,)))).filled[0]
+    assert "The replay is far off the recording (replicaHours -30.0%)" in headline.text
+
+
+def stuck(workload, code="pods-pending"):
+    message = f"{workload} is stuck"
+    cost = FindingCost(waiting_seconds=600)
+    return Finding(code=code, objects=(workload,), cost=cost, message=message, text=message, seeds=(0,))
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "title"),
+    [
+        ([stuck(WEB)], [], "The change fixes"),
+        ([stuck(WEB)], [stuck(WEB)], "Still a problem"),
+        pytest.param([stuck(WEB)], [stuck(WEB, "replicas-not-ready")], "Still a problem", id="another symptom"),
+        pytest.param([stuck(API)], [], "Change", id="gone elsewhere"),
+        pytest.param([stuck(API)], [stuck(API)], "Change", id="left elsewhere"),
+    ],
+)
+def test_the_verdict_is_followed_by_the_findings_that_the_change_fixes_or_leaves(planned, before, after, title):
+    report = planned(11)
+    sides = zip(report.candidates, (before, after), strict=True)
+    candidates = tuple(replace(candidate, findings=tuple(findings)) for candidate, findings in sides)
+    assert answer_of(replace(report, candidates=candidates)).unfolded[1].title == title
+
+
+def test_shortened_names_still_differ():
+    names = [f"network/public-gateway-{side}-proxy-controller" for side in ("internal", "external")]
+    assert shortened_apart([*names, "shop/web"], 24) == [
+        "network/..internal-pro..",
+        "network/..external-pro..",
+        "shop/web",
+    ]
+    alike = [f"a/{'x' * 30}{digit}{'y' * 30}" for digit in "12"]
+    assert shortened_apart(alike, 24) == alike

@@ -45,6 +45,10 @@ _SAME_REQUESTS: Final = 0.002
 """Surge pods of a rollout move the mean requests of the changed workloads by about this share."""
 _SAME_PODS: Final = 0.05
 _PLACES_PODS: Final = re.compile(r"\.(?:affinity|topologySpreadConstraints|nodeSelector|nodeName|schedulerName)\b")
+_AUTOSCALERS: Final = ("HorizontalPodAutoscaler", "ScaledObject")
+_SAME_READY: Final = 0.02
+_RESTARTING: Final = 0.25
+"""Evictions move the mean ready pods in a part of a run by that share and by this many pods."""
 _NONE: Final = Footprint()
 
 
@@ -74,6 +78,8 @@ class Case:
     """The p95 wait of messages that workers state as their limit."""
     is_priced: bool = False
     """Whether the candidate's cost follows from its requests, so that the node count adds no noise to it."""
+    same_load: Collection[str] = ()
+    """The workloads whose load the change leaves as it is, without the consumers of queues."""
 
     @cached_property
     def members(self) -> dict[str, str]:
@@ -180,8 +186,16 @@ class Case:
             seconds += _EVICTED_SECONDS * own.evictions / max(own.pods, 1) ** 2
         return _PEAK_LOAD * seconds / self.seconds
 
+    @cached_property
+    def no_smaller(self) -> set[str]:
+        """Return the services whose autoscaler changes under the same load, and that never have less than today."""
+        records = (record for record in self.changes.records if record.target.kind in _AUTOSCALERS)
+        names = {name for record in records for name in record.workloads if name in self.same_load}
+        seeds = list(zip(self.before, self.after, strict=True))
+        return {name for name in names if all(_is_no_smaller(_of(old, name), _of(new, name)) for old, new in seeds)}
+
     def _wait(self, name: str, run: Measures) -> float:
-        if name in self.pinned:
+        if name in self.pinned or name in self.no_smaller:
             return self.seconds
         if Key.parse(name).kind not in LONG_RUNNING and run.values.get("nodesStarted"):
             return RESTART
@@ -263,7 +277,25 @@ def case_of(
         cost_error=cost_error,
         max_waits=accepted_waits(candidate),
         is_priced=is_priced,
+        same_load=_same_load(baseline, candidate),
     )
+
+
+def _same_load(baseline: LoadedSimulation, candidate: LoadedSimulation) -> set[str]:
+    before, after = ({entry.name: entry for entry in loaded.spec.demand} for loaded in (baseline, candidate))
+    entries = (*before.values(), *after.values())
+    others = (entry for entry in entries if entry.worker is not None or before.get(entry.name) != after.get(entry.name))
+    return {str(entry.target) for entry in entries} - {str(entry.target) for entry in others}
+
+
+def _is_no_smaller(old: Footprint, new: Footprint) -> bool:
+    """Return whether a workload's ready pods request at least as much as before, in every part of the run."""
+    if not (old.ready and old.pods and new.pods) or len(old.ready) != len(new.ready):
+        return False
+    sizes = (old.cpu_requested, new.cpu_requested), (old.memory_requested, new.memory_requested)
+    size = min((after / new.pods / (before / old.pods) for before, after in sizes if before), default=1.0)
+    pairs = zip(old.ready, new.ready, strict=True)
+    return all(after * size >= before * (1 - _SAME_READY) - _RESTARTING for before, after in pairs)
 
 
 def _targets(loaded: LoadedSimulation) -> dict[str, str]:

@@ -239,6 +239,9 @@ def _harms(case: Case, family: str, samples: Mapping[str, Sample]) -> Iterator[_
             )
             if weight in _COUNTS and case.only_repacks and not is_own:
                 weight = Weight.NOISE
+            elif weight is Weight.UNDECIDED and not is_own and not case.changes.is_cluster_wide:
+                # It would be no harm if it were real, and the change does not touch this workload.
+                weight = Weight.NOISE
             yield _Weighed(name, whole, weight, is_price=True)
 
 
@@ -305,6 +308,12 @@ def _ruling(case: Case, found: _Weighed, metric: MetricReport, *, is_price: bool
     text = f"{verb} {metric.title} from {shown(before, metric.unit)} to {shown(after, metric.unit)}{why}"
     if family_of(metric.name) in LOSS_RISKS and metric.name not in LOSS_RISKS:
         text = loss_clause(metric.name, before, after, is_undecided=kind == "undecided")
+    elif (
+        family_of(metric.name) == "capacityWait"
+        and is_price
+        and (name := case.workload_of(metric.name)) in case.no_smaller
+    ):
+        text = f"leaves the autoscaler of {name} wanting more replicas than it may add, for {shown(after, metric.unit)}"
     return Ruling(
         candidate=case.candidate,
         kind=kind,

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import filterfalse
 from typing import Final
 
 import msgspec
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, Listing, Paragraph, Table
 from stowplan_autoscaling.ecosystem.real_names import RealNames
-from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding, Ruling, RulingKind
+from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding, Ruling
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.findings import identity, is_harmful, rank
 from stowplan_autoscaling.spec.measures import family_of
@@ -18,6 +19,7 @@ from stowplan_autoscaling.spec.measures import family_of
 from . import cost_tables, counted, parts, seconds, sentence
 from .changes import change_blocks
 from .cluster_answer import cluster_answer, is_about_cluster
+from .explanations import change_explanations
 from .growth import first_limits, growth_headline, limit_listing
 from .headline import cost_sentence, headline, rulings_to_list
 from .jobs import job_table
@@ -25,6 +27,7 @@ from .labels import labels_of, with_labels
 from .narrowing import narrowed
 from .payback import payback_blocks
 from .sizes import alternative_blocks, workload_blocks
+from .subject import Subject
 from .transitions import transition_blocks
 
 _LINES: Final = 30
@@ -57,17 +60,37 @@ def answer_of(
         return cluster_answer(narrowed(report), options, with_costs=with_costs)
     current, *others = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
     verdict = growth_headline(report) or headline(report)
+    if report.review is not None and (doubt := parts.poor_replay(report.backtest)):
+        verdict = replace(verdict, text=f"{verdict.text} {doubt}")
+    subjects = [Subject(report, candidate) for candidate in others]
     causes = {one.name: _causes(report, one, _new_findings(current, one)) for one in others}
     figures = _figures(report, current, others, details=details)
-    blocks: list[Block] = [parts.incomplete(report), verdict, *change_blocks(report, details=details), *figures]
+    leading: list[Block] = []
+    following: list[Block] = []
+    told: list[Finding] = []
     if report.review is not None:
-        blocks += _consequences(report, verdict, causes)
-    if report.seeds:
-        told = [finding for own in causes.values() for finding in own] if report.review else []
-        remaining = _remaining_harm(narrowed(report)) if report.review else {}
-        lines = {name: [finding.text for finding in own] for name, own in remaining.items()}
-        blocks.append(Listing("Already a problem", parts.by_candidate(lines), most=2))
+        told = [finding for own in causes.values() for finding in own]
+        remaining = {subject.candidate.name: _remaining(subject, told) for subject in subjects}
         told += [finding for own in remaining.values() for finding in own]
+        fixed = {subject.candidate.name: [finding.message for finding in subject.fixed()] for subject in subjects}
+        left = {name: [finding.text for finding in own] for name, own in remaining.items()}
+        leading = [
+            *_harm(report, verdict, causes),
+            Listing("The change fixes", parts.by_candidate(fixed), most=2),
+            Listing("Still a problem", parts.by_candidate(left), most=2),
+        ]
+        following = [*_consequences(report, verdict, subjects)]
+        if len(others) == 1:
+            following.append(change_explanations(others[0], subjects[0].objects))
+    changes = change_blocks(report, details=details)
+    # Of several alternatives, the table is the answer.
+    middle = [*leading, *changes, *figures] if len(others) == 1 else [*changes, *figures, *leading]
+    blocks: list[Block] = [parts.incomplete(report), verdict, *middle, *following]
+    if report.seeds:
+        elsewhere = _remaining_harm(narrowed(report)) if report.review else {}
+        lines = {name: [finding.text for finding in own if finding not in told] for name, own in elsewhere.items()}
+        blocks.append(Listing("Already a problem", parts.by_candidate(lines), most=2))
+        told += [finding for own in elsewhere.values() for finding in own]
         blocks += _background(narrowed(report), told, with_costs=with_costs)
     warnings = [text for text in parts.warnings(report) if sentence(text) not in report.assumptions]
     blocks.append(Listing("Warnings", warnings, is_folded=True))
@@ -88,7 +111,7 @@ def _figures(
     ranking = parts.ranking_table(report)
     if report.review is None or report.has_own_goals:
         return [ranking, Paragraph(parts.table_note(report), "note"), *transition_blocks(report), basis]
-    jobs = job_table([current, *others])
+    jobs = job_table([current, *others], is_relevant=any(Subject(report, other).concerns_jobs for other in others))
     blocks: list[Block]
     if len(others) == 1:
         cost = Paragraph(cost_sentence(report, current, others[0]), is_apart=True)
@@ -123,43 +146,63 @@ def _basis(report: ComparisonReport) -> str:
     return text
 
 
-def _consequences(report: ComparisonReport, verdict: Paragraph, causes: dict[str, list[Finding]]) -> list[Listing]:
-    """Return what gets worse, for any workload of the cluster, and what could not be evaluated."""
-
-    def ruled(kind: RulingKind) -> list[str]:
-        return parts.by_candidate({name: _ruling_lines(report, name, kind, verdict) for name in causes})
-
-    harms = ruled("harm")
+def _harm(report: ComparisonReport, verdict: Paragraph, causes: dict[str, list[Finding]]) -> list[Listing]:
+    """Return the harm to any workload of the cluster, with its cause and its fix."""
+    harms = {name: _ruling_lines(report, name, report.rulings_of(name, "harm"), verdict) for name in causes}
+    checks = report.review.findings if report.review else ()
+    for name, lines in harms.items():
+        lines[:0] = [f"{check.message}. Fix: {check.fix}" for check in checks if check.candidate == name]
     limits = first_limits(report, causes)
     found = {name: [finding.text for finding in own if finding != limits.get(name)] for name, own in causes.items()}
     fixes = {name: [] if own else _usual_fixes(report.rulings_of(name, "harm")) for name, own in causes.items()}
-    gaps = {name: [gap.text for gap in report.coverage.gaps_of(name)] for name in causes} if report.coverage else {}
-    warned = set(map(sentence, report.coverage.warnings if report.coverage else ()))
-    all_harm = all(report.rulings_of(name, "harm") for name in causes)
     return [
         limit_listing(report, limits),
-        parts.within("New harm", harms, _HARM_WORDS),
-        Listing("Undecided", ruled("undecided"), most=2, is_folded=all_harm),
+        parts.within("New harm", parts.by_candidate(harms), _HARM_WORDS),
         Listing("Cause and fix", parts.by_candidate(found), most=1),
         Listing("Fix", parts.by_candidate(fixes), most=1),
+    ]
+
+
+def _consequences(report: ComparisonReport, verdict: Paragraph, subjects: Sequence[Subject]) -> list[Listing]:
+    """Return what else may get worse, and what could not be evaluated."""
+    undecided, by_chance, side_effects, gaps = {}, {}, {}, {}
+    for subject in subjects:
+        name = subject.candidate.name
+        rulings = report.rulings_of(name, "undecided")
+        undecided[name] = _ruling_lines(report, name, list(filterfalse(subject.is_chance, rulings)), verdict)
+        by_chance[name] = _ruling_lines(report, name, list(filter(subject.is_chance, rulings)), verdict)
+        side_effects[name] = _ruling_lines(report, name, report.rulings_of(name, "price"), verdict)
+        gaps[name] = [gap.text for gap in report.coverage.gaps_of(name)] if report.coverage else []
+    warned = set(map(sentence, report.coverage.warnings if report.coverage else ()))
+    all_harm = all(report.rulings_of(name, "harm") for name in gaps)
+    return [
+        Listing("Undecided", parts.by_candidate(undecided), most=2, is_folded=all_harm),
         Listing("Not evaluated", parts.by_candidate(gaps), most=2),
-        Listing("Side effects", ruled("price"), most=2, is_folded=all_harm),
+        Listing("Side effects", parts.by_candidate(side_effects), most=2, is_folded=all_harm),
+        Listing("Perhaps by chance", parts.by_candidate(by_chance), is_folded=True),
         Listing("Warning", [text for text in report.premises if text in warned], most=2),
         Listing("This assumes", [text for text in report.premises if text not in warned], most=2, is_folded=all_harm),
     ]
 
 
-def _ruling_lines(report: ComparisonReport, name: str, kind: RulingKind, verdict: Paragraph) -> list[str]:
-    """Return a candidate's rulings of one kind, without those that the verdict states."""
-    checks = report.review.findings if report.review and kind == "harm" else ()
-    failed = [finding for finding in checks if finding.candidate == name]
-    lines = [f"{finding.message}. Fix: {finding.fix}" for finding in failed]
+def _ruling_lines(report: ComparisonReport, name: str, rulings: list[Ruling], verdict: Paragraph) -> list[str]:
+    """Return rulings of a candidate, without those that the verdict or a failed check states."""
+    failed = {check.check for check in report.review.findings if check.candidate == name} if report.review else set()
     is_alone = len(report.candidates) == 2
-    for ruling in rulings_to_list(report.rulings_of(name, kind)):
-        is_told = (is_alone and ruling.text in verdict.text) or any(one.check == ruling.check for one in failed)
+    lines = []
+    for ruling in rulings_to_list(rulings):
+        is_told = (is_alone and ruling.text in verdict.text) or (ruling.kind == "harm" and ruling.check in failed)
         if not is_told:
             lines.append(sentence(ruling.text))
     return lines
+
+
+def _remaining(subject: Subject, told: Sequence[Finding]) -> list[Finding]:
+    """Return the problems that a change leaves, unless the harm that it does is the news."""
+    if subject.report.rulings_of(subject.candidate.name, "harm"):
+        return []
+    selected = (found for found in subject.remaining() if any(map(subject.report.selects, found.objects)))
+    return [found for found in selected if found not in told]
 
 
 def _remaining_harm(report: ComparisonReport) -> dict[str, list[Finding]]:

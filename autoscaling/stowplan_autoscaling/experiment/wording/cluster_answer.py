@@ -10,12 +10,13 @@ from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding
-from stowplan_autoscaling.results.findings import top
+from stowplan_autoscaling.results.findings import is_broken, top
 from stowplan_autoscaling.results.findings.wording import kept_by
 from stowplan_autoscaling.results.survey import NodeBlocker, NodeState, SurveyedNode
 from stowplan_autoscaling.spec.errors import some_of
 
 from . import cost_tables, counted, money, parts
+from .explanations import cluster_explanations
 from .jobs import job_sentence
 from .narrowing import selection_sentence
 from .transitions import present_cost
@@ -48,23 +49,27 @@ def cluster_answer(report: ComparisonReport, options: Sequence[str] = (), *, wit
     """Return the answer. `options` name the cluster and its history, and each suggested command repeats them."""
     findings = _findings(report)
     costs = [replace(table, digest="") for table in cost_tables.blocks_of(report)]
+    sentences = _headline(report), selection_sentence(report), parts.poor_replay(report.backtest)
+    problems = Listing(
+        "Findings of the simulation",
+        [_finding_line(found, report) for found in findings],
+        commands=[_command(found, options) for found in findings],
+        most=_FINDINGS,
+        least=_FINDINGS,
+    )
+    why = cluster_explanations(report)
+    is_urgent = any(map(is_broken, findings))
     blocks: list[Block] = [
         parts.incomplete(report),
-        Paragraph(f"{_headline(report)} {selection_sentence(report)}".strip(), "headline"),
-        Paragraph(_fullness(report)),
+        Paragraph(" ".join(filter(None, sentences)), "headline"),
+        *([problems, why] if is_urgent else [why, problems]),
+        Paragraph(_NO_SAVING if any(found.cost.monthly for found in findings) else "", "note"),
+        Paragraph(_fullness(report), is_apart=bool(findings or report.only)),
         Paragraph(_gpus(report)),
         Paragraph(job_sentence(report.candidates[0])),
         Paragraph(_spare_nodes(report.nodes)),
         Paragraph(parts.backtest_sentence(report.backtest), "note", link=("See the curves", "backtest")),
         *cost_tables.who_pays(report),
-        Listing(
-            "Findings of the simulation",
-            [_finding_line(found, report) for found in findings],
-            commands=[_command(found, options) for found in findings],
-            most=_FINDINGS,
-            least=_FINDINGS,
-        ),
-        Paragraph(_NO_SAVING if any(found.cost.monthly for found in findings) else "", "note"),
         Listing("Coverage", _coverage(report)),
         Listing("Assumptions", parts.assumptions(report), most=3),
         _node_table(report),
@@ -130,14 +135,16 @@ def _coverage(report: ComparisonReport) -> list[str]:
 
 
 def _findings(report: ComparisonReport) -> list[Finding]:
-    """Return the findings, those worth most first."""
+    """Return the findings: what is broken, and then those worth most."""
     findings = list(report.candidates[0].findings)
     monthly = report.candidates[0].metrics.get(parts.MONTHLY)
     least = _MINOR * monthly.median if monthly else 0.0
     major = [found for found in findings if not 0 < found.cost.monthly < least]
     costly = top((found for found in major if found.cost.monthly), _FOR_MONEY)
-    leading = [*costly, *top((found for found in major if found not in costly), _FINDINGS - len(costly))]
-    return sorted(findings, key=lambda found: found not in leading)
+    broken = top((found for found in major if is_broken(found) and found not in costly), _FINDINGS - len(costly))
+    risks = (found for found in major if not is_broken(found) and found not in costly)
+    leading = [*costly, *broken, *top(risks, _FINDINGS - len(costly) - len(broken))]
+    return sorted(findings, key=lambda found: (found not in leading, not is_broken(found)))
 
 
 def _finding_line(found: Finding, report: ComparisonReport) -> str:

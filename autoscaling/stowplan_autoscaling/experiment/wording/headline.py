@@ -14,6 +14,7 @@ from stowplan_autoscaling.spec.measures import family_of
 from . import amount, counted, money, parts, percent, share_of
 from .sizes import requests_sentence
 from .small_changes import is_priced_rise, pricing_remark
+from .subject import Subject
 from .summary import more_evictions
 
 _UNJUDGED: Final = frozenset({"no results", "unknown", "pods missing", "misses a limit"})
@@ -103,11 +104,15 @@ def _safety(report: ComparisonReport, candidate: CandidateReport) -> Paragraph:
 
 def _harmless(report: ComparisonReport, candidate: CandidateReport) -> str:
     verdict = "No harm found"
-    if side_effects := rulings_to_list(report.rulings_of(candidate.name, "price")):
+    # A rollout that waits for room is no news, and its line has the scheduler's message.
+    slower = {slow.message for slow in report.review.slowed if not slow.is_downtime} if report.review else set()
+    rulings = rulings_to_list(report.rulings_of(candidate.name, "price"))
+    subject = Subject(report, candidate)
+    if side_effects := [ruling for ruling in rulings if ruling.text not in slower and subject.is_about(ruling)]:
         verdict += f", but it {side_effects[0].text}"
     elif evictions := more_evictions(_difference(report, candidate, "evictions")):
         verdict += f"; {evictions}"
-    sentences = [f"{verdict}.", _gains(report, candidate)]
+    sentences = [f"{verdict}.", subject.outcome(), _gains(report, candidate)]
     cost = _difference(report, candidate, parts.MONTHLY)
     if cost is None or (cost.outcome == "no difference" and not is_priced_rise(candidate, cost)):
         sentences.append(requests_sentence(report, candidate))
@@ -139,10 +144,16 @@ def _gains(report: ComparisonReport, candidate: CandidateReport) -> str:
 
 
 def _monthly(report: ComparisonReport, cost: Difference) -> str:
-    text = f"{money(abs(cost.median), report.currency)} a month"
+    amounts = parts.cost_by_seed(report, cost.candidate)
+    shown = parts.supported(cost.median, amounts)
+    text = f"{money(abs(shown), report.currency)} a month"
     if cost.share is not None:
-        text += f" ({share_of(cost.share)})"
-    return f"an estimated {text}" if report.is_estimate else text
+        text += (
+            f" ({share_of(cost.share * shown / cost.median)})" if shown != cost.median else f" ({share_of(cost.share)})"
+        )
+    if report.is_estimate:
+        return f"an estimated {text}"
+    return text if shown == cost.median else f"about {text}"
 
 
 def cost_sentence(report: ComparisonReport, current: CandidateReport, proposed: CandidateReport) -> str:

@@ -14,8 +14,8 @@ from . import counted, seconds
 _EVENTS: Final = ("podsWaited", "podsKilled", "podsRetried")
 
 
-def job_table(candidates: Sequence[CandidateReport]) -> Table:
-    """Return a row for each candidate, or one for many alike. It is folded if no pod waited or was killed."""
+def job_table(candidates: Sequence[CandidateReport], *, is_relevant: bool = True) -> Table:
+    """Return a row for each candidate, or one for many alike. It is folded unless it is relevant and has an event."""
     if not any(_median(candidate, "jobPods") for candidate in candidates):
         return Table("", [], [])
     titles = ["pods", f"waited >{NOTABLE_WAIT}s", "mean", "longest", "killed"]
@@ -26,7 +26,7 @@ def job_table(candidates: Sequence[CandidateReport]) -> Table:
     if len(rows) > 2 and all(row[1:] == rows[0][1:] for row in rows):
         rows = [[Cell("all"), *rows[0][1:]]]
     is_eventful = any(_median(candidate, metric) for candidate in candidates for metric in _EVENTS)
-    return Table("", columns, rows, keeps_columns=True, is_folded=not is_eventful)
+    return Table("", columns, rows, keeps_columns=True, is_folded=not (is_eventful and is_relevant))
 
 
 def job_sentence(candidate: CandidateReport) -> str:

@@ -6,7 +6,8 @@ Texts hold users' names as they are, so the code that shows them must escape the
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from math import ceil
+from math import ceil, floor, log10
+from statistics import median
 from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Cell, Column, Listing, Paragraph, Table, Tone
@@ -41,7 +42,9 @@ _HEADINGS: Final = {
 }
 _POOR_BACKTEST: Final = 0.1
 _CLOSE_BACKTEST: Final = 0.05
-_WIDE_RANGE: Final = 0.2
+_SAME_COST: Final = 0.02
+"""Seeds agree on a difference in cost if their range is within this share of it."""
+_ENOUGH_SEEDS: Final = 8
 _WORST: Final = 2
 _COLUMNS: Final = 7
 _ROWS: Final = 8
@@ -95,18 +98,44 @@ def backtest_sentence(backtest: Backtest | None) -> str:
 
 
 def cost_range(report: ComparisonReport, name: str) -> str:
-    """Return the range of a candidate's saving or added cost over the seeds, or "" if the median stands for it."""
+    """Return the range of a candidate's saving or added cost over the seeds, or "" if they all agree."""
+    amounts = cost_by_seed(report, name)
+    if not amounts:
+        return ""
+    noun, sign = ("saving", -1) if median(amounts) < 0 else ("added cost", 1)
+    low, high = (money(bound(sign * amount for amount in amounts), report.currency) for bound in (min, max))
+    if max(amounts) - min(amounts) <= _SAME_COST * abs(median(amounts)) or low == high:
+        return ""
+    text = f"The {noun} varies by seed, from {low} to {high} a month."
+    if len(amounts) < _ENOUGH_SEEDS:
+        text += f" The real one may lie outside; --seeds {_ENOUGH_SEEDS} narrows the estimate."
+    return text
+
+
+def cost_by_seed(report: ComparisonReport, name: str) -> list[float]:
+    """Return what a candidate adds to the monthly cost in each seed, or nothing if that is no difference."""
     cost = next((found for found in report.differences if (found.candidate, found.metric) == (name, MONTHLY)), None)
     if cost is None or cost.outcome == "no difference":
-        return ""
+        return []
     metrics = {candidate.name: candidate.metrics for candidate in report.candidates}
     pairs = zip(metrics[report.baseline][MONTHLY].values, metrics[name][MONTHLY].values, strict=True)
-    noun, sign = ("saving", -1) if cost.outcome == "better" else ("added cost", 1)
-    amounts = [sign * (new - old) for old, new in pairs if old is not None and new is not None]
-    if max(amounts) - min(amounts) <= _WIDE_RANGE * abs(cost.median):
+    return [new - old for old, new in pairs if old is not None and new is not None]
+
+
+def supported(value: float, amounts: Sequence[float]) -> float:
+    """Return a value without the digits in which the seeds' `amounts` differ. Its first digit always stays."""
+    spread = max(amounts, default=0.0) - min(amounts, default=0.0)
+    if not value or spread <= _SAME_COST * abs(value):
+        return value
+    return round(value, -floor(log10(min(spread, abs(value)))))
+
+
+def poor_replay(backtest: Backtest | None) -> str:
+    """Return the sentence for a headline whose figures rest on a replay that is far off, or else ""."""
+    if backtest is None or not is_poor(backtest):
         return ""
-    low, high = money(min(amounts), report.currency), money(max(amounts), report.currency)
-    return f"The {noun} varies by seed, from {low} to {high} a month."
+    worst = max(backtest.decisive_totals, key=lambda total: abs(total.error or 0.0))
+    return f"The replay is far off the recording ({worst.title} {percent(worst.error or 0.0)}), so this is rough."
 
 
 def is_poor(backtest: Backtest) -> bool:

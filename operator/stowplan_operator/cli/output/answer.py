@@ -10,7 +10,7 @@ from typing import IO, Final
 from rich.text import Text
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table, size_of
-from stowplan_autoscaling.one_line import one_line, shortened
+from stowplan_autoscaling.one_line import one_line, shortened, shortened_apart
 
 from .console import console_of
 
@@ -105,25 +105,26 @@ class _Layout:
         lines = wrap(glued, self._width, subsequent_indent=" " * indent, break_on_hyphens=False)
         return [Text(line.replace(_GLUE, " "), style) for line in lines]
 
-    def _label(self, column: Column, cell: Cell) -> str:
+    def _labels(self, column: Column, cells: Sequence[Cell]) -> list[str]:
         if column.kind == "name" and not self._details:
-            return shortened(cell.text, min(column.longest, self._width // 3))
-        return one_line(cell.text)
+            return shortened_apart([cell.text for cell in cells], min(column.longest, self._width // 3))
+        return [one_line(cell.text) for cell in cells]
 
     def _prose_table(self, columns: Sequence[Column], rows: Sequence[Sequence[Cell]]) -> list[Text]:
         """Align the short columns, and wrap the others beside them as "first: second. third"."""
         shown = {"text", "detail"} if self._details else {"text"}
-        widths = {
-            place: max(len(self._label(column, row[place])) for row in rows)
+        labels = {
+            place: self._labels(column, [row[place] for row in rows])
             for place, column in enumerate(columns)
             if column.kind not in {"text", "detail"}
         }
+        widths = {place: max(map(len, own)) for place, own in labels.items()}
         lines = []
-        for row in rows:
+        for number, row in enumerate(rows):
             start = "" if widths else "- "
             for place, width in widths.items():
                 align = str.rjust if columns[place].kind == "figure" else str.ljust
-                start += align(self._label(columns[place], row[place]), width) + _GAP
+                start += align(labels[place][number], width) + _GAP
             first, *rest = (cell.text for column, cell in zip(columns, row, strict=True) if column.kind in shown)
             text = f"{first}: {'. '.join(filter(None, rest))}" if any(rest) else first
             style = next((_TONES[cell.tone] for cell in row if cell.tone), "")
@@ -139,7 +140,7 @@ class _Layout:
             if place in figures:
                 texts[place] = [*_heading(column), *_figures(cells, with_change=place == figures[0])]
             else:
-                texts[place] = ["", one_line(column.title), *(self._label(column, cell) for cell in cells)]
+                texts[place] = ["", one_line(column.title), *self._labels(column, cells)]
         if self._details:
             return texts
 
@@ -149,7 +150,7 @@ class _Layout:
 
         if table.keeps_columns:
             longest = max(max(map(len, texts[0])) - excess(), _SHORTEST_NAME)
-            texts[0][2:] = [shortened(row[0].text, longest) for row in rows]
+            texts[0][2:] = shortened_apart([row[0].text for row in rows], longest)
             return texts
         harmless = {place for place in figures if all(row[place].tone != "bad" for row in rows)}
         uniform = {place for place in figures if len({row[place].text for row in rows}) == 1}

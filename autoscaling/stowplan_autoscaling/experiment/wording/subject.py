@@ -1,0 +1,153 @@
+"""Decide what a change is about: its workloads, the outcome that it governs, and the findings that it bears on."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Final
+
+from stowplan_autoscaling.ecosystem.workloads import simulated_kind
+from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference, Finding, Ruling
+from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
+from stowplan_autoscaling.results.findings import is_broken
+from stowplan_autoscaling.spec.measures import NOTABLE_WAIT
+
+from . import amount, counted
+
+_POD_AUTOSCALERS: Final = ("HorizontalPodAutoscaler", "ScaledObject")
+_OF_JOBS: Final = ("podsWaited", "meanWait", "longestWait", "podsKilled", "podsRetried")
+_OF_CLUSTER: Final = {
+    "podsWaited": f"Job pods that wait over {NOTABLE_WAIT} s for a node",
+    "podsKilled": "Job pods that are killed",
+    "nodes.mean": "Nodes",
+    "evictions": "Evictions",
+}
+"""The outcomes that a change of the nodes or of placement governs. The first that moves is named."""
+
+
+@dataclass(frozen=True)
+class Subject:
+    """One candidate's change."""
+
+    report: ComparisonReport
+    candidate: CandidateReport
+
+    @cached_property
+    def objects(self) -> set[str]:
+        """Return the changed objects, and the workloads that they are, scale or protect."""
+        diff = self.report.review.diff_of(self.candidate.name) if self.report.review else ()
+        return {name for change in diff for name in (change.described, *change.workloads)}
+
+    @cached_property
+    def is_cluster_wide(self) -> bool:
+        """Return whether the change edits something that belongs to no workload, or is not known by its objects."""
+        diff = self.report.review.diff_of(self.candidate.name) if self.report.review else ()
+        return not diff or any(change.bearing == "capacity" and not change.workloads for change in diff)
+
+    @property
+    def changes_autoscalers(self) -> bool:
+        """Return whether the change edits an HPA or a ScaledObject."""
+        return any(Key.parse(name).kind in _POD_AUTOSCALERS for name in self.objects)
+
+    @property
+    def concerns_jobs(self) -> bool:
+        """Return whether the change edits pods that run once, or moves their figures beyond noise."""
+        if any(self.has_moved(metric) for metric in _OF_JOBS):
+            return True
+        return any(
+            simulated_kind(Key.parse(effect.workload).kind) not in LONG_RUNNING
+            for effect in self.candidate.workloads
+            if effect.workload in self.objects or self.report.only
+        )
+
+    def is_about(self, ruling: Ruling) -> bool:
+        """Return whether a ruling is about the whole cluster, or about a workload that the change reaches."""
+        return self.is_cluster_wide or not ruling.workload or ruling.workload in self.objects
+
+    def is_chance(self, ruling: Ruling) -> bool:
+        """Return whether a ruling is an unproven loss that blocks nothing, and is not about a changed workload."""
+        return ruling.kind == "undecided" and not ruling.blocks and ruling.workload not in self.objects
+
+    def outcome(self) -> str:
+        """Return a sentence on the outcome that the changed settings govern, or "" if none moves."""
+        if self.changes_autoscalers:
+            return self._replicas()
+        for metric, title in _OF_CLUSTER.items():
+            # The line about the cost has the nodes of a change of workloads.
+            if (self.is_cluster_wide or metric in _OF_JOBS) and self.has_moved(metric):
+                before, after = (amount(self._value(side, metric), "") for side in (self._baseline, self.candidate))
+                if before != after:
+                    return f"{title}: {before} → {after}."
+        return ""
+
+    def fixed(self) -> list[Finding]:
+        """Return the problems of every seed of the baseline that the candidate has in none."""
+        coverage = self.report.coverage
+        if not self.report.is_complete or (coverage is not None and coverage.gaps_of(self.candidate.name)):
+            return []
+        return [
+            found
+            for found in self._baseline.findings
+            if len(found.seeds) == len(self.report.seeds) and self._bears_on(found)
+            if not _is_among(found, self.candidate.findings)
+        ]
+
+    def remaining(self) -> list[Finding]:
+        """Return the problems of the baseline that the change bears on, as the candidate still has them."""
+        return [
+            found
+            for found in self.candidate.findings
+            if self._bears_on(found) and _is_among(found, self._baseline.findings)
+            if is_broken(found) or self._is_offered_for(found)
+        ]
+
+    @property
+    def _baseline(self) -> CandidateReport:
+        return next(candidate for candidate in self.report.candidates if candidate.is_baseline)
+
+    def _bears_on(self, found: Finding) -> bool:
+        if not found.code:
+            return False
+        is_touched = not self.objects.isdisjoint(found.objects) or self._is_offered_for(found)
+        # A change of nodes or of placement cannot mend the settings of a workload.
+        is_about_room = bool(found.cost.waiting_seconds or found.cost.outage_seconds)
+        return is_touched or (self.is_cluster_wide and is_about_room)
+
+    def _is_offered_for(self, found: Finding) -> bool:
+        """Return whether a finding that has a cost offers an edit of one of the changed objects."""
+        return bool(found.cost.monthly) and any(edit.object in self.objects for edit in found.edits)
+
+    def _replicas(self) -> str:
+        effects = [effect for effect in self.candidate.workloads if effect.workload in self.objects]
+        if not effects or all(effect.doubt for effect in effects):
+            return ""
+        before = amount(round(sum(effect.before.replicas for effect in effects), 1), "pods")
+        after = amount(round(sum(effect.after.replicas for effect in effects), 1), "pods")
+        whose = Key.parse(effects[0].workload).path if len(effects) == 1 else counted(len(effects), "workload")
+        return f"Mean replicas of {whose}: {f'{before} → {after}' if before != after else f'still {before}'}."
+
+    def has_moved(self, metric: str) -> bool:
+        """Return whether the candidate differs from the baseline in a metric, beyond noise."""
+        difference = self._differences.get(metric)
+        return difference is not None and difference.outcome != "no difference"
+
+    @cached_property
+    def _differences(self) -> dict[str, Difference]:
+        return {found.metric: found for found in self.report.differences if found.candidate == self.candidate.name}
+
+    @staticmethod
+    def _value(candidate: CandidateReport, metric: str) -> float:
+        if metric == "nodes.mean" and candidate.transition:
+            return round(candidate.transition.nodes_after, 1)
+        return round(candidate.metrics[metric].median, 1)
+
+
+def _is_among(problem: Finding, findings: Sequence[Finding]) -> bool:
+    """Return whether the findings have a problem too. What is broken may show under another cause or symptom."""
+    for other in findings:
+        is_same_kind = (other.code, other.cause) == (problem.code, problem.cause)
+        is_same_subject = not problem.objects or not set(problem.objects).isdisjoint(other.objects)
+        if is_same_subject and (is_same_kind or (is_broken(problem) and is_broken(other))):
+            return True
+    return False
