@@ -65,7 +65,7 @@ def test_pods_that_no_pool_can_take_are_a_finding(engine: str, tmp_path: Path) -
     assert played.codes == ["no-ready-pod", "no-pool-fits"]
     assert played.report.finding_details[1].message == (
         "no node pool can run the pods of Deployment shop/big (general: requests more cpu than m4 has); 2 pods waited "
-        "for up to 10 min"
+        "for up to 10 min; no type of NodePool general holds a pod (it requests 6 cpu, and the largest has 4)"
     )
 
 

@@ -20,7 +20,8 @@ from stowplan_scheduler.explain import Rejection, explain
 from stowplan_scheduler.objects import Affinity, NodeAffinity, Taint, Toleration, claim_keys
 from stowplan_scheduler.plugins.inter_pod_affinity.filtering import AFFINITY, EXISTING_ANTI_AFFINITY
 from stowplan_scheduler.plugins.pod_topology_spread.filtering import MISSING_LABEL
-from stowplan_scheduler.quantity import format_quantity
+from stowplan_scheduler.quantity import NANOS, format_quantity, parse_quantity
+from stowplan_scheduler.resources import pod_requests
 from stowplan_scheduler.tolerations import HARD_EFFECTS, is_tolerated
 
 if TYPE_CHECKING:
@@ -99,10 +100,17 @@ def pool_constraint(pod: Pod, matching: Sequence[Pool], served: Container[str]) 
     tolerated = [pool for pool in matching if not _untolerated(pod, pool.taints)]
     if matching and not tolerated:
         return _taint(pod, [pool.taints for pool in matching])
-    problems = [problem_of(pod, pool, served) for pool in tolerated]
-    if problems and all(problems):
-        return Constraint("no-type-fits", {"said": problems[0], "pool": tolerated[0].name})
-    return None
+    if not tolerated or not all(problem_of(pod, pool, served) for pool in tolerated):
+        return None
+    types = [machine for pool in tolerated for machine in pool.types]
+    facts: Evidence = {"pool": some_of([pool.name for pool in tolerated]), "said": ""}
+    for resource, amount in pod_requests(pod, use_status=False, pod_level=True).items():
+        largest = max((parse_quantity(machine.allocatable.get(resource, 0)) for machine in types), default=0)
+        if resource not in served and amount > largest:
+            unit = NANOS // 1000 if resource == "cpu" else NANOS
+            asked, room = (format_quantity(resource, quantity // unit) for quantity in (amount, largest))
+            facts["said"] = f"it requests {asked} {resource}, and the largest has {room}"
+    return Constraint("no-type-fits", facts)
 
 
 def matching_pools(pod: Pod, pools: Sequence[Pool]) -> list[Pool]:

@@ -171,7 +171,8 @@ class Reasons:
         elif (found.code, found.cause) == ("no-ready-pod", "node-lost") and found.cost.outage_seconds >= STUCK:
             evidence = self._why_not_replaced(name)
         elif workload and (found.code == "replicas-not-ready" or found.cause in {"not-started", "pods-not-ready"}):
-            evidence = self._why_killed(name) or self._why_late(workload)
+            killed, late = self._why_killed(name), self._why_late(workload)
+            evidence = (late or killed) if workload.pending.final else (killed or late)
             if not evidence and found.code == "replicas-not-ready":
                 evidence = self._why_not_ready(name)
         elif workload and found.code == "requests-failed" and found.cause in _SHORT_OF_REPLICAS:
@@ -223,7 +224,7 @@ class Reasons:
             "by": kill.by,
             "used": _mebibytes(kill.used),
             "allowed": _mebibytes(kill.allowed),
-            "enough": _mebibytes(enough),
+            "enough": f"{ceil(enough / _MIB)}Mi",
         }
 
     def _why_not_ready(self, name: str) -> Evidence:

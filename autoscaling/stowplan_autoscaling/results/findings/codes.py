@@ -294,7 +294,7 @@ _CONSTRAINTS: Final = {
     ),
     "host-port": Cause("its hostPort {said} is taken on every node with room", "use a Service instead of the hostPort"),
     "anti-affinity": Cause(
-        "its required pod anti-affinity allows one pod for each {said}, and those that it could use have one",
+        "its required pod anti-affinity rules out each {said} that has a matching pod, and no other has room",
         "make the anti-affinity preferred",
     ),
     "others-anti-affinity": Cause(
@@ -365,10 +365,10 @@ REASONS: Final[Mapping[str, Cause]] = {
     "pool-limit": Cause("the node autoscaler is at a limit ({said})", "raise the {bound}"),
     **_CONSTRAINTS,
     "no-type-fits": Cause(
-        "in NodePool {pool}, a pod {said}", "allow an instance type in NodePool {pool} that holds such a pod"
+        "no type of NodePool {pool} holds a pod{said: (%)}", "allow a larger instance type in NodePool {pool}"
     ),
     "over-limit": Cause(
-        "a pod needed {used} of memory, against a limit of {allowed}", "raise its memory limit to {enough}"
+        "a pod needed {used} of memory, against a limit of {allowed}", "raise its memory limit to at least {enough}"
     ),
     "over-request": Cause(
         "a node ran out of memory, because pods of {by} used up to {used} each and requested {allowed}",
@@ -900,7 +900,7 @@ CODES: Final[Mapping[str, Code]] = {
             "tolerance": Cause(
                 f"{_READING}, which is within the tolerance of {{tolerance:percent}}, so the autoscaler acts only "
                 "beyond {threshold}{metric_unit}",
-                "move the target, since the tolerance moves with it",
+                "set a smaller tolerance in behavior.scaleUp or behavior.scaleDown",
             ),
             "unready-pods": Cause(f"{_READING}, but pods that were not ready or had no metric damped the result", ""),
             "max": Cause(f"{_ASKED}, but {{maximum}} is {{replicas}}", "raise {maximum}"),

@@ -65,7 +65,7 @@ PENDING = {
     "node-affinity": (on_nodes(web(affinity=ON_MARS)), "(zone In mars)", False),
     "taint": (on_nodes(web(), taints=[GPU]), "tolerate dedicated=gpu:NoSchedule", True),
     "cordon": (on_nodes(web(), unschedulable=True), "uncordon a, b", False),
-    "anti-affinity": (on_nodes(web(3, affinity=APART)), f"one pod for each {HOST}", True),
+    "anti-affinity": (on_nodes(web(3, affinity=APART)), f"rules out each {HOST} that has", True),
     "spread-taints": (on_nodes(web(3, topologySpreadConstraints=[SPREAD])), "set nodeTaintsPolicy: Honor", True),
     "spread": (
         on_nodes(web(3, topologySpreadConstraints=[SPREAD | {"minDomains": 3, "nodeTaintsPolicy": "Honor"}])),
@@ -82,7 +82,11 @@ PENDING = {
     "too-large": (on_nodes(web(1, requesting(memory="20Gi"))), "lower the memory request below 16Gi", False),
     "scheduling-gate": (on_nodes(web(schedulingGates=[{"name": "quota"}])), "scheduling gate quota", False),
     "taint, of a pool": (pooled(web(), pool={"taints": [GPU]}, duration="2m"), "tolerate dedicated=gpu", True),
-    "no-type-fits": (pooled(web(1, requesting(cpu="9")), duration="2m"), "requests more cpu than m4 has", False),
+    "no-type-fits": (
+        pooled(web(1, requesting(cpu="9")), duration="2m"),
+        "requests 9 cpu, and the largest has 4",
+        False,
+    ),
     "pool-limit": (
         pooled(web(7), pool={"limits": {"cpu": "4"}}, duration="11m"),
         "raise the limit of cpu 4 of NodePool general",
