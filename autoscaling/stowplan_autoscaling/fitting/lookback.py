@@ -78,8 +78,8 @@ def with_long_owners(objects: Sequence[Object], history: LongHistory) -> LongHis
     return LongHistory._make([*owned, names.with_replica_sets(history.owners)])
 
 
-def lookback_of(objects: Sequence[Object], history: LongHistory) -> Lookback:
-    """Summarize the use of each workload of the snapshot."""
+def lookback_of(objects: Sequence[Object], history: LongHistory, resolution: int = 0) -> Lookback:
+    """Summarize the use of each workload of the snapshot. `resolution` is the rate window of the replayed days."""
     history = with_long_owners(objects, history)
     owners = Owners(objects, history.owners)
     grouped = [owners.grouped(each) for each in history[:-1]]
@@ -89,7 +89,8 @@ def lookback_of(objects: Sequence[Object], history: LongHistory) -> Lookback:
         if key in grouped[0] or key in grouped[2]:
             own = LongHistory._make([*(found.get(key, ()) for found in grouped), history.owners])
             workloads[str(key)] = _use(each, own, is_scaled=key in scaled)
-    return Lookback(seconds=max((each.seconds for each in workloads.values()), default=0.0), workloads=workloads)
+    seconds = max((use.seconds for use in workloads.values()), default=0.0)
+    return Lookback(seconds=seconds, workloads=workloads, resolution=resolution)
 
 
 def _workloads(objects: Sequence[Object]) -> dict[Key, Object]:

@@ -142,3 +142,5 @@ class TuningReport(ReportPart, frozen=True, kw_only=True):
     """The Argo Rollouts, as namespace/name. The other fields call them Deployments."""
     batches: int = 1
     """The advice holds if its patches are applied in at least so many batches."""
+    risk_resolution: float = 0.0
+    """Risk is measured on mean CPU use over so many seconds, and lacks shorter bursts. 0: not known."""

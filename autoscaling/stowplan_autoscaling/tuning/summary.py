@@ -58,6 +58,7 @@ def result_of(search: Search, comparison: ComparisonReport | None) -> TuningRepo
         unfinished=tuple(search.unfinished),
         backtest=comparison.backtest if comparison else None,
         history=history,
+        risk_resolution=search.lookback.resolution if search.lookback else 0.0,
         notice=short_history(history, search.rules),
         by_hand=tuple(_by_hand(search)),
         opportunities=tuple(Note(subject=name, reason=text) for name, text in search.opportunities.items()),

@@ -63,6 +63,8 @@ class Lookback(ReportPart, frozen=True, kw_only=True):
 
     seconds: float
     workloads: Mapping[str, WorkloadUse]
+    resolution: float = 0.0
+    """The CPU use of the replayed days is a mean over so many seconds. 0: not known."""
 
 
 def cpu_use(times: Floats, cores: Floats, strain: float = 0.0) -> ResourceUse:

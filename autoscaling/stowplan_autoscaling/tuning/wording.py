@@ -57,9 +57,12 @@ def evidence(report: TuningReport) -> str:
     held_out = f"the last {seconds(report.held_out)}"
     if report.peak:
         held_out += " of that day and the most demanding day"
+    smoothing = ""
+    if report.risk_resolution:
+        smoothing = f" That is in means over {seconds(report.risk_resolution)}; shorter bursts add to both."
     return (
         f"Sized from {length}, searched on {seconds(report.searched)}, validated on {held_out} with "
-        f"{counted(report.seeds, 'seed')}: CPU use above requests there is {after}, today {before}."
+        f"{counted(report.seeds, 'seed')}: CPU use above requests there is {after}, today {before}.{smoothing}"
     )
 
 

@@ -149,7 +149,7 @@ def _read(tuning: Tuning, results: str, report: Report) -> dict[str, bytes]:
     with _naming("typical", days.typical, end), prepared(replayed, results, seeds=_SEEDS, report=report) as day:
         window = day.history.rate_window if day.history else 0
     history = sources.read_long_history(days.first, report, window)
-    files = {LOOKBACK_FILE: report_bytes(lookback_of(day.cluster.objects, history))}
+    files = {LOOKBACK_FILE: report_bytes(lookback_of(day.cluster.objects, history, window))}
     if peak is not None:
         sources = replace(day.sources, start=peak - DAY, end=peak)
         with _naming("most demanding", peak, end):
