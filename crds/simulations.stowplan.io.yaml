@@ -4637,7 +4637,7 @@ spec:
                     minimum: 0
                     format: int32
                   incidents:
-                    description: OOM kills and throttling.
+                    description: OOM kills, throttling and evictions.
                     type: array
                     items:
                       description: An incident is a container's failure in the real cluster. A run reports it, unless it repairs
@@ -4653,7 +4653,7 @@ spec:
                           maxLength: 512
                           minLength: 1
                         container:
-                          description: The container.
+                          description: The container. Empty for evictions, which stop the whole pod.
                           type: string
                           maxLength: 63
                         oomKills:
@@ -4691,6 +4691,12 @@ spec:
                         leaks:
                           description: 'Its memory kept growing between OOM kills. Default: false.'
                           type: boolean
+                        evictions:
+                          description: 'How many of the workload''s pods a kubelet evicted because its node ran short. Default:
+                            0.'
+                          type: integer
+                          minimum: 0
+                          format: int64
                     maxItems: 100000
                     x-kubernetes-list-type: atomic
               sampling:

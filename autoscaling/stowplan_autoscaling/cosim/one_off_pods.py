@@ -125,7 +125,10 @@ class OneOffPods:
         policy = world.simulation.timeline.failure_policies.get(run.template)
         self.attempts[pod.key] = Attempt(run, retries, is_service=run.template in self._services, policy=policy)
         self._book.pod_groups[pod.key] = workload
-        self._applications.pod_tasks[pod.key] = Task(run=fixed(run.seconds), cpu=run.cpu, memory=run.memory)
+        growth = tuple((until - run.elapsed, size) for until, size in run.growth if until > run.elapsed)
+        self._applications.pod_tasks[pod.key] = Task(
+            run=fixed(run.seconds), cpu=run.cpu, memory=run.memory, growth=growth
+        )
         try:
             pod = server.create("Pod", pod)
         except ApiError as failure:

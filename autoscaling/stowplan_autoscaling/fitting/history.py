@@ -103,6 +103,10 @@ class Signal(Enum):
     """REVISIONS exists for one rate window after a pod template changed, by namespace and statefulset or daemonset."""
     ONE_OFF_PODS = auto()
     """ONE_OFF_PODS describes each pod of a Job, of an unmodelled controller or of none, by owner, pod and `fact`."""
+    ONE_OFF_MEMORY = auto()
+    """ONE_OFF_MEMORY is the peak working set of such a pod since the previous sample, by namespace and pod."""
+    EVICTIONS = auto()
+    """EVICTIONS is 1 for each pod that its kubelet evicted, by owner and pod."""
     NODE_TAINTS = auto()
     """NODE_TAINTS is 1 while a node is being drained or reclaimed, or is unreachable, by node and key."""
     NODE_TRAITS = auto()

@@ -1,4 +1,4 @@
-"""Recorded OOM kills and CPU throttling become spec.recording.incidents."""
+"""Recorded OOM kills, CPU throttling and evictions by the kubelet become spec.recording.incidents."""
 
 from __future__ import annotations
 
@@ -8,11 +8,12 @@ from typing import Any, Final
 
 import numpy as np
 
-from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 
 from .history import History, Series, Signal, on_grid
 from .output import quantity
-from .snapshot import Object, Owners, controller_key, dig, key_of, limit_of, seconds_of
+from .pod_groups import Member, groups_of
+from .snapshot import Object, Owners, controller_key, dig, key_of, limit_of, owner_key, seconds_of
 from .workloads import by_container
 
 _THROTTLED: Final = 0.25
@@ -42,8 +43,31 @@ def oom_kills(objects: Sequence[Object], history: History) -> Counter[tuple[Key,
     return counted | shown
 
 
+def _evictions(objects: Sequence[Object], history: History, owners: Owners) -> Counter[Key]:
+    """Count the pods that a kubelet evicted in the window, by workload or by group of one-off pods."""
+    evicted = {
+        Key("Pod", series.label("namespace"), series.label("pod")): owner_key(series)
+        for series in history.of(Signal.EVICTIONS)
+    }
+    for pod in (value for value in objects if value["kind"] == "Pod" and dig(value, "status", "reason") == "Evicted"):
+        changes = (
+            seconds_of(dig(condition, "lastTransitionTime")) for condition in pod["status"].get("conditions") or ()
+        )
+        if max(filter(None, changes), default=0) >= history.start:
+            evicted[key_of(pod)] = controller_key(pod) or Key("", key_of(pod).namespace, "")
+    counts, one_offs = Counter[Key](), []
+    for name, owner in evicted.items():
+        if owner.name in {"", "<none>"}:
+            one_offs.append(Member(name, Key("", name.namespace, ""), ()))
+        elif owner.kind in LONG_RUNNING or owners.top(owner).kind == "CronJob":
+            counts[owners.top(owner)] += 1
+        else:
+            one_offs.append(Member(name, owner, ()))
+    return counts + Counter(groups_of(one_offs, owners).values())
+
+
 def incidents(objects: Sequence[Object], history: History | None) -> list[dict[str, Any]]:
-    """Return one entry for each container that was OOM-killed, or often throttled in its worst pod."""
+    """Return one entry for each container that was OOM-killed, or often throttled, and for evicted pods."""
     history = history or _NO_HISTORY
     found: dict[tuple[Key, str], dict[str, Any]] = {
         key: {"oomKills": count} for key, count in oom_kills(objects, history).items()
@@ -60,6 +84,8 @@ def incidents(objects: Sequence[Object], history: History | None) -> list[dict[s
             share = float((on_grid(series, history.coarse_times, np.maximum) > _THROTTLED).mean())
             if share > _OFTEN:
                 found.setdefault((key, container), {})["throttled"] = quantity(round(share, 2))
+    for key, count in _evictions(objects, history, owners).items():
+        found.setdefault((key, ""), {})["evictions"] = count
     workloads = {key_of(each): each for each in objects}
     for (key, container), entry in found.items():
         for failure, resource in (("throttled", "cpu"), ("oomKills", "memory")):

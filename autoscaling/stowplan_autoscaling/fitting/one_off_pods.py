@@ -16,7 +16,7 @@ from .job_retries import JobRetries
 from .output import Output, duration, quantity
 from .pod_groups import Member, groups_of, workloads_of_groups
 from .pod_runs import PodRun
-from .pod_specs import PodSpecs, siblings_in
+from .pod_specs import PodSpecs, Sibling, running_containers_of, siblings_in
 from .protected_pods import spared_kinds
 from .run_times import RunTimes
 from .snapshot import Object, Owners, controller_key, created_at, dig, key_of
@@ -92,12 +92,13 @@ class OneOffPods:
         specs = PodSpecs(self._objects, grouped_siblings, self._like, spared, out)
         job_retries = JobRetries(self._objects, grouped_siblings, out)
         run_times = RunTimes(grouped)
+        usual_containers = _usual_containers(grouped, grouped_siblings)
         arrivals = []
         for group, pods in groups.items():
             workload = workloads[group]
             self._check_resources(pods, workload, out)
             for run, pod in zip(pods, specs.of_group(pods, group, workload.path), strict=True):
-                containers, cpu, memory = self._containers(run)
+                containers, cpu, memory = self._containers(run, run.containers or usual_containers[group, run.kin])
                 retries, failure_policy = job_retries.of(run, group, workload.path)
                 template = PodTemplate(
                     workload=str(workload),
@@ -107,7 +108,7 @@ class OneOffPods:
                 )
                 seconds = self._run_time(run, group, run_times, workload, out) - overhead
                 usage = RunPod(at=0, template=self._name(template), seconds=0, cpu=round(cpu, 3), memory=int(memory))
-                arrivals.append((run.created, self._timed(usage, run, seconds, settle)))
+                arrivals.append((run.created, self._timed(usage, run, seconds, overhead, settle)))
                 self.keys.add(run.pod)
         self.arrivals += [arrival for _, arrival in sorted(arrivals, key=lambda pair: pair[0])]
 
@@ -148,19 +149,23 @@ class OneOffPods:
         out.warn("history: pods of {} that never started get the median run time of similar pods", workload.path)
         return usual
 
-    def _timed(self, pod: RunPod, run: PodRun, seconds: float, settle: int) -> RunPod:
+    def _timed(self, pod: RunPod, run: PodRun, seconds: float, overhead: float, settle: int) -> RunPod:
         """Return the arrival with its times, and with its node if it had one at the start."""
-        start = self._history.start
+        start, began = self._history.start, run.began or 0.0
         if run.began is not None and run.began < start:
             # It holds its room while the run settles, so that no other pod takes it and its node is not removed.
             arrived = min(run.began, start - settle)
             seconds += run.began - arrived
+            began = arrived
             pod = msgspec.structs.replace(pod, node=run.node)
         else:
             arrived = max(run.created, start + PENDING_AT_START)
             placed = self._history.end if run.began is None else run.began
             pod = msgspec.structs.replace(pod, waited=round(max(placed - arrived, 0.0), 1))
-        return msgspec.structs.replace(pod, at=round(arrived - start, 1), seconds=round(max(seconds, 1.0), 1))
+        steps = ((round(until - began - overhead, 1), int(size)) for until, size in run.growth)
+        growth = tuple((until, size) for until, size in steps if until > 0 and size < pod.memory)
+        at, seconds = round(arrived - start, 1), round(max(seconds, 1.0), 1)
+        return msgspec.structs.replace(pod, at=at, seconds=seconds, growth=growth)
 
     def _name(self, template: PodTemplate) -> str:
         """Return the name of a template, and add it if it is new."""
@@ -173,17 +178,31 @@ class OneOffPods:
                 self._names[text], self.templates[name] = name, template
         return self._names[text]
 
-    def _containers(self, run: PodRun) -> tuple[list[Object], float, float]:
+    def _containers(self, run: PodRun, names: Collection[str]) -> tuple[list[Object], float, float]:
         """Return the containers, largest first, and the cores and bytes that the pod uses in the run."""
         resources = run.resources
         if not resources and not self._history.of(Signal.REQUESTS):
-            resources = {"main": {"requests": {"cpu": round(run.cpu, 1), "memory": run.memory // 2**26 * 2**26}}}
+            requests = {"cpu": round(run.cpu, 1), "memory": run.memory // 2**26 * 2**26}
+            resources = {min(names, default="main"): {"requests": requests}}
         order = sorted(resources, key=lambda name: (-resources[name].get("requests", {}).get("cpu", 0.0), name))
         limits = resources[order[0]].get("limits", {}) if order else {}
         containers = [container_of(name, resources[name], self._resources) for name in order]
+        containers += [container_of(name, {}) for name in sorted(set(names) - resources.keys())]
         # The real pod's use was within the limits of all its containers.
         cpu, memory = min(run.cpu, limits.get("cpu") or run.cpu), min(run.memory, 0.99 * (limits.get("memory") or 1e15))
         return containers or [container_of("main", {})], cpu, memory
+
+
+def _usual_containers(
+    runs: Sequence[tuple[PodRun, Key]], siblings: Sequence[tuple[Sibling, Key]]
+) -> dict[tuple[Key, tuple[str, ...]], set[str]]:
+    """Return the names of all containers, by group and kin. No series names those of a pod that never started."""
+    names: dict[tuple[Key, tuple[str, ...]], set[str]] = defaultdict(set)
+    for run, group in runs:
+        names[group, run.kin] |= run.containers
+    for (member, pod), group in siblings:
+        names[group, member.kin] |= {container.get("name", "") for container in running_containers_of(pod)}
+    return names
 
 
 def container_of(

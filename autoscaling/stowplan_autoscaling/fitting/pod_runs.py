@@ -5,8 +5,10 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final
+
+import numpy as np
 
 from stowplan_autoscaling.inputs.keys import Key
 
@@ -19,6 +21,8 @@ _RESOLUTION: Final = 30
 """The queries find the first and the last sample of a series to within this many seconds."""
 _LINGERING: Final = 300
 """cAdvisor may still report a container for this many seconds after it has ended."""
+_GROWTH_STEPS: Final = (0.25, 0.5, 0.75, 0.9, 0.97)
+"""A pod's memory rises in the run when it passed these shares of its peak."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,6 +31,8 @@ class PodRun:
 
     `owner` has an empty kind for a pod without one. `resources` has amounts by container, by requests or limits, and by
     resource as kube-state-metrics spells it. `cpu` is its mean in cores and `memory` its peak in bytes.
+    `containers` also names those without resources, if the history has them. `growth` has Unix times, each with the
+    most memory that the pod had used until then.
     """
 
     pod: Key
@@ -40,6 +46,8 @@ class PodRun:
     cpu: float
     memory: float
     traits: PodTraits = field(default_factory=PodTraits)
+    containers: frozenset[str] = frozenset()
+    growth: tuple[tuple[float, float], ...] = ()
 
     @property
     def requests(self) -> dict[str, float]:
@@ -68,8 +76,23 @@ def pod_runs(history: History) -> list[PodRun]:
     finished = largest(history.of(Signal.JOB_COMPLETED), "namespace", "job_name")
     recorded = recorded_facts(history)
     runs = [run for pod, found in by_pod.items() for run in _runs(pod, found, finished, recorded, history)]
+    memory = {
+        Key("Pod", series.label("namespace"), series.label("pod")): series
+        for series in history.of(Signal.ONE_OFF_MEMORY)
+    }
+    runs = [replace(run, growth=_growth(run, memory[run.pod])) if run.pod in memory else run for run in runs]
     runs += _runs_of_jobs(finished, history)
     return sorted(runs, key=lambda run: (run.created, run.pod))
+
+
+def _growth(run: PodRun, memory: Series) -> tuple[tuple[float, float], ...]:
+    """Return the steps in which a pod's memory rose to its peak. Each holds the most that was used in it."""
+    is_own = (memory.times > (run.began or math.inf)) & (memory.times < run.ended)
+    times, sizes = memory.times[is_own], np.maximum.accumulate(memory.values[is_own])
+    ends = np.searchsorted(sizes, run.memory * np.array(_GROWTH_STEPS), side="right") - 1
+    # Whenever the peak was, the pod reaches it before it ends.
+    ends = np.minimum(ends, len(times) - 2)
+    return tuple((float(times[end]), float(sizes[end])) for end in np.unique(ends[ends >= 0]))
 
 
 def _runs_of_jobs(finished: Mapping[tuple[str, ...], float], history: History) -> Iterator[PodRun]:
@@ -122,6 +145,7 @@ def _runs(
         facts: dict[str, float] = {}
         resources: dict[str, dict[str, dict[str, float]]] = {}
         traits: dict[str, list[Series]] = defaultdict(list)
+        containers = set()
         # cAdvisor's node may be that of an earlier pod with this name.
         node = nodes.get(uid, "") if uid and any(nodes) else next(iter(nodes.values()), "")
         for series in (each for each in found if each.label("uid") in {uid, ""} or not uid):
@@ -129,6 +153,8 @@ def _runs(
             if fact in {"requests", "limits"}:
                 part = resources.setdefault(series.label("container"), {}).setdefault(fact, {})
                 part[series.label("resource")] = max(values)
+            elif fact == "container":
+                containers.add(series.label("container"))
             elif fact in TRAIT_FACTS:
                 traits[fact].append(series)
             else:
@@ -168,4 +194,5 @@ def _runs(
             cpu=max(used - facts.get("cpu_first", 0.0), 0.0) / sampled if sampled > 0 else used / lag,
             memory=facts.get("memory", 0.0),
             traits=traits_of(traits, recorded),
+            containers=frozenset(containers),
         )

@@ -56,12 +56,17 @@ def siblings_in(objects: Sequence[Object]) -> Iterator[Sibling]:
             yield Sibling(Member(key, owner, _recorded_containers(pod)), pod)
 
 
+def running_containers_of(pod: Object) -> list[Object]:
+    """Return the containers and sidecars of a pod or template."""
+    sidecars = [init for init in dig(pod, "spec", "initContainers") or () if init.get("restartPolicy") == "Always"]
+    return [*(dig(pod, "spec", "containers") or ()), *sidecars]
+
+
 def _recorded_containers(pod: Object) -> tuple[str, ...]:
     """Return the names that the series of such a pod have: its containers and sidecars with a request or limit."""
-    sidecars = [init for init in dig(pod, "spec", "initContainers") or () if init.get("restartPolicy") == "Always"]
     names = [
         container.get("name", "")
-        for container in (*(dig(pod, "spec", "containers") or ()), *sidecars)
+        for container in running_containers_of(pod)
         if dig(container, "resources", "requests") or dig(container, "resources", "limits")
     ]
     return tuple(sorted(names))

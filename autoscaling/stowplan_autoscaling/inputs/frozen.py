@@ -38,7 +38,8 @@ _NAMED: Final = 3
 class FrozenWorkload(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     """One workload. `reason` is a stable code, `object` is what cannot be modelled, and `detail` says why.
 
-    `cpu` (cores) and `memory` (bytes) are the requests of its pods in the dump.
+    `cpu` (cores) and `memory` (bytes) are the requests of its pods in the dump. `advice` replaces the usual remedy
+    for its reason.
     """
 
     workload: str
@@ -48,6 +49,7 @@ class FrozenWorkload(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     pods: int = 0
     cpu: float = 0.0
     memory: int = 0
+    advice: str = ""
 
     @property
     def cause(self) -> str:
@@ -57,7 +59,7 @@ class FrozenWorkload(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     @property
     def remedy(self) -> str:
         """What the user can do to have it simulated."""
-        return _REMEDIES.get(self.reason, "")
+        return self.advice or _REMEDIES.get(self.reason, "")
 
 
 class Frozen(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):

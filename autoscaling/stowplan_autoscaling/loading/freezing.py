@@ -109,13 +109,13 @@ class Freezer:
             live = changed(changed(live, ("spec", "template"), template_of(wanted)), ("spec", "paused"), True)
         self._owners.objects[name] = live
 
-    def _note(self, workload: str, reason: str, detail: str, about: str = "") -> None:
-        found = FrozenWorkload(workload=workload, reason=reason, object=about or workload, detail=detail)
+    def _note(self, workload: str, reason: str, detail: str, about: str = "", advice: str = "") -> None:
+        found = FrozenWorkload(workload=workload, reason=reason, object=about or workload, detail=detail, advice=advice)
         self._frozen.setdefault(workload, found)
 
-    def _leave_out(self, manifest: Manifest, workload: str, reason: str, detail: str) -> None:
+    def _leave_out(self, manifest: Manifest, workload: str, reason: str, detail: str, advice: str = "") -> None:
         del self._owners.objects[manifest.described]
-        self._note(workload, reason, detail, manifest.described)
+        self._note(workload, reason, detail, manifest.described, advice)
 
     def _check_pods(self, manifest: Manifest, template: Mapping[str, Any], other_schedulers: Collection[str]) -> None:
         spec = at(template, "spec")
@@ -140,20 +140,26 @@ class Freezer:
         if not (is_real_cluster or scaler.dumped or (target is not None and target.dumped)):
             return
         is_changed = live is None or live.value.get("spec") != scaler.value.get("spec")
+        advice = ""
         try:
             problem = self._problem(scaler)
         except InputError as error:
-            if is_real_cluster and isinstance(error, MissingMetricError):
+            if is_real_cluster and isinstance(error, MissingMetricError) and scaler.kind == "ScaledJob":
+                problem = "a plan does not simulate a ScaledJob's queue, and can only replay its Jobs as they ran"
+                advice = "to try its settings, write a Simulation with a worker demand for it"
+            elif is_real_cluster and isinstance(error, MissingMetricError):
                 problem = f"the metric of {error.field} has no history"
             elif not scaler.dumped or (is_changed and live is not None and self._works(live)):
                 # Freezing what the baseline scales would flatter the candidate.
                 raise
             else:
                 problem = ": ".join(filter(None, (error.field, error.message)))
+                if not isinstance(error, MissingMetricError):
+                    advice = "no history helps with that: correct the autoscaler, or review the change by hand"
         if not problem:
             return
         former = self._working_scaler(name) if is_changed and is_real_cluster else None
-        self._leave_out(scaler, name, reasons.AUTOSCALER, problem)
+        self._leave_out(scaler, name, reasons.AUTOSCALER, problem, advice)
         if former is not None:
             # With fixed replicas under the recorded load, the run would show harm or a saving that is not there.
             self._owners.objects.setdefault(former.described, former)

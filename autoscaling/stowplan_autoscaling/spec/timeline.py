@@ -74,6 +74,8 @@ class RunPod(_Change, tag="pod", frozen=True, kw_only=True):
     waited: _Seconds | None = None
     elapsed: _Seconds = 0.0
     """How long it has run before `at`. A retry has to repeat that too."""
+    growth: tuple[tuple[_Seconds, _Amount], ...] = ()
+    """It uses less than `memory` at first: each pair has the seconds of its run until which it uses so many bytes."""
 
 
 class LoseNode(_Change, tag="loseNode", frozen=True, kw_only=True):

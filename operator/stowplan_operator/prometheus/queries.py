@@ -263,9 +263,10 @@ class Queries:
         def total(function: str, name: str) -> str:
             return f"sum by ({pod}) ({self._containers(function, name, span)})"
 
+        sidecars = over(_CONTAINER, f"{_INIT}_info", 'restart_policy="Always"')
+
         def amounts(part: str) -> str:
             by = f"{pod}, uid, container, resource"
-            sidecars = over(_CONTAINER, f"{_INIT}_info", 'restart_policy="Always"')
             ordinary, init = (over(by, f"{prefix}_resource_{part}") for prefix in (_ORDINARY, _INIT))
             return f"{ordinary} or ({init} and on ({_CONTAINER}) {sidecars})"
 
@@ -283,6 +284,7 @@ class Queries:
             "completed": over(f"{pod}, uid", "kube_pod_completion_time"),
             "requests": amounts("requests"),
             "limits": amounts("limits"),
+            "container": f"{over(f'{pod}, uid, container', f'{_ORDINARY}_{_RESTARTS}')} or {sidecars}",
             "node": over(f"{pod}, uid, node", "kube_pod_info", 'node!=""'),
             "priority": over(f"{pod}, uid, priority_class", "kube_pod_info", 'priority_class!=""'),
             "scheduler": over(f"{pod}, uid, name", "kube_pod_scheduler", 'name!="default-scheduler"'),
@@ -306,6 +308,18 @@ class Queries:
         others = over(pod, "kube_pod_owner", f'owner_kind=~"{_LONG_RUNNING}"')
         owners = f"topk by ({pod}) (1, {over(f'{_OWNER}, pod', 'kube_pod_owner', kinds)}) unless on ({pod}) {others}"
         return f"({_union('fact', facts)}) * on ({pod}) group_left (owner_kind, owner_name) ({owners})"
+
+    def one_off_memory(self, step: int, pods: str) -> str:
+        """Return the query for the peak working set in each step of the one-off pods that a pattern matches."""
+        series = self.series(_MEMORY, *_CONTAINERS, f'pod=~"{pods}"')
+        memory = f"sum by (namespace, pod) (max by ({_CONTAINER}) (max_over_time({series}[{step}s])))"
+        return f"{memory} and on (namespace, pod) max_over_time({self.series('kube_pod_owner', _ONE_OFF)}[{step}s])"
+
+    def _evictions(self, span: int) -> str:
+        """Return the query for the pods that were evicted in a span. Such a pod may be reported for days."""
+        reason = self.series("kube_pod_status_reason", 'reason="Evicted"')
+        evicted = f"max_over_time({reason}[{span}s]) == 1 unless on (namespace, pod, uid) {reason} offset {span}s == 1"
+        return self._owned(f"max by (namespace, pod) ({evicted})", span, 'pod!=""')
 
     def node_last_seen(self, span: int, nodes: str) -> str:
         """Return the query for the last sample of each node, and of the pods on those that a pattern matches."""
@@ -416,6 +430,7 @@ class Queries:
                 "node, resource", "kube_node_status_allocatable", 'resource=~"cpu|memory|.*_gpu"'
             ),
             Signal.RESETS: f"sum by ({_OWNER}) ({self._owned(self._containers('resets', CPU, span), span)}) > 0",
+            Signal.EVICTIONS: self._evictions(span),
             Signal.NODE_TRAITS: _union("fact", node_traits),
             Signal.NODE_CREATED: over("node", "kube_node_created"),
             Signal.NODE_OLDEST_POD: f"min by (node) ({bound} * on ({pod}) group_left () {created})",

@@ -31,6 +31,7 @@ MOST_POINTS: Final = 2880
 """A series has at most this many points, which is 24 hours at 30 seconds. Longer windows get a longer step."""
 
 _PROBE: Final = 600
+_MEMORY_STEP: Final = 60
 _SPAN: Final = 6 * 3600
 _WIDTHS: Final = {
     Signal.CPU: 2, Signal.MEMORY: 2, Signal.MEAN_MEMORY: 2, Signal.LARGEST_MEMORY: 2, Signal.THROTTLED: 2,
@@ -94,7 +95,8 @@ class _Reading:
     def history(self, objects: Sequence[Object]) -> History:
         queues = QueueReader(self._client, self._queries, self._history, self._spelled)
         self._read(self._of_cluster() | {Signal.QUEUES: partial(queues.read, objects)})
-        self._read({Signal.NODE_LAST_SEEN: partial(self._summary, self._node_last_seen)})
+        last_seen = partial(self._summary, self._node_last_seen)
+        self._read({Signal.NODE_LAST_SEEN: last_seen, Signal.ONE_OFF_MEMORY: self._one_off_memory})
         self._read_starts()
         notices = Notices([])
         if unusable := [_title(each) for each in self._signals if each in self._unusable]:
@@ -158,6 +160,15 @@ class _Reading:
         pods = covering([each.label("pod") for each in found])
         facts = self._summary(lambda _, span: self._queries.one_off_pods(span, pods)) if found else []
         return [part for series in facts for part in _split_selector(series)]
+
+    def _one_off_memory(self) -> list[Series]:
+        history = self._history
+        names = {series.label("pod") for series in history.of(Signal.ONE_OFF_PODS) if series.label("fact") == "memory"}
+        if not names:
+            return []
+        steps = math.ceil(_MEMORY_STEP / history.step)
+        query = self._queries.one_off_memory(steps * history.step, covering(sorted(names)))
+        return self._client.over(self._spelled(query), history.times[::steps], steps * history.step)
 
     def _node_last_seen(self, end: int, span: int) -> str:
         """Return the query for one span. Pods matter only on a node that disappeared then, and never had a taint."""

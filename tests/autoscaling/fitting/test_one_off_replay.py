@@ -12,6 +12,7 @@ from stowplan_autoscaling.experiment.backtest import backtest_of
 from stowplan_autoscaling.experiment.cell import run_cell
 from stowplan_autoscaling.experiment.coverage import coverage_of
 from stowplan_autoscaling.fitting import History, Series, Settings, Signal, fit, write_directory
+from stowplan_autoscaling.loading.job_groups import runs_by_group
 from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster, container
 
 LENGTH = 1800
@@ -34,7 +35,7 @@ class Story:
         series = Series({"namespace": NAMESPACE, **labels}, times, np.full(len(times), float(amount)))
         self.signals.setdefault(signal, []).append(series)
 
-    def pod(self, name, node, created, began=None, ended=None, cpu=2, gpus=0, **owner):
+    def pod(self, name, node, created, began=None, ended=None, cpu=2, gpus=0, sidecar="", **owner):
         def fact(fact, amount=1, **labels):
             self.record(Signal.ONE_OFF_PODS, amount, LENGTH, pod=name, uid="1", fact=fact, **owner, **labels)
 
@@ -49,6 +50,8 @@ class Story:
         for event, time in times.items():
             fact(event, START + time)
         fact("requests", cpu, container="main", resource="cpu")
+        for part in ("main", sidecar) if sidecar else ():
+            fact("container", container=part)
         if gpus:
             for part in ("requests", "limits"):
                 fact(part, gpus, container="main", resource="nvidia_com_gpu")
@@ -202,3 +205,43 @@ def test_waits_that_the_replay_misses_block_the_changes_that_depend_on_them(tmp_
     backtest = backtest_of(plan.first, [str(tmp_path / "run")])
     gaps = coverage_of(plan, {"current": Changes(affected={scope: {"Any"}})}, backtest).gaps
     assert [bool(gap.candidates) for gap in gaps if gap.code == "waits-not-reproduced"] == blocked
+
+
+def test_a_container_without_requests_stays_even_in_a_pod_that_never_started(tmp_path):
+    story = Story()
+    story.pod("build-1", "node-0", 100, 100, 400, sidecar="dind")
+    story.pod("build-2", "", 1700)
+    pods = story.plan(tmp_path).first.timeline.pods.values()
+    assert {tuple(part["name"] for part in pod.value["spec"]["containers"]) for _, pod in pods} == {("main", "dind")}
+
+
+def test_memory_grows_as_it_was_recorded(tmp_path):
+    """The pod outgrows its node in its tenth minute, and must not be killed at its start."""
+    story, too_much = Story(), 100 * 2**30
+    story.pod("build-1", "node-0", 120, 120, 900)
+    story.record(Signal.ONE_OFF_PODS, too_much, LENGTH, pod="build-1", fact="memory")
+    times = np.arange(180, 901, 60.0)
+    memory = Series({"namespace": NAMESPACE, "pod": "build-1"}, START + times, np.where(times > 660, too_much, 2**30))
+    story.signals[Signal.ONE_OFF_MEMORY] = [memory]
+    loaded = story.plan(tmp_path).first
+    ((run,),) = runs_by_group(loaded).values()
+    assert run.growth == ((pytest.approx(540, abs=5), 2**30),)
+    (row,) = played(loaded, tmp_path)
+    assert float(row["ended"]) == pytest.approx(660, abs=15)
+
+
+def test_evictions_are_incidents_of_a_workload_or_a_group(tmp_path):
+    story = Story()
+    story.record(Signal.EVICTIONS, 1, LENGTH, pod="web-abc-1", owner_kind="ReplicaSet", owner_name="web-abc")
+    for name in ("linux-runner-b4zqw", "linux-runner-x7k2p"):
+        story.record(Signal.EVICTIONS, 1, LENGTH, pod=name, owner_kind="EphemeralRunner", owner_name=name)
+    for name, time in (("cache", "2099-01-01T00:00:00Z"), ("old", "2001-01-01T00:00:00Z")):
+        status = {"phase": "Failed", "reason": "Evicted", "conditions": [{"type": "Ready", "lastTransitionTime": time}]}
+        pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "namespace": NAMESPACE}, "status": status}
+        story.cluster.add(pod | {"spec": {"containers": [container()]}})
+    incidents = story.plan(tmp_path).first.spec.recording.incidents
+    assert {incident.workload: incident.evictions for incident in incidents} == {
+        "Deployment shop/web": 1,
+        "EphemeralRunner shop/linux-runner": 2,
+        "Pod shop/cache": 1,
+    }

@@ -64,12 +64,14 @@ class Task:
     """A task describes the work of a Job's pods.
 
     `cpu` is the cores they use while working (None means their request); `wait` is the fraction of time without CPU.
+    `growth` has the seconds until which they use so many bytes, before they reach `memory`.
     """
 
     run: Delay
     cpu: float | None = None
     memory: float | None = None
     wait: float = 0.0
+    growth: tuple[tuple[float, float], ...] = ()
 
 
 _DEFAULT_TASK: Final = Task(run=fixed(60.0))

@@ -6,11 +6,12 @@ The kubelet model tracks the remaining work and ends the container; this module 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from stowplan_autoscaling.kernel import Timer
+from stowplan_autoscaling.kernel import SECOND, Timer
 from stowplan_scheduler.cache.flags import true_at
 
 from .usage_table import Booleans, Floats, Ints, Roster
@@ -32,11 +33,11 @@ _EMPTY: Final = np.zeros(0, np.int64)
 
 
 class _Run:
-    __slots__ = ("row", "timer")
+    __slots__ = ("row", "timers")
 
     def __init__(self, row: int) -> None:
         self.row = row
-        self.timer: Timer | None = None
+        self.timers: list[Timer] = []
 
 
 class Tasks:
@@ -77,18 +78,26 @@ class Tasks:
             self._at_work, self._speeds = np.pad(self._at_work, (0, more)), np.pad(self._speeds, (0, more))
         self._at_work[row], self._speeds[row] = True, np.nan
         wanted = life.cpu / 1000 if task.cpu is None else task.cpu
-        self._roster.hold(np.array([row]), np.array([life.memory if task.memory is None else task.memory], np.float64))
+        first, *later = (*(size for _, size in task.growth), life.memory if task.memory is None else task.memory)
+        self._roster.hold(np.array([row]), np.array([first], np.float64))
+        kernel = self._world.kernel
+        for (until, _), size in zip(task.growth, later, strict=True):
+            run.timers.append(kernel.later(kernel.now + round(until * SECOND), partial(self._grow, run, size)))
         if task.wait:
             u = self._world.streams.uniform("kubelet/run", start)
-            when = self._world.kernel.now + round(task.run.of(u) * task.wait)
-            run.timer = self._world.kernel.later(when, lambda: self._work(run, wanted))
+            when = kernel.now + round(task.run.of(u) * task.wait)
+            run.timers.append(kernel.later(when, lambda: self._work(run, wanted)))
         else:
             self._roster.demand[row] = wanted
         self._rows = None
 
+    def _grow(self, run: _Run, memory: float) -> None:
+        self._roster.hold(np.array([run.row]), np.array([memory], np.float64))
+        if self._roster.has_passed_limit:
+            self._changed()
+
     def _work(self, run: _Run, cpu: float) -> None:
         """End a task's waiting phase and start its CPU demand."""
-        run.timer = None
         self._roster.demand[run.row] = cpu
         self._changed()
 
@@ -97,8 +106,8 @@ class Tasks:
         run = self._runs.pop(key, None)
         if run is None:
             return False
-        if run.timer is not None:
-            run.timer.cancel()
+        for timer in run.timers:
+            timer.cancel()
         self._roster.keep(run.row)
         self._ended[key] = run.row
         self._at_work[run.row] = False

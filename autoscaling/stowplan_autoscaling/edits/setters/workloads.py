@@ -8,7 +8,7 @@ from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.edits.field_paths import NULL, assign
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.loading.owners import at, entries, template_in
+from stowplan_autoscaling.loading.owners import RECORDED_POD, at, entries, template_in
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
 from .common import Setter, chosen, set_count
@@ -30,6 +30,9 @@ def setters_of(value: Object) -> dict[str, Setter]:
 def _resource(part: str, resource: str, value: Object, name: str, text: str) -> None:
     pod = at(template_in(value), "spec")
     containers = entries(pod, "containers") + (entries(pod, "initContainers") if name else [])
+    if value["kind"] == RECORDED_POD and not name:
+        # A runner's sidecar that has no resources is changed only if it is named.
+        containers = [container for container in containers if at(container, "resources")] or containers[:1]
     container = chosen("container", containers, [str(container.get("name")) for container in containers], name)
     if text == NULL:
         at(container, "resources", part).pop(resource, None)
