@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.owners import at, template_of
-from stowplan_autoscaling.results.allocation import UNALLOCATED, Allocation, Share
+from stowplan_autoscaling.results.allocation import UNALLOCATED, Allocation, Share, sum_of
 from stowplan_autoscaling.results.levels import rounded
 
 from .judging.statistics import quantile
@@ -108,26 +108,10 @@ def _grouped(
     groups: dict[str, list[Share]] = defaultdict(list, {name: [] for name in before})
     for each in shares:
         groups[each.name if each.name == UNALLOCATED else group_of(each.name)].append(each)
-    rows = [_sum(name, members) for name, members in groups.items()]
+    rows = [sum_of(name, members) for name, members in groups.items()]
     if baseline is not None:
         rows = [_against(row, before) for row in rows]
     return tuple(sorted(rows, key=lambda row: (row.name == UNALLOCATED, -row.monthly, -row.cpu_requested, row.name)))
-
-
-def _sum(name: str, members: Sequence[Share]) -> Share:
-    def idle(amounts: list[float | None]) -> float | None:
-        known = [each for each in amounts if each is not None]
-        return rounded(sum(known)) if known or not amounts else None
-
-    return Share(
-        name=name,
-        monthly=rounded(sum(each.monthly for each in members)),
-        cpu_requested=rounded(sum(each.cpu_requested for each in members)),
-        gpus_requested=rounded(sum(share.gpus_requested for share in members)),
-        cpu_idle=idle([each.cpu_idle for each in members]),
-        memory_requested=round(sum(each.memory_requested for each in members)),
-        memory_idle=idle([each.memory_idle for each in members]),
-    )
 
 
 def _against(row: Share, baseline: Mapping[str, Share]) -> Share:

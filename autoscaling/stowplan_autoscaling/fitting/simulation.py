@@ -19,10 +19,13 @@ from stowplan_autoscaling.inputs.config_maps import HPA_SYNC_PERIOD
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
+from stowplan_autoscaling.loading.manager_flags import manager_settings
+from stowplan_autoscaling.loading.pools.objects import is_pool_kind
 from stowplan_autoscaling.loading.rebuilding import LACKING
 from stowplan_autoscaling.loading.recording import COST, NODES, SECONDS
 from stowplan_autoscaling.loading.running_schedulers import snapshot_data
 from stowplan_autoscaling.results.survey import SURVEY_FILE
+from stowplan_autoscaling.spec.merging import merged
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.simulation import API_VERSION, KIND
@@ -222,13 +225,14 @@ def fit(
 def snapshot_spec(
     objects: Sequence[Object], history: History | None, settings: Settings, out: Output
 ) -> dict[str, Any]:
-    """Return the spec of the snapshot with its prices, and add its files to `out`."""
+    """Return the spec of the snapshot with its prices, and add its files to `out`. Raises InputError."""
+    _check_nodes(objects, settings.source)
     running = {dig(each, "metadata", "labels", INSTANCE_TYPE_LABEL) for each in objects if each["kind"] == "Node"}
     spec: dict[str, Any] = {
         "duration": duration(PRESENT_LOAD_SECONDS),
         "sampling": {} if settings.all_rows else {"fullPeriod": "5m"},
         "cluster": {"snapshot": out.add(_CLUSTER, _list(objects))},
-        **_hpa_spec(snapshot_data(objects).get(HPA_SYNC_PERIOD)),
+        **_controllers_spec(objects, out),
         **(price_specs(history, running, out) if history and settings.prices is None else {}),
     }
     if settings.prices is not None:
@@ -284,6 +288,28 @@ def _with_question(
     current = {"name": CURRENT, "description": "the cluster as it is"}
     spec = fitted.spec | {"seeds": settings.seeds, "recording": recording, "candidates": [current, *candidates]}
     return {**out.files, SIMULATION_FILE: _document(spec, settings)}
+
+
+def _controllers_spec(objects: Sequence[Object], out: Output) -> dict[str, Any]:
+    """Return the settings of the controller manager: from --scheduler-config, or else from its pod."""
+    controllers, warnings = manager_settings(objects)
+    for warning in warnings:
+        out.warn(warning)
+    spec: dict[str, Any] = merged({"controllers": controllers}, _hpa_spec(snapshot_data(objects).get(HPA_SYNC_PERIOD)))
+    return spec
+
+
+def _check_nodes(objects: Sequence[Object], source: str) -> None:
+    """Raise InputError for a dump without nodes or pools, such as that of `kubectl get all`."""
+    if not any(
+        value["kind"] == "Node" or is_pool_kind(value["kind"], value.get("apiVersion", "")) for value in objects
+    ):
+        message = (
+            "has no nodes, which `kubectl get all` and `kubectl get pods` leave out. Take a whole snapshot with "
+            "`stowplan snapshot cluster.json`; or put this file into a folder, add the output of "
+            "`kubectl get nodes,namespaces,pdb,pvc,pv,storageclasses,quota,limits -A -o yaml`, and pass the folder"
+        )
+        raise InputError(source, "", "", message)
 
 
 def _hpa_spec(sync_period: str | None) -> dict[str, Any]:

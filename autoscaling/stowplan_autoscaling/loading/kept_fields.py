@@ -15,7 +15,7 @@ _URL: Final = re.compile(r"([a-z][a-z0-9+.-]*://)(?:.*@)?([^?\s]*).*", re.IGNORE
 _AMOUNT: Final = re.compile(r"[-+]?[0-9]{1,12}(\.[0-9]+)?|true|false|", re.IGNORECASE)
 TRIGGER_SETTINGS: Final = re.compile(
     r"activation\w*|target(Value|MetricValue|QueryValue)|threshold|lagThreshold|value|\w*Length(Strategy)?|protocol|mode"
-    r"|timezone|start|end|desiredReplicas|partitionLimitation"
+    r"|timezone|start|end|desiredReplicas|partitionLimitation|type"
 )
 """These keys of a KEDA trigger's metadata say how to scale."""
 _TRIGGER_NAMES: Final = re.compile(r"topic|consumerGroup|queueName|queueURL|listName|containerName|host|\w*FromEnv")

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final
 
+from .levels import rounded
 from .report import ReportPart
 
 UNALLOCATED: Final = "(unallocated)"
@@ -38,3 +40,26 @@ class Allocation(ReportPart, frozen=True, kw_only=True):
     by_workload: tuple[Share, ...]
     label: str = ""
     by_label: tuple[Share, ...] = ()
+
+
+def sum_of(name: str, members: Sequence[Share]) -> Share:
+    """Return one row for several."""
+    return Share(
+        name=name,
+        monthly=rounded(sum(share.monthly for share in members)),
+        monthly_change=rounded(sum(share.monthly_change for share in members)),
+        gpus_requested=rounded(sum(share.gpus_requested for share in members)),
+        cpu_requested=rounded(sum(share.cpu_requested for share in members)),
+        cpu_idle=_idle([(share.cpu_requested, share.cpu_idle) for share in members]),
+        cpu_idle_change=rounded(sum(share.cpu_idle_change for share in members)),
+        memory_requested=round(sum(share.memory_requested for share in members)),
+        memory_idle=_idle([(share.memory_requested, share.memory_idle) for share in members]),
+        memory_idle_change=rounded(sum(share.memory_idle_change for share in members)),
+    )
+
+
+def _idle(amounts: Sequence[tuple[float, float | None]]) -> float | None:
+    """Add up pairs of requested and idle amounts. A workload without requests says nothing about the others' usage."""
+    requesting = [idle for requested, idle in amounts if requested]
+    known = [idle for idle in requesting or [idle for _, idle in amounts] if idle is not None]
+    return rounded(sum(known)) if known or not amounts else None

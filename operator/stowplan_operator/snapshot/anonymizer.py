@@ -26,7 +26,7 @@ from stowplan_autoscaling.inputs.managed_schedulers.aks import AKS
 from stowplan_autoscaling.inputs.scheduler_files import profiles_by_name
 from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.loading.kept_fields import TRIGGER_SETTINGS
-from stowplan_autoscaling.loading.pools.autoscaler_groups import group_limits
+from stowplan_autoscaling.loading.pools.autoscaler_groups import group_limits, status_with
 from stowplan_autoscaling.loading.running_schedulers import running_schedulers
 
 _WORD: Final = re.compile(r"[0-9]{1,3}(?:[.-][0-9]{1,3}){3}(?![0-9A-Za-z])|[^\W_]{3,}")
@@ -253,9 +253,8 @@ class Anonymizer:
             return {"priorities": re.sub(r"(?<=- ).*|\[.*", lambda found: self.name(found[0]), text)}
         if config_map["metadata"]["name"] == CILIUM:
             return {key: self.name(text) for key, text in data.items()}
-        groups = "".join(
-            f"- name: {''.join(_GKE_ZONE.findall(name))}{self.name(name.rpartition('/instanceGroups/')[2])}\n"
-            f"  health:\n    minSize: {least}\n    maxSize: {most}\n"
-            for name, (least, most) in group_limits(data.get("status", "")).items()
-        )
-        return {"status": f"nodeGroups:\n{groups}"}
+        limits = {
+            "".join(_GKE_ZONE.findall(name)) + self.name(name.rpartition("/instanceGroups/")[2]): bounds
+            for name, bounds in group_limits(data.get("status", "")).items()
+        }
+        return {"status": status_with(limits)}

@@ -14,7 +14,7 @@ from typing import Any
 
 import msgspec
 
-from stowplan_autoscaling.inputs.config_maps import NAMES
+from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_STATUS, NAMES
 from stowplan_autoscaling.inputs.converters import CONVERTERS
 from stowplan_autoscaling.inputs.converters.converter import NEEDS
 from stowplan_autoscaling.inputs.errors import FieldError
@@ -25,8 +25,10 @@ from stowplan_autoscaling.loading.downward import READS, reads_of
 from stowplan_autoscaling.loading.heaps import HEAPS, heaps_of
 from stowplan_autoscaling.loading.kept_fields import SECRET_NAME
 from stowplan_autoscaling.loading.kinds import KINDS, kind_of
+from stowplan_autoscaling.loading.manager_flags import manager_arguments
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.pools.autoscaler_flags import autoscaler_arguments, is_autoscaler
+from stowplan_autoscaling.loading.pools.autoscaler_groups import group_limits, status_with
 from stowplan_autoscaling.loading.pools.flag_checksums import flag_checksums
 from stowplan_autoscaling.loading.pools.karpenter_flags import karpenter_arguments
 from stowplan_autoscaling.loading.pools.own import NO_KWOK_TAINT
@@ -45,6 +47,8 @@ def redact(value: Object) -> Object:
         row = (
             next((each for each in KINDS if each.name == meta.get("name")), row) if meta.get("name") in NAMES else None
         )
+    if row is not None and row.name and meta.get("name") == AUTOSCALER_STATUS:
+        value["data"] = {"status": status_with(group_limits(str(at(value, "data").get("status") or "")))}
     derived = {HEAPS: heaps_of(value), READS: reads_of(value)} if row is not None and meta.get("uid") else {}
     if row is not None and meta.get("uid"):
         derived[ARRIVAL_METRICS] = [metric.index for metric in scaler_metrics(value) if metric.is_arrival_rate]
@@ -134,9 +138,10 @@ class _Walk:
 
 
 def _settings(container: Object) -> Object:
-    """Return what a simulation reads from the command line and environment of a node autoscaler or the VPC CNI."""
+    """Return what a simulation reads from the settings of a node autoscaler, the controller manager or the VPC CNI."""
     try:
         arguments = autoscaler_arguments(container) if is_autoscaler(container) else karpenter_arguments(container)
+        arguments += manager_arguments(container)
         arguments += [each for each in container.get("args") or () if each == NO_KWOK_TAINT]
     except TypeError:
         arguments = []

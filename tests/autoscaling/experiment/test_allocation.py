@@ -10,6 +10,7 @@ from stowplan_autoscaling.experiment import LocalExecutor, compare, plan_of
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.report import write_report
+from stowplan_autoscaling.results.allocation import Share, sum_of
 from stowplan_operator.cli.output.compare_tables import print_comparison
 
 
@@ -102,3 +103,9 @@ def test_every_output_has_the_costs_and_how_full_the_nodes_are(report, source):
 def test_a_label_that_nothing_has_is_refused(source):
     with pytest.raises(InputError, match=r"--by.*taem.*team"):
         plan_of(str(source), by="taem")
+
+
+def test_a_workload_without_requests_does_not_turn_unknown_usage_into_zero():
+    unknown, known = Share(name="web", cpu_requested=1, cpu_idle=None), Share(name="db", cpu_requested=2, cpu_idle=0.5)
+    bare = Share(name="cron", cpu_idle=0.0)
+    assert [sum_of("shop", rows).cpu_idle for rows in ([unknown, bare], [known, bare], [bare])] == [None, 0.5, 0]

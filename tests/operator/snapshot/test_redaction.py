@@ -189,3 +189,12 @@ def test_what_a_workload_needs_survives_anonymizing():
     assert hidden["annotations"] == {MIN_READY: "120"}
     assert hidden["labels"]["cnpg.io/instanceRole"] == "primary"
     assert hidden["labels"]["rollout-group"] != SECRET
+
+
+def test_the_autoscaler_s_status_keeps_only_names_and_bounds():
+    status = f"nodeGroups:\n- name: main\n  health: {{minSize: 1, maxSize: 5}}\n  scaleUp: {{errorMessage: {SECRET}}}\n"
+    metadata = {"name": "cluster-autoscaler-status"}
+    stored = redact({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"status": status}})
+    assert SECRET not in json.dumps(stored)
+    assert group_limits(stored["data"]["status"]) == {"main": (1, 5)}
+    assert redact(copy.deepcopy(stored)) == stored

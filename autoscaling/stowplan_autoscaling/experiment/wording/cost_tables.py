@@ -12,7 +12,7 @@ from stowplan_autoscaling.experiment.comparison import CandidateReport, Comparis
 from stowplan_autoscaling.experiment.workload_metrics import member_names
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.one_line import shortened
-from stowplan_autoscaling.results.allocation import UNALLOCATED, Share
+from stowplan_autoscaling.results.allocation import UNALLOCATED, Share, sum_of
 
 _GIB: Final = 2**30
 _SHARES: Final = 10
@@ -135,8 +135,7 @@ def cells(report: ComparisonReport, table: CostTable, most: int) -> list[list[st
     names = set(list(dict.fromkeys(each.name for each in (*changed[: most // 2], *shares)))[:most])
     rows = [each for each in shares if each.name in names]
     if others := [each for each in shares if each.name not in names]:
-        sums = {part: sum(getattr(each, part) or 0.0 for each in others) for part in Share.__struct_fields__[1:]}
-        rows.append(Share(name=f"({len(others):,} others)", **sums))
+        rows.append(sum_of(f"({len(others):,} others)", others))
     return [
         _cells(each, has_cost=bool(report.currency), has_gpus=table.has_gpus)
         for each in (*rows, *[unallocated] * bool(report.currency))

@@ -7,6 +7,7 @@ cloud does, so `_is_named` matches the two.
 
 from __future__ import annotations
 
+import json
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
@@ -129,6 +130,12 @@ def group_limits(status: str) -> dict[str, Limits]:
                 found[str(entry.get("name"))] = least, most
     text = r"Name: +(\S+)\s+Health: .*minSize=([0-9]{1,9}), maxSize=([0-9]{1,9})"
     return found or {name: (int(least), int(most)) for name, least, most in re.findall(text, status)}
+
+
+def status_with(limits: Mapping[str, Limits]) -> str:
+    """Return a status that has only each group's minimum and maximum. The real one may quote the cloud's errors."""
+    groups = [{"name": name, "health": {"minSize": least, "maxSize": most}} for name, (least, most) in limits.items()]
+    return json.dumps({"nodeGroups": groups})
 
 
 def with_node_groups(

@@ -1,0 +1,38 @@
+"""Dumps of kubectl: what they lack, and the controller manager that they show."""
+
+import pytest
+
+from stowplan_autoscaling.experiment import plan_of
+from stowplan_autoscaling.fitting import Settings, fit
+from stowplan_autoscaling.inputs import InputError
+from stowplan_autoscaling.loading.manager_flags import manager_settings
+from stowplan_operator.planning import prepared
+from support.pull_requests import workload
+
+SYNC = "--horizontal-pod-autoscaler-sync-period"
+
+
+def manager(*flags):
+    container = {"name": "kube-controller-manager", "image": "manager", "command": ["kube-controller-manager", *flags]}
+    metadata = {"name": "kube-controller-manager-a", "namespace": "kube-system"}
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"containers": [container]}}
+
+
+def test_a_dump_without_nodes_is_refused_with_the_command_that_adds_them():
+    with pytest.raises(InputError, match=r"^all\.yaml: has no nodes.*kubectl get nodes"):
+        fit([workload()], None, None, Settings(source="all.yaml"))
+
+
+def test_the_flags_of_the_controller_manager_reach_the_run(write, tmp_path):
+    flags = f"{SYNC}=1m0s", "--node-monitor-grace-period", "20s", "--large-cluster-size-threshold=9", "--token=hunter2"
+    inputs, results, _ = write([manager(*flags)], [], [])
+    with prepared(inputs, results) as written:
+        controllers = plan_of(written.source).first.spec.controllers
+    assert (controllers.hpa.sync_period, controllers.node_lifecycle.monitor_grace_period) == (60 * 10**9, 20 * 10**9)
+    assert controllers.node_lifecycle.large_cluster_threshold == 9
+    assert "hunter2" not in (tmp_path / results / "data/cluster.json").read_text()
+
+
+def test_flags_that_differ_or_cannot_be_simulated_are_named():
+    settings, warnings = manager_settings([manager(f"{SYNC}=0s"), manager(f"{SYNC}=5s")])
+    assert (settings, "different flags" in warnings[0], f"{SYNC}=0s" in warnings[1]) == ({}, True, True)
