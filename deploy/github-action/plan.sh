@@ -56,6 +56,9 @@ run="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID"
       printf '**This fails the check.** '
     fi
     echo "[$link]($run)"
+  elif ((code == 2)) && [[ -s $folder/answer.md ]]; then
+    cat "$folder/answer.md"
+    printf '\n**This fails the check.** [Log](%s)\n' "$run"
   else
     # The answer for an earlier commit must not stay. The error stays in the log, as it may name servers.
     printf '### Stowplan: %s\n\n**There is no answer:** the plan ended with exit code %s. [Log](%s)\n' "$NAME" "$code" "$run"

@@ -95,6 +95,9 @@ def test_one_comment_follows_the_pull_request_and_the_exit_code_is_the_plan_s(ac
     assert "Nothing changes" in (tmp_path / "STEP_SUMMARY").read_text()
     done, (comment,) = action(files="absent.yaml")
     assert (done.returncode, "There is no answer" in comment) == (2, True)
+    (tmp_path / "broken.yaml").write_text("kind: A\nkind: B\n")
+    done, (comment,) = action(files="broken.yaml")
+    assert (done.returncode, "occurs twice" in comment) == (2, True)
 
 
 @pytest.mark.parametrize("inputs", [{"files": " \n"}, {"files": "new one.yaml", "name": 'a"b'}])

@@ -32,6 +32,8 @@ from .ownership import Ownership
 from .packaged import Packages, unfolded
 from .pairs import changed_pairs
 from .records import ChangeRecord, records_of, whole_record
+from .removals import Removals, why_it_stays
+from .values import stated_sizes
 from .view import object_change
 
 _NOTHING_KEPT: Final[Shape] = {}
@@ -98,8 +100,10 @@ class Diff:
         deployed = [value for objects in base.values() for value in objects]
         self._ownership = Ownership(cluster, deployed if cluster else [])
         self._inference = Inference(self._ownership)
+        self._removals = Removals(cluster, objects)
         found = [Entry(pair, self._records(pair)) for pair in pairs]
-        for pair, origin in self._inference.changes.values():
+        self._removals.add_claims(pairs)
+        for pair, origin in (*self._inference.changes.values(), *self._removals.changes.values()):
             found.append(Entry(pair, self._records(pair), f"{origin['kind']} {Identity.of(origin).name}"))
         self.entries = [entry for entry in found if entry.records]
 
@@ -133,7 +137,17 @@ class Diff:
             fields = list(self._packaged_fields(whole, pair))
             if self._ownership.is_without_pods(pair):
                 whole, *fields = (_with_bearing(record, "none") for record in (whole, *fields))
+            elif whole.bearing == "unknown" and whole.action == "added":
+                fields = _size_fields(whole, value)
+            elif whole.bearing == "unknown" and whole.action == "deleted":
+                whole = self._deleted_release(whole, pair)
         return fields if whole.action == "changed" else [whole, *fields]
+
+    def _deleted_release(self, whole: ChangeRecord, pair: ObjectEdit) -> ChangeRecord:
+        """Return the record of a deleted package, which has no bearing of its own if its workloads go with it."""
+        if obstacle := why_it_stays(pair.latest):
+            return replace(whole, remedy=f"{obstacle}, so its workloads may keep running: delete those in the plan too")
+        return _with_bearing(whole, "none") if self._removals.add_release(pair) else whole
 
     def _packaged_fields(self, whole: ChangeRecord, pair: ObjectEdit) -> Iterator[ChangeRecord]:
         if pair.old is None or pair.new is None:
@@ -146,6 +160,14 @@ class Diff:
                 if bearing == "unknown" and self._inference.carry_over(pair, leaf):
                     continue
                 yield _with_bearing(replace(whole, leaf=leaf, printable=None if is_secret else _NOTHING_KEPT), bearing)
+
+
+def _size_fields(whole: ChangeRecord, value: Object) -> list[ChangeRecord]:
+    """Return the sizes that a new object states. They only describe it, so the object itself remains the gap."""
+    if "Secret" in value["kind"]:
+        return []
+    leaves = stated_sizes(changed_leaves(None, unfolded(value)))
+    return [_with_bearing(replace(whole, leaf=leaf, printable=_NOTHING_KEPT), "capacity") for leaf in leaves]
 
 
 def _is_setting(value: Object) -> bool:

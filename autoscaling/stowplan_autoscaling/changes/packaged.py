@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -101,17 +101,20 @@ _EMBEDDED: Final = re.compile(r"values|valuesContent|patch|.*\.ya?ml")
 class Packages:
     """The references between the packaged objects of both sides, and the bearing of their changes."""
 
-    def __init__(self, objects: Iterable[Object], pairs: Iterable[ObjectEdit]) -> None:
+    def __init__(self, objects: Iterable[Object], pairs: Sequence[ObjectEdit]) -> None:
         self._come_or_gone = {Path(each.source).name for each in pairs if each.source and not (each.old and each.new)}
         self._values: dict[str, bool] = {}
         self._variables: set[str] = set()
         self._charts: set[str] = set()
         self._sources: set[str] = set()
         self._built: set[tuple[str, str]] = set()
+        deleted = {Identity.of(pair.latest) for pair in pairs if pair.new is None}
         for each in objects:
             spec, labels = at(each, "spec"), at(each, "metadata", "labels")
             if each["kind"] == "HelmRelease":
-                self._values |= dict.fromkeys(_names(spec, "valuesFrom"), _is_controller(each))
+                # The values of a deleted release no longer matter.
+                names = [] if Identity.of(each) in deleted else _names(spec, "valuesFrom")
+                self._values |= dict.fromkeys(names, is_controller(each))
                 self._charts.add(str(dig(spec, "chartRef", "name")))
             elif each["kind"] == "Kustomization":
                 self._variables.update(_names(at(spec, "postBuild"), "substituteFrom"))
@@ -156,7 +159,7 @@ class Packages:
             # Argo CD resets the replicas that an HPA chose, once it no longer ignores them.
             return "unknown" if "replicas" in str(leaf.old) else "none"
         if rule == "values":
-            return bearing_of_value(leaf, length, is_controller=_is_controller(value))
+            return bearing_of_value(leaf, length, is_controller=is_controller(value))
         if rule == "files" and isinstance(leaf.old, list) and isinstance(leaf.new, list):
             # The objects of a file that comes or goes with its entry are in the diff themselves.
             old, new = ({str(each).removeprefix("./") for each in side} for side in (leaf.old, leaf.new))
@@ -219,7 +222,8 @@ def _sources_of(application: Object) -> list[Object]:
     return entries(spec, "sources") or [at(spec, "source")]
 
 
-def _is_controller(value: Object) -> bool:
+def is_controller(value: Object) -> bool:
+    """Return whether a package installs a scheduler or an autoscaler, judging by its name and its chart."""
     names = [dig(value, "metadata", "name"), dig(value, "spec", "chart"), dig(value, "spec", "chartRef")]
     names += [each.get("chart") or each.get("path") for each in _sources_of(value)]
     return bool(CONTROLLERS.search(str(names)) or SCALERS.search(str(names)))

@@ -6,6 +6,7 @@ A field is unknown unless a key of its path is listed as harmless and none speak
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from typing import Any, Final
 
 from stowplan_autoscaling.inputs.key_words import CAPACITY_WORD, IMAGE_KEY, is_image, speaks_of_capacity, words_of
@@ -67,6 +68,29 @@ _VARIABLE: Final = re.compile(
     r"|tz|timezone|email|password|token|key)"
 )
 _MAJOR: Final = re.compile(r"[v~^=]?(\d+)\.[\dx*]+[\w.*+@:-]*")
+_SIZE: Final = re.compile(
+    r"\.(replicas|replicaCount|instances|(min|max)Replica(s|Count)|(cpu|memory)(\.(guarantee|request))?"
+    r"|(requests|limits)\.[\w./-]*gpu)$"
+)
+_NOT_OF_PODS: Final = re.compile(r"\.(envs?|metrics|target\w*|behavior)\.")
+
+
+def stated_sizes(leaves: Iterable[Leaf]) -> list[Leaf]:
+    """Return the replicas and requests among the values of a new object. A limit stands in for a missing request."""
+    sizes = [
+        leaf
+        for leaf in leaves
+        if _SIZE.search(leaf.path) and not _NOT_OF_PODS.search(leaf.path) and isinstance(leaf.new, str | int | float)
+    ]
+    requests = {leaf.shown.replace(".requests.", ".limits.") for leaf in sizes if ".requests." in leaf.shown}
+    return [leaf for leaf in sizes if leaf.shown not in requests and not _is_disabled(leaf)]
+
+
+def _is_disabled(leaf: Leaf) -> bool:
+    """Return whether a value belongs to a component that is switched off."""
+    if any(holder.get("enabled") in (False, "false") for holder in leaf.holders):
+        return True
+    return leaf.parent is not None and _is_disabled(leaf.parent)
 
 
 def is_release_label(key: str) -> bool:

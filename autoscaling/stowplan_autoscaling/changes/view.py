@@ -42,7 +42,8 @@ def by_importance(changes: Iterable[ObjectChange]) -> tuple[ObjectChange, ...]:
 def object_change(records: Sequence[ChangeRecord], inferred_from: str = "") -> ObjectChange:
     """Return the description of one object. Its fields are sorted by their bearing, with hidden values last."""
     first = records[0]
-    shown = [record for record in records if record.is_listed or _is_size(record)]
+    is_new_package = first.action == "added" and first.bearing == "unknown"
+    shown = [record for record in records if record.is_listed or is_new_package or _is_size(record)]
     fields = [_field_change(record) for record in shown if not record.is_whole]
     fields.sort(key=lambda field: (_BY_IMPORTANCE.index(field.bearing), field.new == HIDDEN))
     bearing = min((record.bearing for record in shown), key=_BY_IMPORTANCE.index)

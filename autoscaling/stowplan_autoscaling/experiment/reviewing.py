@@ -154,7 +154,7 @@ def field_names(diff: Sequence[ObjectChange], *bearings: str) -> tuple[str, ...]
     names = []
     for each in diff:
         names += [f"{each.described}: {one.path}" for one in each.fields if one.bearing in bearings]
-        if not each.fields and each.bearing in bearings:
+        if each.bearing in bearings and all(field.bearing != each.bearing for field in each.fields):
             names.append(each.described)
     return tuple(names)
 

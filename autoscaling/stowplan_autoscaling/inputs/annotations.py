@@ -16,7 +16,7 @@ _NAMES_BY_DOMAIN: Final = {
     "cluster.x-k8s.io": f"owner-name {_GROUP_SIZES}",
     "controller.kubernetes.io": "pod-deletion-cost",
     "deployment.kubernetes.io": "desired-replicas max-replicas revision revision-history",
-    "helm.sh": "hook",
+    "helm.sh": "hook resource-policy",
     "karpenter.sh": "disruption-cost do-not-consolidate do-not-disrupt do-not-evict nodepool-hash "
     "nodepool-hash-version",
     "kubectl.kubernetes.io": "default-container restartedAt",

@@ -5,7 +5,7 @@ A deleted workload stays in the run without pods, because demand, tasks and faul
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from stowplan_autoscaling.ecosystem.workloads import kinds_that
@@ -18,7 +18,7 @@ from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL
 
 from .manifests import Manifest
-from .owners import Owners, at, changed, target_of
+from .owners import Owners, at, changed, is_claim_of, target_of
 
 _NO_REPLICAS: Final = (("spec", "replicas"), 0)
 _SUSPENDED: Final = (("spec", "suspend"), True)
@@ -104,7 +104,25 @@ def deletion_of(targets: Sequence[PatchTarget], objects: Sequence[Manifest]) -> 
     # An empty pool could still launch nodes. Other unused objects do nothing, and the pods that end may need them.
     names.update(name for name in unused if known[name].kind == "NodePool")
     warnings = [f"{some_of(absent)}: not in the cluster, so the deletion changes nothing"] if absent else []
+    if claims := _claims_left([known[name] for name in sorted(names)], objects, set(unused)):
+        warnings.append(f"{some_of(claims)}: outlives its deleted StatefulSet, and its disk is still billed")
     return Deletion(frozenset(names), warnings, [not_deleted(unsimulated)] if unsimulated else [])
+
+
+def _claims_left(deleted: Sequence[Manifest], objects: Sequence[Manifest], gone: Collection[str]) -> list[str]:
+    """Return the claims that deleted StatefulSets leave behind. Those that are `gone` are deleted too."""
+    sets = [
+        manifest
+        for manifest in deleted
+        if manifest.kind == "StatefulSet"
+        and at(manifest.value, "spec", "persistentVolumeClaimRetentionPolicy").get("whenDeleted") != "Delete"
+    ]
+    claims = (claim for claim in objects if claim.kind == "PersistentVolumeClaim" and claim.described not in gone)
+    return [
+        claim.described
+        for claim in claims
+        if any(claim.namespace == own.namespace and is_claim_of(claim.name, own.value) for own in sets)
+    ]
 
 
 def _users(objects: Sequence[Manifest], deleted: set[str]) -> list[Manifest]:

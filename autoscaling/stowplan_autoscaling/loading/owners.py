@@ -159,3 +159,14 @@ class Owners:
     def top(self, manifest: Manifest) -> str:
         """The outermost of its chain that is among the objects."""
         return next((name for name in reversed(self.chain(manifest)) if name in self.objects), manifest.described)
+
+
+def is_claim_of(name: str, stateful_set: Mapping[str, Any]) -> bool:
+    """Return whether a claim of that name comes from one of a StatefulSet's templates."""
+    stem, _, ordinal = name.rpartition("-")
+    templates = (
+        at(claim, "metadata").get("name") for claim in entries(at(stateful_set, "spec"), "volumeClaimTemplates")
+    )
+    return ordinal.isdecimal() and any(
+        stem == f"{template}-{stateful_set['metadata']['name']}" for template in templates
+    )

@@ -11,13 +11,16 @@ from stowplan_autoscaling.inputs.shapes import OTHERS, Keep, Rule, Shape
 
 from .kept_fields import SECRET_NAME
 
-_AMOUNT: Final = re.compile(r"\d{1,6}(\.\d{1,6})?([mkKMGT]i?|%|s|h)?")
+_AMOUNT: Final = re.compile(r"\d{1,6}(\.\d{1,6})?([mkKMGT]i?|[kKMGT]i?B|g|%|s|h)?")
+_BYTES: Final = re.compile(rf"{_AMOUNT.pattern}|\d{{7,13}}")
 _VERSION: Final = re.compile(r"[v~^]?\d+(\.[\dx*]+){1,3}([-+][\w.-]{1,30})?")
 _IMAGE: Final = re.compile(r"([\w.-]+:\d+/)?[\w./=-]+(:[\w.+-]+)?(@sha256:[0-9a-f]+)?")
 _SETTING: Final = re.compile(r"@\w+|[\w ./*,%+?-]*")
 _DIGEST: Final = re.compile(r"(sha256:[0-9a-f]{8})[0-9a-f]+")
 _FREE_TEXT: Final = re.compile(r"\b(envs?|environment|args|arguments|command|pass|pwd|pin|salt|seed)\b")
 _VERSION_KEY: Final = re.compile(r"\b(version|tag|semver|revision)$")
+_OF_AMOUNTS: Final = re.compile(r"\b(cpus?|cores|mem|memory|gpus?|storage|replicas|resources|requests|limits)\b")
+_POD_SIZE: Final = re.compile(r"\.((requests|limits)\.(cpu|memory)|replicas|replicaCount)$")
 _OWN_AMOUNTS: Final = ("stowplan.io/max-wait", "stowplan.io/min-ready", "stowplan.io/run-time")
 _LONGEST: Final = 160
 
@@ -37,7 +40,12 @@ def shown_value(value: Any, leaf: Leaf, shape: Shape | None) -> str | None:
 
 
 def _form(leaf: Leaf) -> re.Pattern[str] | None:
-    if any(SECRET_NAME.search(key) or _FREE_TEXT.search(words_of(key)) for key in leaf.keys):
+    if any(_FREE_TEXT.search(words_of(key)) for key in leaf.keys):
+        return None
+    if _POD_SIZE.search(leaf.path):
+        # A component may have a name such as valkey or auth, which suggests a secret.
+        return _BYTES if leaf.keys[-1] == "memory" else _AMOUNT
+    if any(SECRET_NAME.search(key) for key in leaf.keys):
         return None
     if leaf.keys[-1] in _OWN_AMOUNTS:
         return _AMOUNT
@@ -45,8 +53,8 @@ def _form(leaf: Leaf) -> re.Pattern[str] | None:
         return _IMAGE
     if _VERSION_KEY.search(words_of(leaf.keys[-1])):
         return _VERSION
-    is_amount = speaks_of_capacity(words_of(leaf.keys[-1]).rpartition(" ")[2]) or leaf.keys[-3:-2] == ("resources",)
-    return _AMOUNT if is_amount else None
+    is_below_amounts = any(_OF_AMOUNTS.search(words_of(key)) for key in leaf.keys)
+    return _AMOUNT if is_below_amounts or speaks_of_capacity(words_of(leaf.keys[-1]).rpartition(" ")[2]) else None
 
 
 def is_stored(value: Any, leaf: Leaf, shape: Shape) -> bool:

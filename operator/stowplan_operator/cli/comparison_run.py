@@ -52,13 +52,21 @@ class Showing:
     quiet: bool = False
 
 
+class BadFile(BadInput):
+    """One of the user's files cannot be used, for the reason in `error`."""
+
+    def __init__(self, error: InputError) -> None:
+        super().__init__(str(error))
+        self.error = error
+
+
 @contextmanager
 def file_errors(results: str) -> Iterator[None]:
     """Turn errors about the user's files into BadInput, and those about the results into Failure."""
     try:
         yield
     except InputError as error:
-        raise BadInput(str(error)) from None
+        raise BadFile(error) from None
     except OSError as error:
         raise Failure(f"{error.filename or results}: cannot be written: {error.strerror or error}") from None
 

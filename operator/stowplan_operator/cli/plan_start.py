@@ -4,12 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import fields
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import click
+
+from stowplan_autoscaling.answers.blocks import Answer, Listing, Paragraph
+from stowplan_autoscaling.answers.markdown import markdown
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.sources import STDIN
 from stowplan_operator.planning.change import Proposal
 from stowplan_operator.planning.question import Question
 
-from .comparison_run import Showing, ask, executor_of
+from .comparison_run import BadFile, Showing, ask, executor_of
 from .configurations import third_party_plugins
 
 if TYPE_CHECKING:
@@ -53,4 +60,23 @@ def run_plan(options: Mapping[str, Any]) -> int:
         reads_history=True,
         quiet=options["quiet"],
     )
-    return ask(question, showing)
+    try:
+        return ask(question, showing)
+    except BadFile as failure:
+        if options["output"] == "markdown" and _is_in_change(failure.error, question.proposal):
+            _show_mistake(failure.error)
+        raise
+
+
+def _is_in_change(error: InputError, proposal: Proposal) -> bool:
+    """Return whether an error is about the contents of the proposed manifests. Others may name servers."""
+    paths = [*proposal.files, *proposal.base, *proposal.patches]
+    names = [
+        "standard input" if path == STDIN else str(Path(path)) for path in paths if path == STDIN or Path(path).exists()
+    ]
+    return error.source.removeprefix("./").startswith(tuple(names))
+
+
+def _show_mistake(error: InputError) -> None:
+    verdict = Paragraph("A manifest has a mistake, so the change was not planned.", "headline")
+    click.echo(markdown(Answer("plan", [verdict, Listing("Mistake", [str(error)])])), nl=False)

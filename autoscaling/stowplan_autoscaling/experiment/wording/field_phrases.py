@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import Final
 
+from stowplan_autoscaling.inputs.leaves import HIDDEN
 from stowplan_autoscaling.results.review import FieldChange, ObjectChange
 
 _REQUIREMENT: Final = re.compile(r"\brequirements\[[^]]+\]\.(key|operator|values)$")
@@ -16,6 +17,8 @@ _AMOUNTS: Final = ("resources", "requests", "limits")
 _MOST_LISTED: Final = 2
 """An added or removed part with no more fields than this, and no list, is shown field by field."""
 _PATH_PREFIX: Final = re.compile(r"^spec\.(jobTemplate\.spec\.)?(template\.spec\.)?")
+_VALUES: Final = re.compile(r"^spec\.(.*?\b(values|valuesObject|valuesContent|parameters)\.)?")
+_OF_POD_SIZE: Final = re.compile(r"\.(cpu|memory|replicas|replicaCount)\b")
 _CONTAINER: Final = re.compile(r"^containers\[([^]]+)\]\.(?:resources\.)?(.+)")
 _PLUGIN: Final = re.compile(r"plugins\.(\w+)\.(enabled|disabled)\[([^]]+)\]\.name")
 _SHORT_FIELDS: Final = (
@@ -30,6 +33,8 @@ _SHORT_FIELDS: Final = (
 
 def phrases_of(change: ObjectChange) -> list[str]:
     """Return a phrase for each changed field, and one for each part that was added or removed whole."""
+    if change.action == "added" and change.bearing == "unknown" and all(map(_is_stated_size, change.fields)):
+        return _component_phrases(change)
     by_part: dict[str, list[FieldChange]] = defaultdict(list)
     for field in _telling_fields(change):
         is_in_part = field.subtree and change.action != "added" and change.kind not in {"Scheduler", "Simulation"}
@@ -39,9 +44,28 @@ def phrases_of(change: ObjectChange) -> list[str]:
         if _is_summed_up(part, fields):
             verb = "removed" if fields[0].new is None else "added"
             phrases.append(f"{_name_in(change, part).removeprefix('affinity.')} {verb}")
+            # No run shows these amounts.
+            amounts = [field for field in fields if field.bearing == "unknown" and _OF_POD_SIZE.search(field.path)]
+            phrases += [field_text(change, field) for field in amounts if HIDDEN not in (field.old, field.new)]
         else:
             phrases += [field_text(change, field) for field in fields]
     return phrases
+
+
+def _is_stated_size(field: FieldChange) -> bool:
+    return field.bearing == "capacity"
+
+
+def _component_phrases(change: ObjectChange) -> list[str]:
+    """Return a phrase for each component of a new release, such as "server: replicas 3, requests.cpu 1"."""
+    sizes: dict[str, list[str]] = defaultdict(list)
+    for field in change.fields:
+        path = _VALUES.sub("", field.path)
+        component, found, amount = f".{path}".rpartition(".resources.")
+        if not found:
+            component, _, amount = f".{path}".rpartition(".")
+        sizes[component.removeprefix(".")].append(f"{amount} {field.new}")
+    return [f"{component}: {', '.join(own)}" if component else ", ".join(own) for component, own in sizes.items()]
 
 
 def _telling_fields(change: ObjectChange) -> list[FieldChange]:

@@ -26,6 +26,10 @@ _DOUBTS: Final = {"backtest": "the workload's backtest error", "noise": "the var
 def workload_blocks(report: ComparisonReport, candidate: CandidateReport) -> list[Block]:
     """Return a row for each changed or selected workload, the largest change first. Rows past the tenth are folded."""
     effects = sorted(_selected(report, candidate), key=_size_of_change, reverse=True)
+    workloads = [effect.workload for effect in effects]
+    if report.review is not None and report.review.diff is not None and not report.only:
+        # A commit may touch many workloads, of which few change their size.
+        effects = list(filter(_is_resized, effects))
     names = member_names(effect.workload for effect in effects)
     columns = [Column("workload", "name"), *_SIZES]
     if report.currency:
@@ -39,7 +43,7 @@ def workload_blocks(report: ComparisonReport, candidate: CandidateReport) -> lis
         Table("", columns, shown, keeps_columns=True),
         Paragraph(f"? is a change within {' or '.join(doubts)}." if doubts else "", "note"),
         Paragraph(_misfit_note(effects, names), "note"),
-        queue_table(report, candidate, [effect.workload for effect in effects[:_ROWS]]),
+        queue_table(report, candidate, workloads[:_ROWS]),
         Table("More workloads", columns, rows[_ROWS:], is_folded=True),
     ]
 
@@ -108,6 +112,11 @@ def _selected(report: ComparisonReport, candidate: CandidateReport) -> list[Work
 def _size_of_change(effect: WorkloadEffect) -> tuple[float, float, float]:
     before, after = effect.before, effect.after
     return abs(after.monthly - before.monthly), abs(after.cpu - before.cpu), abs(after.memory - before.memory)
+
+
+def _is_resized(effect: WorkloadEffect) -> bool:
+    sizes = zip(_totals([effect.before]), _totals([effect.after]), strict=True)
+    return any(abs(new - old) > _NOTABLE * old for old, new in sizes)
 
 
 def _is_misfit(effect: WorkloadEffect) -> bool:
