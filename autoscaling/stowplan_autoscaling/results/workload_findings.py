@@ -70,7 +70,7 @@ def unrepaired(incidents: Sequence[Incident], loaded: LoadedSimulation, report: 
 
 
 def recorded_findings(incidents: Sequence[Incident]) -> Iterator[Finding]:
-    """Yield one finding for the OOM kills of the real cluster and one for its throttling, the worst container first."""
+    """Yield one finding each for the real cluster's OOM kills, throttling and evictions, the worst workload first."""
     if killed := sorted((each for each in incidents if each.oom_kills), key=lambda each: -each.oom_kills):
         where = some_of([f"{each.workload} ({each.container}: {each.oom_kills:,})" for each in killed])
         kills = sum(each.oom_kills for each in killed)
@@ -78,6 +78,11 @@ def recorded_findings(incidents: Sequence[Incident]) -> Iterator[Finding]:
     if slowed := sorted((each for each in incidents if each.throttled), key=lambda each: -each.throttled):
         where = some_of([f"{each.workload} ({each.container}: {each.throttled:.0%} of the time)" for each in slowed])
         yield finding("recorded-throttling", (each.workload for each in slowed), where=where)
+    evicted = sorted((incident for incident in incidents if incident.evictions), key=lambda one: -one.evictions)
+    if evicted:
+        where = some_of([f"{incident.workload} ({incident.evictions:,})" for incident in evicted])
+        count = sum(incident.evictions for incident in evicted)
+        yield finding("recorded-evictions", (incident.workload for incident in evicted), evictions=count, where=where)
 
 
 def workload_findings(

@@ -13,6 +13,7 @@ from stowplan_autoscaling.experiment.cell import run_cell
 from stowplan_autoscaling.experiment.coverage import coverage_of
 from stowplan_autoscaling.fitting import History, Series, Settings, Signal, fit, write_directory
 from stowplan_autoscaling.loading.job_groups import runs_by_group
+from stowplan_autoscaling.results.workload_findings import recorded_findings
 from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster, container
 
 LENGTH = 1800
@@ -245,3 +246,7 @@ def test_evictions_are_incidents_of_a_workload_or_a_group(tmp_path):
         "EphemeralRunner shop/linux-runner": 2,
         "Pod shop/cache": 1,
     }
+    (found,) = recorded_findings(incidents)
+    assert found.message.startswith(
+        "kubelets in the real cluster evicted 4 pods: EphemeralRunner shop/linux-runner (2)"
+    )

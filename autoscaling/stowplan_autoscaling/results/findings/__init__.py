@@ -19,7 +19,7 @@ _Found = TypeVar("_Found", bound=Finding)
 _FREE: Final = FindingCost()
 _ORDER: Final = {code: place for place, code in enumerate(CODES)}
 _MOST_PER_CODE: Final = 2
-_HARMFUL: Final = frozenset({"oom-killed", "recorded-throttling", "pods-killed", "pods-evicted"})
+_HARMFUL: Final = frozenset({"oom-killed", "recorded-throttling", "recorded-evictions", "pods-killed", "pods-evicted"})
 """Harm that has no figure in a finding's cost."""
 _BROKEN: Final = frozenset({"hpa-failing", "hpa-at-max", "jobs-failed", "recorded-oom-kills", "setting-without-effect"})
 

@@ -492,6 +492,13 @@ CODES: Final[Mapping[str, Code]] = {
         fix="raise or remove the CPU limit; true demand was higher than recorded",
         is_collective=True,
     ),
+    "recorded-evictions": Code(
+        when="Prometheus or the snapshot shows pods that a kubelet evicted because their node ran short of memory, "
+        "disk or process IDs. The history does not say which, so every candidate has this finding.",
+        message="kubelets in the real cluster evicted {evictions:pod}: {where}",
+        fix="request the memory and ephemeral storage that each container uses, sidecars included",
+        is_collective=True,
+    ),
     "pods-killed": Code(
         when="Pods that run once, such as CI runners, Spark drivers and notebooks, were killed and not retried.",
         message="{pods:running pod} of {objects} {cause}, which lost {lost:duration} of work",
