@@ -1511,7 +1511,7 @@ spec:
                     type: string
                     maxLength: 64
                   message:
-                    description: The verdict in words, or what went wrong.
+                    description: The headline of the answer, or what went wrong.
                     type: string
                     maxLength: 4096
                   verdict:
@@ -1581,6 +1581,18 @@ spec:
                           description: The result in words.
                           type: string
                           maxLength: 4096
+                        candidate:
+                          description: 'The changed cluster that was drilled. Absent: the baseline.'
+                          type: string
+                          maxLength: 63
+                        before:
+                          description: The status without the change.
+                          type: string
+                          maxLength: 16
+                        fix:
+                          description: The first change that may fix it. It was not tried.
+                          type: string
+                          maxLength: 1000
                         durationSeconds:
                           description: How long an upgrade takes.
                           type: integer

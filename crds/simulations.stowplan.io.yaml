@@ -37,6 +37,15 @@ spec:
     - name: VERDICT
       type: string
       jsonPath: .status.lastResult.verdict
+    - name: OUTCOME
+      type: string
+      jsonPath: .status.lastResult.outcome
+    - name: SAVES/MONTH
+      type: string
+      jsonPath: .status.lastResult.saving
+    - name: FINDINGS
+      type: integer
+      jsonPath: .status.lastResult.findingCount
     - name: DRILLS
       type: string
       jsonPath: .status.lastResult.drillSummary
@@ -64,6 +73,10 @@ spec:
     - name: SEEDS
       type: integer
       jsonPath: .spec.seeds
+      priority: 1
+    - name: ANSWER
+      type: string
+      jsonPath: .status.lastResult.message
       priority: 1
     schema:
       openAPIV3Schema:
@@ -4214,6 +4227,63 @@ spec:
                     - Auto
                     - Point
                     - Comma
+              change:
+                description: 'A change to judge, as `stowplan plan` does. It excludes candidates, and implies run: {}.'
+                type: object
+                properties:
+                  set:
+                    description: Settings as for --set, such as hpa/shop/web:target=80.
+                    type: array
+                    items:
+                      type: string
+                      maxLength: 4096
+                    maxItems: 256
+                    x-kubernetes-list-type: atomic
+                  manifests:
+                    description: The YAML that you would apply, as for -f. It may hold a SchedulerProfile.
+                    type: string
+                    maxLength: 200000
+                  base:
+                    description: The manifests before the change, as for --base.
+                    type: string
+                    maxLength: 200000
+                  patches:
+                    description: Strategic merge patches as for --patch, or a Kustomization whose patches are all inline.
+                    type: string
+                    maxLength: 200000
+                  namespace:
+                    description: Namespace of the changed objects that name none, as for --namespace.
+                    type: string
+                    maxLength: 63
+                  failOn:
+                    description: The results that make the condition Harmless False, as for --fail-on.
+                    type: array
+                    items:
+                      type: string
+                      enum:
+                      - harm
+                      - worse
+                      - trade-off
+                      - not-evaluated
+                      - inconclusive
+                      - no-difference
+                      - pods-missing
+                      - misses-a-limit
+                      - no-backtest
+                      - failed
+                      - degraded
+                    maxItems: 11
+                    x-kubernetes-list-type: atomic
+                  maxCostIncrease:
+                    description: 'The largest rise in cost that passes: an amount a month (200), or a percentage (5%).'
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    x-kubernetes-int-or-string: true
+                    maxLength: 64
+                  wholeCluster:
+                    description: 'Always run the whole cluster, as `stowplan plan` does without --quick. Default: false.'
+                    type: boolean
               candidates:
                 description: Variants that `stowplan compare` runs and compares.
                 type: array
@@ -4732,8 +4802,8 @@ spec:
                     minimum: 1
                     format: int32
               run:
-                description: 'Has the operator run it, once for each generation; {} takes the defaults. Absent: the operator
-                  only checks it. The command line ignores it.'
+                description: 'Has the operator run it, once for each generation; {} takes the defaults. Absent: without a
+                  change, the operator only checks it. The command line ignores it.'
                 type: object
                 properties:
                   executor:
@@ -4804,6 +4874,9 @@ spec:
                 minimum: 0
                 format: int32
             x-kubernetes-validations:
+            - rule: '!has(self.change) || !has(self.candidates) || size(self.candidates) == 0'
+              message: excludes candidates
+              fieldPath: .change
             - rule: '!has(self.baseline) || self.baseline == '''' || (has(self.candidates) && self.candidates.exists(c, c.name
                 == self.baseline))'
               message: baseline must be the name of a candidate
@@ -4822,7 +4895,7 @@ spec:
                 minimum: 0
                 format: int64
               conditions:
-                description: 'Accepted; Ready: it runs, or ran; Succeeded, with spec.run.'
+                description: 'Accepted; Ready: it runs, or ran; Succeeded, with spec.run; Harmless, with spec.change.'
                 type: array
                 items:
                   description: One thing that is so, is not so, or is not known (metav1.Condition).
@@ -4878,7 +4951,7 @@ spec:
                     type: string
                     maxLength: 64
                   message:
-                    description: The verdict in words, or what went wrong.
+                    description: The headline of the answer, or what went wrong.
                     type: string
                     maxLength: 4096
                   verdict:
@@ -4948,6 +5021,18 @@ spec:
                           description: The result in words.
                           type: string
                           maxLength: 4096
+                        candidate:
+                          description: 'The changed cluster that was drilled. Absent: the baseline.'
+                          type: string
+                          maxLength: 63
+                        before:
+                          description: The status without the change.
+                          type: string
+                          maxLength: 16
+                        fix:
+                          description: The first change that may fix it. It was not tried.
+                          type: string
+                          maxLength: 1000
                         durationSeconds:
                           description: How long an upgrade takes.
                           type: integer
@@ -4983,7 +5068,7 @@ spec:
                     type: string
                     maxLength: 64
                   message:
-                    description: The verdict in words, or what went wrong.
+                    description: The headline of the answer, or what went wrong.
                     type: string
                     maxLength: 4096
                   verdict:
@@ -5053,6 +5138,18 @@ spec:
                           description: The result in words.
                           type: string
                           maxLength: 4096
+                        candidate:
+                          description: 'The changed cluster that was drilled. Absent: the baseline.'
+                          type: string
+                          maxLength: 63
+                        before:
+                          description: The status without the change.
+                          type: string
+                          maxLength: 16
+                        fix:
+                          description: The first change that may fix it. It was not tried.
+                          type: string
+                          maxLength: 1000
                         durationSeconds:
                           description: How long an upgrade takes.
                           type: integer
@@ -5085,3 +5182,100 @@ spec:
                     description: The number of drills by status, the worst first.
                     type: string
                     maxLength: 128
+                  outcome:
+                    description: 'The worst outcome of the candidates. Absent: nothing is changed.'
+                    type: string
+                    maxLength: 16
+                  saving:
+                    description: What the change, or the recommended candidate, saves a month.
+                    type: string
+                    maxLength: 64
+                  currency:
+                    description: The currency of all amounts.
+                    type: string
+                    maxLength: 32
+                  candidates:
+                    description: The first candidates, without the baseline.
+                    type: array
+                    items:
+                      description: The answer about one change.
+                      type: object
+                      required:
+                      - name
+                      - outcome
+                      properties:
+                        name:
+                          description: Name of the candidate; proposed for a change without alternatives.
+                          type: string
+                          maxLength: 63
+                        outcome:
+                          description: NoHarm, Harm or NotEvaluated.
+                          type: string
+                          maxLength: 16
+                        changes:
+                          description: What it changes, as old and new values.
+                          type: array
+                          items:
+                            type: string
+                            maxLength: 1000
+                          maxItems: 10
+                          x-kubernetes-list-type: atomic
+                        savingPerMonth:
+                          description: 'Negative if it costs more, and 0 within noise. Absent: not known.'
+                          type: string
+                          maxLength: 32
+                    maxItems: 16
+                    x-kubernetes-list-type: atomic
+                  findings:
+                    description: 'The first findings: what speaks against the change, or without one, what is wrong with the
+                      cluster.'
+                    type: array
+                    items:
+                      description: A problem with its fix.
+                      type: object
+                      required:
+                      - message
+                      properties:
+                        code:
+                          description: The code of the finding, failed check or gap, or the kind of harm.
+                          type: string
+                          maxLength: 64
+                        object:
+                          description: The first object that it is about.
+                          type: string
+                          maxLength: 400
+                        message:
+                          description: The problem in words.
+                          type: string
+                          maxLength: 1000
+                        fix:
+                          description: What would address it.
+                          type: string
+                          maxLength: 1000
+                        set:
+                          description: The fix as entries for spec.change.set.
+                          type: array
+                          items:
+                            type: string
+                            maxLength: 1000
+                          maxItems: 10
+                          x-kubernetes-list-type: atomic
+                        costPerMonth:
+                          description: What the problem costs.
+                          type: string
+                          maxLength: 32
+                    maxItems: 10
+                    x-kubernetes-list-type: atomic
+                  findingCount:
+                    description: The number of all findings; the report has them.
+                    type: integer
+                    minimum: 0
+                    format: int64
+                  failedOn:
+                    description: The conditions of change.failOn that are met, and max-cost-increase.
+                    type: array
+                    items:
+                      type: string
+                      maxLength: 1000
+                    maxItems: 16
+                    x-kubernetes-list-type: atomic

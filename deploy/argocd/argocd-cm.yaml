@@ -40,6 +40,16 @@ data:
     if conditions.Accepted ~= nil and conditions.Accepted.status == "False" then
       return {status = "Degraded", message = conditions.Accepted.message}
     end
+    -- A change is healthy once this generation has an answer that passes change.failOn.
+    local harmless = conditions.Harmless
+    if harmless ~= nil and harmless.status ~= "Unknown" then
+      return {status = harmless.status == "True" and "Healthy" or "Degraded", message = harmless.message}
+    end
+    if harmless ~= nil then
+      local failed = succeeded ~= nil and succeeded.status == "False"
+      local progress = (obj.status.result or {}).progress
+      return {status = failed and "Degraded" or "Progressing", message = progress or harmless.message}
+    end
     -- Without spec.run, or with gateOnly, it is only validated.
     if (obj.spec or {}).run == nil or ready.reason == "NotRequested" then
       return {status = "Healthy", message = ready.message}

@@ -346,6 +346,14 @@ _SIMULATIONS: Final = (
     Case(
         kind=SIMULATION,
         at="spec",
+        message="excludes candidates",
+        field="spec.change",
+        accepts=({"change": {"set": ["hpa/web:target=80"]}},),
+        refuses=({"change": {"set": ["hpa/web:target=80"]}, "candidates": [{"name": "now"}]},),
+    ),
+    Case(
+        kind=SIMULATION,
+        at="spec",
         message="baseline must be the name of a candidate",
         field="spec.baseline",
         accepts=({"baseline": ""}, {"baseline": "now", "candidates": [{"name": "then"}, {"name": "now"}]}),

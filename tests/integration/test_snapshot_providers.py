@@ -1,6 +1,5 @@
 """A snapshot of a real API server has a provider's scheduler object, and a role from before that still works."""
 
-import json
 from pathlib import Path
 
 import pytest
@@ -14,8 +13,8 @@ from integration.kubectl import Kubectl
 from integration.operator_bench import until
 from integration.scheduling_load import create_all, node
 from stowplan_autoscaling.loading.running_schedulers import running_schedulers
-from stowplan_operator.simulations.live import fitted
-from stowplan_operator.simulations.messages import Live, Request
+from stowplan_operator.simulations.live import live_sources
+from stowplan_operator.simulations.messages import Live
 from support.provider_settings import aks, openshift, packing
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
@@ -48,10 +47,9 @@ def test_the_shipped_role_reads_the_scheduler_and_an_older_one_only_warns(rig, t
         def read_as(name):
             account = f"--as=system:serviceaccount:default:{name}"
             until(lambda: not plane.kubectl("auth", "can-i", "list", "pods", account).returncode, "the role is bound")
-            request = Request(name="now", spec={"duration": "5m"}, seconds=60, memory=0)
             live = Live(kubeconfig=str(kubeconfig_of(plane, name, "default", tmp_path)))
-            spec, files = fitted(request, live, request.spec, tmp_path, {})
-            return json.loads(files["data/cluster.json"])["items"], " ".join(spec["recording"]["warnings"])
+            cluster = live_sources("now", {"duration": "5m"}, live, tmp_path, {}).read_cluster()
+            return cluster.objects, " ".join(cluster.warnings)
 
         objects, warnings = read_as("stowplan-snapshots")
         assert running_schedulers(objects, {}).profiles == {"default-scheduler": packing()}

@@ -1,10 +1,44 @@
 """Write one edit of manifests as the options --base, -f, --patch and --set."""
 
 import json
+from copy import deepcopy
 
 from click.testing import CliRunner
 
+from live.applies.objects import HOST, ZONE, autoscaler, budget, disk, make, service, workload
 from stowplan_operator.cli import cli
+from support.edits import snapshot_of
+from support.pull_requests import NODE
+
+
+def manifests():
+    limits = {"type": "Container", "max": {"memory": "3072Mi"}, "min": {"memory": "32Mi"}}
+    limits |= {"default": {"memory": "512Mi"}, "defaultRequest": {"cpu": "100m", "memory": "256Mi"}}
+    claims = {"serviceName": "db", "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": disk("20Gi")}]}
+    return [
+        make("Namespace", "", "shop", {"pod-security.kubernetes.io/enforce": "baseline"}),
+        make("ResourceQuota", "shop", "team", spec={"hard": {"requests.cpu": "6000m"}}),
+        make("LimitRange", "shop", "team", spec={"limits": [limits]}),
+        make("ServiceAccount", "shop", "default"),
+        workload("Deployment", "shop", "web", 400, 512, {}, replicas=2),
+        workload("Deployment", "shop", "api", 400, 512, {}),
+        workload("StatefulSet", "shop", "db", 400, 512, {}, replicas=2, **claims),
+        workload("DaemonSet", "shop", "logs", 100, 128, {}),
+        workload("CronJob", "shop", "backup", 500, 512, {}),
+        autoscaler("shop", "api", 2, 4),
+        budget("shop", "web", maxUnavailable=1),
+        service("shop", "web"),
+    ]
+
+
+def write_cluster(objects, folder):
+    """Write cluster.json, a snapshot of two nodes and of the objects, which are given by name."""
+    nodes = [deepcopy(NODE) for _ in range(2)]
+    for node, zone in zip(nodes, "ab", strict=True):
+        node["metadata"]["name"] = zone
+        node["metadata"]["labels"] |= {HOST: zone, ZONE: f"zone-{zone}", "pool": "general"}
+    cluster = {"apiVersion": "v1", "kind": "List", "items": snapshot_of([*nodes, *objects.values()])}
+    (folder / "cluster.json").write_text(json.dumps(cluster))
 
 
 def options_by_way(old, new, folder):

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from stowplan_autoscaling.inputs.leaves import Leaf
 from stowplan_autoscaling.loading.checks.api_fields import unknown_fields
-from stowplan_autoscaling.loading.fields import ARGUMENTS, Use
+from stowplan_autoscaling.loading.fields import Use
 from stowplan_autoscaling.loading.heaps import heaps_of
 from stowplan_autoscaling.loading.kinds import kind_of
 from stowplan_autoscaling.loading.manifests import Manifest
@@ -76,8 +76,6 @@ def bearing_of_edit(was: Manifest, now: Manifest, leaf: Leaf, use: Use, around: 
         return "capacity"
     if _PRIVILEGES.search(leaf.path) and _needs_more_privileges(was, now):
         return "capacity"
-    if ARGUMENTS.search(leaf.path) and outgrows_limit(was, now):
-        return "unknown"
     if not use.is_simulated:
         return bearing_of_use(use, leaf)
     if now.kind == "CronJob" and at(now.value, "spec").get("suspend") is True and leaf.path != "spec.suspend":
@@ -125,10 +123,16 @@ def outgrows_limit(was: Manifest | None, now: Manifest | None) -> bool:
     """Return whether a container's heap grows to its memory limit or beyond."""
     if was is None or now is None:
         return False
-    old, new = ({heap.name: heap.size for heap in heaps_of(version.value)} for version in (was, now))
+    old, new = _heap_sizes(was), _heap_sizes(now)
     for container in entries(at(template_of(now), "spec"), "containers"):
         name, limit = str(container.get("name")), at(container, "resources", "limits").get("memory")
         with suppress(QuantityError, TypeError):
             if limit and new.get(name, 0) > old.get(name, 0) and new[name] * NANOS >= parse_quantity(limit):
                 return True
     return False
+
+
+def _heap_sizes(manifest: Manifest) -> dict[str, int]:
+    """Return the heap of each container. A candidate's patch may have set a flag beside the stored sizes."""
+    stated = heaps_of({**manifest.value, "status": None})
+    return {heap.name: heap.size for heap in (*heaps_of(manifest.value), *stated) if heap.size}

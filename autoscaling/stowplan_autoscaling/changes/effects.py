@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import product
@@ -94,8 +95,12 @@ class Changes:
     def gaps(self) -> Iterator[Gap]:
         """Yield the gaps that the change itself has."""
         for code, is_whole in (("kind-not-simulated", True), ("field-not-simulated", False)):
-            if names := [record.name for record in self.records if record.is_gap and record.is_whole == is_whole]:
-                yield not_simulated_gap(code, names)
+            by_remedy: dict[str, list[str]] = defaultdict(list)
+            for record in self.records:
+                if record.is_gap and record.is_whole == is_whole:
+                    by_remedy[record.remedy].append(record.name)
+            for remedy, names in by_remedy.items():
+                yield not_simulated_gap(code, names, remedy or None)
         if self.idle:
             yield new_gap("schedule-not-due", f"{_subject(self.idle)} not due in the run")
         for old, new in self.successors.items():

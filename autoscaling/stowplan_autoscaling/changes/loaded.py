@@ -14,7 +14,7 @@ from stowplan_autoscaling.inputs.shapes import everything
 from stowplan_autoscaling.loading.changed_fields import LOAD, SCHEDULER, SIMULATION, changed_fields, workload_of
 from stowplan_autoscaling.loading.fields import RULES, Use, has_no_bearing, use_of
 from stowplan_autoscaling.loading.kept_fields import SCHEDULER as SCHEDULER_FIELDS
-from stowplan_autoscaling.loading.kinds import kind_of
+from stowplan_autoscaling.loading.kinds import Role, kind_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import RECORDED_POD, at, is_selected_by, owner_of, template_of
 from stowplan_autoscaling.loading.pools.autoscaler_groups import has_priorities
@@ -50,6 +50,10 @@ def records_between(before: LoadedSimulation, after: LoadedSimulation) -> list[C
             # A group has a template for each size, and most edits read the same in all of them.
             for record in _group_records(whole):
                 of_groups.setdefault((record.name, repr(record.leaf.old), repr(record.leaf.new)), record)
+        elif row is not None and row.role is Role.PROFILE:
+            # A run ignores this object. The driver turns the profile of a change into a scheduler configuration.
+            remedy = "ask about it with `stowplan plan -f`, or in spec.change.manifests"
+            records.append(replace(whole, use=Use.UNKNOWN, bearing="unknown", remedy=remedy))
         elif row is None or row.key not in RULES:
             # Only the name of such an object may be stored, so it counts as changed if the candidate has its own copy.
             use = _use_of_unread(whole, before, after)

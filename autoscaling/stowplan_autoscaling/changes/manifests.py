@@ -26,7 +26,7 @@ from stowplan_autoscaling.loading.owners import dig
 from stowplan_autoscaling.results.review import Bearing, ObjectChange
 from stowplan_scheduler.config.schema import CONFIGURATION_KIND
 
-from .bearing import Surroundings, outgrows_limit
+from .bearing import Surroundings
 from .inference import Inference
 from .ownership import Ownership
 from .packaged import Packages, unfolded
@@ -60,11 +60,6 @@ class Entry:
     def is_simulated(self) -> bool:
         """Return whether a run has to apply it."""
         return any(record.is_listed and record.bearing == "capacity" for record in self.records)
-
-    @property
-    def outgrows_limit(self) -> bool:
-        """Return whether a heap grows to its memory limit. No run sees that, since the flag is withheld."""
-        return outgrows_limit(self.records[0].was, self.records[0].now)
 
     @property
     def is_checked(self) -> bool:

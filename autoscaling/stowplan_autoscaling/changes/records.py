@@ -21,7 +21,6 @@ from .bearing import Surroundings, bearing_of_edit, bearing_of_object, bearing_o
 _WHOLE: Final = Leaf((), "", None, None)
 _STOPPED: Final = Leaf(("spec",), "stopping this controller", old=False, new=True)
 _OF_RUNNING_JOB: Final = ("spec.parallelism", "spec.suspend")
-REMEDY: Final = "review that separately, and plan the rest without it"
 _HEAP_REMEDY: Final = "the heap now reaches the memory limit: raise the limit, or lower the heap"
 
 
@@ -43,7 +42,7 @@ class ChangeRecord:
     workloads: tuple[str, ...] = ()
     """The workloads that the object is, scales or protects. Without any, the record is about the whole cluster."""
     remedy: str = ""
-    """How to get the change evaluated, if its bearing is unknown."""
+    """How to get the change evaluated, if its bearing is unknown and the remedy of the gap's code does not say."""
     was: Manifest | None = None
     now: Manifest | None = None
 
@@ -95,7 +94,8 @@ def whole_record(was: Manifest | None, now: Manifest | None) -> ChangeRecord:
 def records_of(whole: ChangeRecord, row: ObjectKind, around: Surroundings) -> Iterator[ChangeRecord]:
     """Yield the records of an object of a simulated kind."""
     was, now = whole.was, whole.now
-    whole = replace(whole, remedy=_HEAP_REMEDY if outgrows_limit(was, now) else REMEDY)
+    is_heap_too_large = outgrows_limit(was, now)
+    whole = replace(whole, remedy=_HEAP_REMEDY if is_heap_too_large else "")
     if whole.action != "changed":
         yield replace(whole, bearing=bearing_of_object(whole.target.kind, is_renamed=whole.action == "renamed"))
     images = " ".join(image_names(template_of(whole.versions[-1])))
@@ -118,7 +118,7 @@ def records_of(whole: ChangeRecord, row: ObjectKind, around: Surroundings) -> It
         yield from flags
     for record in fields:
         leaf, use = record.leaf, use_of(RULES[row.key], record.leaf.path)
-        if ARGUMENTS.search(leaf.path) and CONTROLLERS.search(images):
+        if ARGUMENTS.search(leaf.path) and (is_heap_too_large or CONTROLLERS.search(images)):
             use = Use.AS_RECORDED
         applied = _use_of_edit(record, was, use)
         if applied is None:

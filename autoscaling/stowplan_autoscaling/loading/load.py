@@ -199,6 +199,7 @@ class SimulationFile:
         self._document = read_document(source, self._files)
         try:
             self.spec = parse_simulation(_overridden(self._document, seed, duration)).spec
+            _refuse_change(self.spec)
         except FieldError as error:
             raise InputError.of(source, "", error) from None
 
@@ -221,6 +222,16 @@ def check_simulation(value: Any, files: Files, *, third_party: Mapping[str, Plug
     """Whether a simulation that is no file could be run, with each of its candidates. Raises InputError."""
     for candidate in ("", *_candidate_names(value)):
         with_extenders(_load(value, "", files, None, None, candidate, third_party or {}), {})
+
+
+def load_document(value: Any, source: str, files: Files, third_party: Mapping[str, PluginFactory]) -> LoadedSimulation:
+    """Load plain values without a candidate. Errors name `source`, which need not exist. Raises InputError."""
+    return _load(value, source, files, None, None, "", third_party)
+
+
+def _refuse_change(spec: SimulationSpec) -> None:
+    if spec.change is not None:
+        raise FieldError("spec.change", "only `stowplan compare -f` and the operator can judge a change")
 
 
 def _candidate_names(value: Any) -> list[str]:
@@ -342,6 +353,7 @@ def _loaded(
         raise FieldError(
             "spec.run.live", "only the operator reads the live cluster for a Simulation: use stowplan plan"
         )
+    _refuse_change(spec)
     manifests = Manifests(files, source)
     totals.check_nodes(spec)
     add_objects(manifests, spec)

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
+from pydantic import model_validator
+
 from .base import NAME_PATTERN, FromList, GrownPart, Labels, Part, needed, option, parts
 from .candidates import Candidates, Goals, PricesSpec
+from .change import ChangeSpec
 from .cluster import ClusterSpec, SchedulerSpec, WorkloadsSpec
 from .demand import Demand, Downstream
 from .faults import DrillSpec, Faults, Objectives
@@ -18,7 +21,7 @@ from .settings import ControllersSpec, KubeletSpec
 from .sizes import MOST_ENTRIES
 from .supply import SupplySpec
 from .timeline import TimelineSpec
-from .values import Duration, PositiveDuration, PositiveNumber, Time
+from .values import Duration, PositiveDuration, PositiveNumber, Time, problem
 from .volumes import VolumesSpec
 
 API_VERSION = "stowplan.io/v1alpha1"
@@ -68,6 +71,7 @@ class SimulationSpec(GrownPart):
         "ttl_seconds_after_finished",
         "load_factors",
         "group_edits",
+        "change",
     )
 
     duration: PositiveDuration = needed("Length of the run in simulated time.")
@@ -130,6 +134,9 @@ class SimulationSpec(GrownPart):
     drill: DrillSpec | None = option(None, "Observes how the cluster recovers from the faults.")
     slo: Objectives = parts("Service level objectives.", max_length=1000)
     prices: PricesSpec = option({}, "Prices of nodes.")
+    change: ChangeSpec | None = option(
+        None, "A change to judge, as `stowplan plan` does. It excludes candidates, and implies run: {}."
+    )
     candidates: Candidates = parts("Variants that `stowplan compare` runs and compares.", max_length=100)
     baseline: str = option("", "Candidate that the others are compared with. Empty: the first one.", max_length=63)
     seeds: int = option(5, "Runs of each candidate, with spec.seed, spec.seed + 1 and so on.", ge=1, le=1000)
@@ -144,8 +151,8 @@ class SimulationSpec(GrownPart):
     bounds: Bounds = option({}, "Limits that stop a runaway simulation.")
     run: RunSpec | None = option(
         None,
-        "Has the operator run it, once for each generation; {} takes the defaults. Absent: the operator only checks "
-        "it. The command line ignores it.",
+        "Has the operator run it, once for each generation; {} takes the defaults. Absent: without a change, "
+        "the operator only checks it. The command line ignores it.",
     )
     ttl_seconds_after_finished: int | None = option(
         None,
@@ -153,6 +160,14 @@ class SimulationSpec(GrownPart):
         ge=0,
         le=2**31 - 1,
     )
+
+    @model_validator(mode="after")
+    def _check_change(self) -> SimulationSpec:
+        if self.change is not None and self.candidates:
+            raise problem("change: excludes candidates")
+        if self.change is not None and self.run is not None and self.run.gate_only:
+            raise problem("change: excludes run.gateOnly")
+        return self
 
     @property
     def lost_zones(self) -> tuple[StockOut, ...]:

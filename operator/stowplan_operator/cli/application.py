@@ -154,10 +154,11 @@ class _Log(FileIO):
 
 def ignore_lost_log() -> None:
     """Let a command reach its own exit code if standard error is cut short, closed or full."""
-    if sys.stderr is None or (sys.stderr is sys.__stderr__ and not sys.stderr.isatty()):
-        log = _Log(os.devnull, "w") if sys.stderr is None else _Log(sys.stderr.fileno(), "w", closefd=False)
-        encoding = getattr(sys.stderr, "encoding", "utf-8")
-        sys.stderr = TextIOWrapper(BufferedWriter(log), encoding, "backslashreplace", line_buffering=True)
+    if sys.stderr is not sys.__stderr__ or os.isatty(2):
+        return
+    log = _Log(os.devnull, "w") if sys.__stderr__ is None else _Log(2, "w", closefd=False)
+    encoding = getattr(sys.stderr, "encoding", "utf-8")
+    sys.stderr = TextIOWrapper(BufferedWriter(log), encoding, "backslashreplace", line_buffering=True)
 
 
 class _ReaderLeftError(Exception):

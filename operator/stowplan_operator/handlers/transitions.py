@@ -12,7 +12,7 @@ from typing import Any, Final
 from stowplan_operator.simulations.messages import COMPLETED, FAILED
 
 from .conditions import TRUE, conditions_of
-from .names import ACCEPTED, DEGRADED, PAUSED, PROGRAMMED, READY, SUCCEEDED, UNSERVED
+from .names import ACCEPTED, DEGRADED, HARMLESS, PAUSED, PROGRAMMED, READY, SUCCEEDED, UNSERVED
 from .observed import mapping, text
 from .simulations.status import failed_drills
 
@@ -49,7 +49,12 @@ def happenings(
     result = mapping(after.get("lastResult"))
     if result and result.get("completionTime") != mapping(before.get("lastResult")).get("completionTime"):
         told.add(text(result.get("message")))
-        type, reason, note = _of_result(result)
+        if mapping(after.get("result")).get("reason") == COMPLETED:
+            told.add(text(mapping(after.get("result")).get("message")))
+        type, reason, note = _of_change(new[HARMLESS]) if HARMLESS in new else _of_result(result)
+        earlier = mapping(before.get("lastResult")).get("outcome")
+        if earlier and result.get("outcome") not in (earlier, None):
+            note = f"The outcome changed from {earlier} to {result.get('outcome')}. {note}"
         yield Happening(kind=kind, name=name, uid=uid, type=type, reason=reason, action=SUCCEEDED, note=note)
     for type in _WORTH_TELLING:
         found = new.get(type)
@@ -70,6 +75,13 @@ def happenings(
             action=type,
             note=note,
         )
+
+
+def _of_change(harmless: Mapping[str, Any]) -> tuple[str, str, str]:
+    """Return the type, reason and note of the event about the answer to spec.change."""
+    if harmless.get("status") == TRUE:
+        return NORMAL, COMPLETED, text(harmless.get("message"))
+    return WARNING, text(harmless.get("reason")), text(harmless.get("message"))
 
 
 def _of_result(result: Mapping[str, Any]) -> tuple[str, str, str]:

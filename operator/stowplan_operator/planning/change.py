@@ -192,7 +192,7 @@ class ProposedChange:
     @property
     def gaps(self) -> list[Gap]:
         """Return the gaps of the changes that no run applies. The loader finds those of the others."""
-        return gaps_of(entry for entry in self._entries if not entry.is_simulated or entry.outgrows_limit)
+        return gaps_of(entry for entry in self._entries if not entry.is_simulated)
 
     @property
     def rollouts(self) -> tuple[str, ...]:
@@ -267,8 +267,8 @@ class ProposedChange:
             gaps = self.gaps
         else:
             self._entries = entries_in_cluster(edits, cluster)
-            # A run applies all of these objects, so its loader finds the other gaps.
-            gaps = gaps_of(entry for entry in self._entries if entry.outgrows_limit)
+            # A run applies all of these objects, so its loader finds the gaps.
+            gaps = []
         return replace(
             change,
             name=edited.name,

@@ -59,6 +59,10 @@ def answered(question: Question, listener: Listener | None = None) -> Iterator[A
 
     Raises as `prepared` and `compare` do. The comparison is incomplete if `question.stop` returned true.
     """
+    if isinstance(question.about, str):
+        from .simulation_questions import asked_by_file
+
+        question = asked_by_file(question, question.about)
     with ExitStack() as lock:
         yield _Driver(question, listener or Listener(), lock).answer()
 

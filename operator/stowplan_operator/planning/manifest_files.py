@@ -94,7 +94,7 @@ def read_side(paths: Sequence[str], *, is_compared: bool, texts: Mapping[str, st
             if piped is None:
                 objects = read_objects(path, None, None if path in paths else skipped.append)
             else:
-                objects = _read_piped(piped, source if path in texts else "stdin")
+                objects = _read_piped(piped, source if path in texts else "standard input")
         except InputError:
             if not is_compared or (piped is None and not Path(path).is_file()):
                 raise
@@ -114,7 +114,8 @@ def _read_piped(data: bytes, source: str) -> list[Object]:
     try:
         return read_objects(STDIN, BytesIO(data))
     except InputError as error:
-        raise InputError(error.source.replace("stdin", source, 1), error.object, error.field, error.message) from None
+        place = error.source.replace("standard input", source, 1)
+        raise InputError(place, error.object, error.field, error.message) from None
 
 
 def _named(value: Object) -> Object:

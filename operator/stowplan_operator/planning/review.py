@@ -36,5 +36,5 @@ def gaps_of(entries: Iterable[Entry]) -> list[Gap]:
     gaps = []
     for (code, remedy), changes in unknown.items():
         names = [name[:_LONGEST_NAME] for name in field_names(changes, "unknown")]
-        gaps.append(not_simulated_gap(code, names, remedy))
+        gaps.append(not_simulated_gap(code, names, remedy or None))
     return gaps

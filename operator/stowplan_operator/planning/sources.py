@@ -16,6 +16,7 @@ from stowplan_autoscaling.fitting.kept import KeptFit
 from stowplan_autoscaling.fitting.lookback import LongHistory, days_of
 from stowplan_autoscaling.fitting.prices import PRICE_SIGNALS
 from stowplan_autoscaling.fitting.snapshot import Object, dig
+from stowplan_autoscaling.fitting.snapshot_cost import snapshot_cost
 from stowplan_autoscaling.inputs.documents import with_few_skips
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.spec.sizes import MOST_WORKLOADS
@@ -155,6 +156,10 @@ class Sources:
     ) -> dict[str, bytes]:  # fmt: skip
         """Return the files of the Simulation of what was read. Raises InputError."""
         return fit(objects, history, change, settings, report, kept=kept)
+
+    def provisional_cost(self, objects: Sequence[Object], settings: Settings) -> str:
+        """Return a line about what the snapshot's nodes cost, or "". Raises InputError."""
+        return snapshot_cost(objects, self.recorded_prices(), settings)
 
     def recorded_prices(self) -> History | None:
         """Return the series with prices if a recording holds them, and None otherwise. Raises InputError."""

@@ -18,7 +18,6 @@ from stowplan_autoscaling.fitting import Change, History, Settings, claim_direct
 from stowplan_autoscaling.fitting.kept import KeptFit
 from stowplan_autoscaling.fitting.simulation import CURRENT, PROPOSED
 from stowplan_autoscaling.fitting.snapshot import Object
-from stowplan_autoscaling.fitting.snapshot_cost import snapshot_cost
 from stowplan_autoscaling.fitting.timeline import templates_in
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import load_simulation
@@ -179,7 +178,7 @@ class Steps:
         sources.check_size(cluster)
         self._claim()
         self._proposed.write_patches(self._results)
-        if self._early and (cost := snapshot_cost(cluster.objects, sources.recorded_prices(), self._settings)):
+        if self._early and (cost := sources.provisional_cost(cluster.objects, self._settings)):
             self._early(f"provisional: {cost}")
         history, kept = self._history, self._kept
         settings = replace(self._settings, notes=self._proposed.warnings, keeps_placement=keeps_placement)

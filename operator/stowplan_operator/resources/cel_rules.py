@@ -205,6 +205,12 @@ _SIMULATION: Final = (
     *_file_rules(),
     Rule(
         at="spec",
+        rule="!has(self.change) || !has(self.candidates) || size(self.candidates) == 0",
+        message="excludes candidates",
+        field=".change",
+    ),
+    Rule(
+        at="spec",
         rule="!has(self.baseline) || self.baseline == '' || "
         "(has(self.candidates) && self.candidates.exists(c, c.name == self.baseline))",
         message="baseline must be the name of a candidate",

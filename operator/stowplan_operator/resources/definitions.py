@@ -134,6 +134,9 @@ KINDS: Final = (
             Column("READY", _condition("Ready")),
             Column("REASON", _condition("Ready", "reason")),
             Column("VERDICT", ".status.lastResult.verdict"),
+            Column("OUTCOME", ".status.lastResult.outcome"),
+            Column("SAVES/MONTH", ".status.lastResult.saving"),
+            Column("FINDINGS", ".status.lastResult.findingCount", "integer"),
             Column("DRILLS", ".status.lastResult.drillSummary"),
             Column("LAST-RESULT", ".status.lastResult.completionTime", "date"),
             Column("PROGRESS", ".status.result.progress"),
@@ -142,6 +145,7 @@ KINDS: Final = (
             Column("BACKTEST-ERROR%", ".status.lastResult.backtestErrorPercent", "integer", wide=True),
             Column("BASELINE", ".spec.baseline", wide=True),
             Column("SEEDS", ".spec.seeds", "integer", wide=True),
+            Column("ANSWER", ".status.lastResult.message", wide=True),
         ),
     ),
 )

@@ -12,9 +12,16 @@ from .envelope import MAX_NAME
 
 MAX_WARNINGS: Final = 10
 MAX_DRILLS: Final = 32
+MAX_CANDIDATES: Final = 16
+MAX_ITEMS: Final = 10
+"""The most findings of a result, and the most changes of a candidate."""
+LONGEST_TEXT: Final = 1000
+OUTCOMES: Final = ("NoHarm", "NotEvaluated", "Harm")
+"""The outcomes of a candidate, the worst last."""
 
 Timestamp = Annotated[str, Field(json_schema_extra={"format": "date-time"})]
 _Warning = Annotated[str, Field(max_length=4096)]
+_Lines = Annotated[tuple[Annotated[str, Field(max_length=LONGEST_TEXT)], ...], FromList]
 
 
 class Figures(Part):
@@ -32,15 +39,40 @@ class DrillStatus(Part):
     target: str = option("", "The zone or node.", max_length=MAX_NAME)
     status: str = needed("passed, degraded, failed, not applicable or not evaluated.", max_length=16)
     summary: str = option("", "The result in words.", max_length=4096)
+    candidate: str = option("", "The changed cluster that was drilled. Absent: the baseline.", max_length=63)
+    before: str = option("", "The status without the change.", max_length=16)
+    fix: str = option("", "The first change that may fix it. It was not tried.", max_length=LONGEST_TEXT)
     duration_seconds: int | None = option(None, "How long an upgrade takes.", ge=0)
     headroom: str | None = option(None, "The largest multiple of the load that is served.", max_length=32)
+
+
+class CandidateStatus(Part):
+    """The answer about one change."""
+
+    name: str = needed("Name of the candidate; proposed for a change without alternatives.", max_length=63)
+    outcome: str = needed("NoHarm, Harm or NotEvaluated.", max_length=16)
+    changes: _Lines = parts("What it changes, as old and new values.", max_length=MAX_ITEMS)
+    saving_per_month: str | None = option(
+        None, "Negative if it costs more, and 0 within noise. Absent: not known.", max_length=32
+    )
+
+
+class FindingStatus(Part):
+    """A problem with its fix."""
+
+    code: str = option("", "The code of the finding, failed check or gap, or the kind of harm.", max_length=64)
+    object: str = option("", "The first object that it is about.", max_length=400)
+    message: str = needed("The problem in words.", max_length=LONGEST_TEXT)
+    fix: str = option("", "What would address it.", max_length=LONGEST_TEXT)
+    set: _Lines = parts("The fix as entries for spec.change.set.", max_length=MAX_ITEMS)
+    cost_per_month: str | None = option(None, "What the problem costs.", max_length=32)
 
 
 class RunResult(Part):
     """How far a run is, and what it found."""
 
     reason: str = needed("Queued, Running, Completed, or why it could not run.", max_length=64)
-    message: str = option("", "The verdict in words, or what went wrong.", max_length=4096)
+    message: str = option("", "The headline of the answer, or what went wrong.", max_length=4096)
     verdict: str = option(
         "", "Passed; Failed, also by a drill; or NoLimits for a Simulation whose goals have none.", max_length=64
     )
@@ -64,6 +96,18 @@ class LastResult(RunResult):
 
     generation: int = needed("The metadata.generation that was run.", ge=0)
     drill_summary: str = option("", "The number of drills by status, the worst first.", max_length=128)
+    outcome: str = option("", "The worst outcome of the candidates. Absent: nothing is changed.", max_length=16)
+    saving: str = option("", "What the change, or the recommended candidate, saves a month.", max_length=64)
+    currency: str = option("", "The currency of all amounts.", max_length=32)
+    candidates: Annotated[tuple[CandidateStatus, ...], FromList] = parts(
+        "The first candidates, without the baseline.", max_length=MAX_CANDIDATES
+    )
+    findings: Annotated[tuple[FindingStatus, ...], FromList] = parts(
+        "The first findings: what speaks against the change, or without one, what is wrong with the cluster.",
+        max_length=MAX_ITEMS,
+    )
+    finding_count: int | None = option(None, "The number of all findings; the report has them.", ge=0)
+    failed_on: _Lines = parts("The conditions of change.failOn that are met, and max-cost-increase.", max_length=16)
 
 
 class GateStatus(RunResult):

@@ -32,7 +32,9 @@ FILE_CHOICES: Final = (("spec.demand[].series", "csv"), ("spec.demand[]", "trace
 class SimulationStatus(ModelStatus):
     """Whether it is valid, and how its run went."""
 
-    conditions: Conditions = parts("Accepted; Ready: it runs, or ran; Succeeded, with spec.run.", max_length=16)
+    conditions: Conditions = parts(
+        "Accepted; Ready: it runs, or ran; Succeeded, with spec.run; Harmless, with spec.change.", max_length=16
+    )
     result: RunResult | None = option(None, "The run of this generation. Absent without spec.run.")
     last_result: LastResult | None = option(None, "The last run that was completed, of any generation.")
 

@@ -1,44 +1,31 @@
-"""This module runs the drills that a Simulation or a gate names, and adds them to the outcome."""
+"""This module adds the drills that a Simulation or a gate names to the outcome."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import Any
 
 import msgspec
 
-from stowplan_autoscaling.drills import DrillReport, DrillResult, Rehearsal, Settings, wording
-from stowplan_autoscaling.drills.runs import Runs
+from stowplan_autoscaling.drills import DrillReport, DrillResult, wording
+from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
-from stowplan_autoscaling.experiment.runner import Progress
-from stowplan_autoscaling.fitting.simulation import PROPOSED
+from stowplan_autoscaling.experiment.wording import sentence
 from stowplan_autoscaling.one_line import one_line
 from stowplan_operator.planning.gate import NOT_EVALUATED, tripped
 from stowplan_operator.resources.run_status import MAX_DRILLS
-from stowplan_scheduler.framework.handle import PluginFactory
 
-from .messages import FAILED, PASSED, Outcome, Request
-
-
-def rehearsed(
-    request: Request, source: str, results: str, third_party: Mapping[str, PluginFactory], progress: Progress
-) -> DrillReport | None:
-    """Return the drills, or None if none is named. They run one at a time, with this process's limits."""
-    trial = request.trial
-    kinds = (request.spec.get("run") or {}).get("drills") if trial is None else trial.drills
-    if not kinds:
-        return None
-    settings = Settings(kinds=kinds, candidates=() if trial is None else (PROPOSED,), tries_fixes=False)
-    runs = Runs(source=source, results=results, third_party=third_party, progress=progress, memory=request.memory)
-    return Rehearsal(runs, settings).run()
+from .messages import FAILED, PASSED, Outcome
 
 
-def with_drills(outcome: Outcome, report: DrillReport | None, *, is_gate: bool) -> Outcome:
+def with_drills(outcome: Outcome, report: DrillReport | None, *, is_gate: bool, has_change: bool) -> Outcome:
     """Return the outcome with the drills. A gate fails if one gets worse, or has a gap that the edit affects."""
     if report is None:
         return outcome
+    report = RealNames(report.rollouts).view(report)
     drills = sorted(report.drills, key=lambda each: -SEVERITY[each.status])
     outcome = msgspec.structs.replace(outcome, drills=[_status_of(each) for each in drills[:MAX_DRILLS]])
+    if has_change:
+        return msgspec.structs.replace(outcome, message=f"{outcome.message} {wording.heading(report)}")
     if not is_gate:
         return msgspec.structs.replace(outcome, message=f"{wording.heading(report)} {outcome.message}")
     if outcome.verdict != PASSED or not tripped(report.statuses(), ("worse", NOT_EVALUATED)):
@@ -51,7 +38,7 @@ def with_drills(outcome: Outcome, report: DrillReport | None, *, is_gate: bool) 
     for drill in drills:
         if not drill.has_only_old_gaps:
             reasons += [f"the drill {drill.title} is not evaluated: {gap.reason}" for gap in drill.gaps]
-    return msgspec.structs.replace(outcome, verdict=FAILED, message=reasons[0])
+    return msgspec.structs.replace(outcome, verdict=FAILED, message=f"{outcome.message} {sentence(reasons[0])}")
 
 
 def _status_of(drill: DrillResult) -> dict[str, Any]:
@@ -60,6 +47,9 @@ def _status_of(drill: DrillResult) -> dict[str, Any]:
         "target": drill.target or None,
         "status": drill.status,
         "summary": one_line(drill.summary)[:1000],
+        "candidate": None if drill.before is None else drill.candidate,
+        "before": None if drill.before is None else drill.before.status,
+        "fix": one_line(drill.fixes[0].text)[:1000] if drill.fixes else None,
         "durationSeconds": None if drill.duration_seconds is None else round(drill.duration_seconds),
         "headroom": None if drill.headroom is None else f"{drill.headroom:g}",
     }

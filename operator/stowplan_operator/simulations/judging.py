@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -18,9 +18,12 @@ from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.loading.schedulers import users_of
 from stowplan_autoscaling.results.records import TABLES, AttemptRecord, PodRecord
+from stowplan_autoscaling.results.review import Review
 from stowplan_operator.planning.gate import NO_BACKTEST, NOT_EVALUATED, statuses_of, tripped
+from stowplan_operator.planning.question import Answer
 
 from .messages import COMPLETED, FAILED, INVALID, NO_LIMITS, PASSED, Outcome, RunError, Trial, price_key
+from .summary import headline_of, summary_of
 
 _FAIL_ON: Final = {
     "NoWorse": ("worse", "trade-off", NOT_EVALUATED),
@@ -28,28 +31,47 @@ _FAIL_ON: Final = {
 }
 
 
-def outcome_of(plan: Plan, report: ComparisonReport, trial: Trial | None, *, is_live: bool = False) -> Outcome:
-    """Return the outcome without the HTML report. `is_live` says that the scenario is the real cluster."""
-    verdict = report.verdict
-    errors = [abs(each.error) for each in (report.backtest.totals if report.backtest else ()) if each.error is not None]
-    outcome = Outcome(
-        reason=COMPLETED,
-        message=verdict.summary,
-        verdict={None: NO_LIMITS, True: PASSED, False: FAILED}[verdict.passes],
-        recommended=verdict.recommended,
-        backtest_error_percent=round(100 * max(errors)) if errors else None,
-        warnings=_warnings(report),
-        predicted=_predicted(report, report.baseline if trial is None else PROPOSED),
-    )
-    if trial is None:
-        return outcome
+class GateRuns(NamedTuple):
+    """What a gate needs of its runs besides their comparison. `prices` are the hourly ones, by `price_key`."""
+
+    has_scheduled: bool
+    prices: dict[str, float]
+
+
+def outcome_of(answer: Answer, *, has_change: bool) -> Outcome:
+    """Return the outcome of a Simulation, without its drills and the HTML report."""
+    outcome = _completed(answer.report, answer.report.baseline)
+    return msgspec.structs.replace(outcome, summary=summary_of(answer, has_change=has_change))
+
+
+def gate_outcome(report: ComparisonReport, trial: Trial, runs: GateRuns, *, is_live: bool) -> Outcome:
+    """Return the outcome of a gate. `is_live` says that the scenario is the real cluster. Raises RunError."""
+    if not runs.has_scheduled:
+        # Any profile would pass, whatever other schedulers do.
+        advice = "lengthen spec.duration, or add spec.faults that move its pods"
+        raise RunError(INVALID, f"no pod was scheduled by the profile, so the run cannot judge it: {advice}")
+    # A written scenario has no review, but its question is still about one change.
+    outcome = _completed(msgspec.structs.replace(report, review=report.review or Review()), PROPOSED)
     objection = _objection(report, trial, outcome.backtest_error_percent, is_live=is_live)
     return msgspec.structs.replace(
         outcome,
         verdict=FAILED if objection else PASSED,
-        message=objection or _evidence(report),
+        message=f"{outcome.message} {objection}".strip(),
         duration=report.duration,
-        prices=_prices(plan.loaded[PROPOSED]),
+        prices=runs.prices,
+    )
+
+
+def _completed(report: ComparisonReport, predicted: str) -> Outcome:
+    errors = [abs(each.error) for each in (report.backtest.totals if report.backtest else ()) if each.error is not None]
+    return Outcome(
+        reason=COMPLETED,
+        message=headline_of(report),
+        verdict={None: NO_LIMITS, True: PASSED, False: FAILED}[report.verdict.passes],
+        recommended=report.verdict.recommended,
+        backtest_error_percent=round(100 * max(errors)) if errors else None,
+        warnings=_warnings(report),
+        predicted=_predicted(report, predicted),
     )
 
 
@@ -59,8 +81,12 @@ def awaits_seeds(report: ComparisonReport, trial: Trial) -> bool:
     return report.needs_more_seeds and bool(met) and NOT_EVALUATED not in met
 
 
-def check_exercised(plan: Plan, results: Path, trial: Trial, *, is_live: bool) -> None:
-    """Raise RunError if the profile scheduled no pod: any profile would pass then, whatever other schedulers do."""
+def gate_runs(plan: Plan, results: Path, trial: Trial, *, is_live: bool) -> GateRuns:
+    """Return what a gate needs of its finished runs."""
+    return GateRuns(_has_scheduled(plan, results, trial, is_live=is_live), _prices(plan.loaded[PROPOSED]))
+
+
+def _has_scheduled(plan: Plan, results: Path, trial: Trial, *, is_live: bool) -> bool:
     profile, loaded = trial.proposed["schedulerName"], plan.loaded[PROPOSED]
     # An inline scenario's pods are placed during spec.settle, where attempts are counted but not listed.
     own = (
@@ -68,33 +94,32 @@ def check_exercised(plan: Plan, results: Path, trial: Trial, *, is_live: bool) -
     )
     for folder in (folder_of(cell, str(results)) for cell in plan.cells if cell.candidate == PROPOSED):
         if (profile,) in read_rows(folder, TABLES[AttemptRecord], "profile"):
-            return
+            return True
         pods = read_rows(folder, TABLES[PodRecord], "pod", "workload", "attempts")
         if any(int(attempts) and (workload or f"Pod {pod}") in own for pod, workload, attempts in pods):
-            return
-    advice = "lengthen spec.duration, or add spec.faults that move its pods"
-    raise RunError(INVALID, f"no pod was scheduled by the profile, so the run cannot judge it: {advice}")
+            return True
+    return False
 
 
 def _objection(report: ComparisonReport, trial: Trial, backtest_error: int | None, *, is_live: bool) -> str:
     """Return why the proposed profile does not pass, or "" if it does."""
     if backtest_error is not None and backtest_error > trial.max_backtest_error_percent:
         return (
-            f"the backtest is off by {backtest_error}%, more than maxBacktestErrorPercent "
-            f"({trial.max_backtest_error_percent}): the simulation does not reproduce this cluster well enough"
+            f"The backtest is off by {backtest_error}%, more than maxBacktestErrorPercent "
+            f"({trial.max_backtest_error_percent}): the simulation does not reproduce this cluster well enough."
         )
     statuses = statuses_of(report, PROPOSED)
     if met := tripped(statuses, _FAIL_ON[trial.require]):
         gaps = report.coverage.gaps_of(PROPOSED) if report.coverage else []
         if met == [NOT_EVALUATED] and gaps:
-            return f"not evaluated: {gaps[0].text}"
+            return gaps[0].text
         if "inconclusive" in statuses:
-            return f"{report.verdict.summary} A gate counts an inconclusive loss as a loss."
-        return report.verdict.summary if "pods missing" in statuses else _evidence(report)
+            return "A gate counts an inconclusive loss as a loss."
+        return " ".join([f"The gate requires {trial.require}.", *report.verdict.lines])
     if is_live and not trial.allow_without_backtest and tripped(statuses, [NO_BACKTEST]):
         return (
-            "there is no backtest, so nothing shows that the simulation reproduces this cluster: give the operator a "
-            "Prometheus (--simulation-prometheus), or set rollout.gate.allowWithoutBacktest"
+            "There is no backtest, so nothing shows that the simulation reproduces this cluster: give the operator a "
+            "Prometheus (--simulation-prometheus), or set rollout.gate.allowWithoutBacktest."
         )
     return ""
 
@@ -104,13 +129,6 @@ def _warnings(report: ComparisonReport) -> list[str]:
     lines = coverage_lines(report.coverage)
     told = "\n".join(lines).lower()
     return [*lines, *(each for each in warnings(report) if each.rstrip(".").lower() not in told)]
-
-
-def _evidence(report: ComparisonReport) -> str:
-    if set(statuses_of(report, PROPOSED)) - {NO_BACKTEST} == {"no difference"}:
-        # The lines would only list metrics, one for each workload.
-        return report.verdict.summary
-    return " ".join(report.verdict.lines) or report.verdict.summary
 
 
 def _predicted(report: ComparisonReport, candidate: str) -> dict[str, float]:

@@ -1,70 +1,129 @@
-"""This module turns the cluster and its history into a Simulation directory, with the steps of `stowplan plan`."""
+"""Read the operator's own cluster for a question, and lay the Simulation's spec over its fit."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any, Final
+from tempfile import TemporaryDirectory
+from typing import Final
 
 import yaml
 
-from stowplan_autoscaling.fitting import Change, Settings
-from stowplan_autoscaling.fitting.directory import SIMULATION_FILE
+from stowplan_autoscaling.fitting import Change, History, Settings
+from stowplan_autoscaling.fitting.directory import SIMULATION_FILE, write_files
+from stowplan_autoscaling.fitting.kept import KeptFit
+from stowplan_autoscaling.fitting.snapshot import Object
+from stowplan_autoscaling.inputs import config_maps
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.scheduler_files import in_v1
 from stowplan_autoscaling.loading.kinds import KINDS
+from stowplan_autoscaling.loading.load import check_simulation
+from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.running_profiles import in_one_scheduler
+from stowplan_autoscaling.loading.running_schedulers import running_schedulers, with_snapshot_data
 from stowplan_autoscaling.spec.merging import merged
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.values import parse_duration
-from stowplan_operator.api.connection import ConnectionSettingsError, load_connection
-from stowplan_operator.planning.sources import LONGEST_HISTORY, SHORTEST_HISTORY, Sources
-from stowplan_operator.planning.steps import fit_simulation
-from stowplan_operator.prometheus import Credentials, PrometheusError, direct_endpoint, latest_end
-from stowplan_operator.snapshot import SnapshotError
+from stowplan_operator.api.connection import load_connection
+from stowplan_operator.planning.simulation_sources import GatedProfile, SimulationSources, document_of
+from stowplan_operator.planning.sources import LONGEST_HISTORY, SHORTEST_HISTORY, Cluster, Report, silent
+from stowplan_operator.prometheus import Credentials, direct_endpoint, latest_end
+from stowplan_operator.resources import configuration_of
 from stowplan_scheduler.framework.handle import PluginFactory
 
-from .messages import CLUSTER_UNAVAILABLE, INVALID, PROMETHEUS_UNAVAILABLE, Live, Request, RunError
+from .files import OwnFiles
+from .messages import CLUSTER_UNAVAILABLE, INVALID, Live, RunError
+from .profiles import compiled
 
 _FROM_HISTORY: Final = ("start", "recording")
+_WITHOUT_FILES: Final = frozenset({"duration", "seed", "seeds", "goals"})
+"""A spec with only these fields need not be checked for the names of files."""
 
 
-def fitted(
-    request: Request, live: Live, spec: Mapping[str, Any], folder: Path, third_party: Mapping[str, PluginFactory]
-) -> tuple[dict[str, Any], dict[str, bytes]]:
-    """Return the fitted spec with `spec` merged over it, and its data files. Raises RunError, InputError."""
+@dataclass(frozen=True, kw_only=True, repr=False)
+class LiveSources(SimulationSources):
+    """The cluster in which the operator runs. `profiles` has the specs of its Active SchedulerProfiles."""
+
+    profiles: Sequence[Object] = ()
+
+    def read_cluster(self, report: Report = silent) -> Cluster:
+        """List the cluster, with the profiles that really run. Raises RunError, SnapshotError."""
+        cluster = super().read_cluster(report)
+        optional = {kind.resource for kind in KINDS if kind.is_optional}
+        if not optional.issuperset(cluster.listing.forbidden):
+            # A verdict on part of the cluster would look like one on all of it.
+            raise RunError(CLUSTER_UNAVAILABLE, f"RBAC forbids listing {', '.join(cluster.listing.forbidden)}")
+        own = at(self.spec, "schedulerProfiles").get("configuration")
+        objects = cluster.objects if own else self._with_active_profiles(cluster)
+        return replace(cluster, objects=self.with_schedulers(objects, in_v1(own, "")[0] if own else None))
+
+    def _with_active_profiles(self, cluster: Cluster) -> list[Object]:
+        """Replace each profile's newest spec, which the snapshot has, by its last good one."""
+        if not self.profiles:
+            return cluster.objects
+        # The snapshot's notes are about the specs that are replaced.
+        cluster.listing.notes[:] = [
+            f"the profile {profile['schedulerName']} runs without its extenders"
+            for profile in self.profiles
+            if profile.get("extenders")
+        ]
+        active = configuration_of(compiled(profile, self.third_party) for profile in self.profiles)
+        return with_snapshot_data(cluster.objects, {config_maps.SCHEDULER_CONFIGURATION: active})
+
+    def fit(
+        self, objects: Sequence[Object], history: History | None, change: Change | None, settings: Settings,
+        report: Report = silent, *, kept: KeptFit | None = None,
+    ) -> dict[str, bytes]:  # fmt: skip
+        """Return the fit with the Simulation's own fields merged over it. Raises InputError."""
+        own = {name: value for name, value in self.spec.items() if name != "duration" or history is None}
+        # Candidates are patches themselves, whose nulls must stay.
+        candidates = own.pop("candidates", None)
+        settings = replace(settings, name=self.name, surveys_nodes=settings.surveys_nodes and not candidates)
+        files = super().fit(objects, history, change, settings, report, kept=kept)
+        fitted = yaml.safe_load(files.pop(SIMULATION_FILE))["spec"]
+        spec = merged(fitted, own, SimulationSpec)
+        running = running_schedulers(objects, self.third_party)
+        if candidates and running.profiles and not own.get("schedulerProfiles"):
+            # A candidate may patch a part of a running profile.
+            spec["schedulerProfiles"] = {"configuration": in_one_scheduler(running)}
+        if candidates or not _WITHOUT_FILES.issuperset(own):
+            self._check({**spec, "candidates": candidates or []}, files)
+        if change is not None:
+            spec = self.without_configuration(spec)
+        return self.files_of({**spec, "candidates": candidates or spec["candidates"]}, files)
+
+    def _check(self, spec: Object, files: Mapping[str, bytes]) -> None:
+        """Raise InputError if the spec is invalid, or names a file that is not of the fit."""
+        with TemporaryDirectory(prefix="stowplan-") as folder:
+            write_files(Path(folder), files)
+            own_files = OwnFiles(str(Path(folder, SIMULATION_FILE)), list(files))
+            try:
+                check_simulation(document_of(self.name, spec), own_files, third_party=self.third_party)
+            except InputError as error:
+                raise error.naming({f"{folder}/": ""}) from None
+
+
+def live_sources(
+    name: str, spec: Object, live: Live, folder: Path, third_party: Mapping[str, PluginFactory],
+    gated: GatedProfile | None = None,
+) -> LiveSources:  # fmt: skip
+    """Return the sources of a live Simulation. Raises RunError, ConnectionSettingsError."""
     seconds = parse_duration(spec["duration"]) // 10**9
     if not SHORTEST_HISTORY <= seconds <= LONGEST_HISTORY:
         raise RunError(INVALID, "spec.duration: must be between 5m and 744h with spec.run.live")
-    for name in _FROM_HISTORY:
-        if name in spec:
-            raise RunError(INVALID, f"spec.{name}: must not be set with spec.run.live: it comes from the history")
-    try:
-        sources = _sources(live, seconds, folder)
-        cluster = sources.read_cluster()
-        sources.check_size(cluster)
-        history = sources.read_history(objects=cluster.objects)
-    except PrometheusError as error:
-        raise RunError(PROMETHEUS_UNAVAILABLE, error.problem) from None
-    except (ConnectionSettingsError, SnapshotError) as error:
-        raise RunError(CLUSTER_UNAVAILABLE, str(error)) from None
-    optional = {kind.resource for kind in KINDS if kind.is_optional}
-    if not optional.issuperset(cluster.listing.forbidden):
-        # A verdict on part of the cluster would look like one on all of it.
-        raise RunError(CLUSTER_UNAVAILABLE, f"RBAC forbids listing {', '.join(cluster.listing.forbidden)}")
-    if live.profiles and not spec.get("schedulerProfiles"):
-        # The notes are about the snapshot's profiles, which `Scenario` replaces with those that are Active.
-        cluster.listing.notes.clear()
-    drills = request.trial.drills if request.trial else (request.spec.get("run") or {}).get("drills")
-    settings = Settings(name=request.name, source="the cluster", third_party=third_party, keeps_placement=bool(drills))
-    files = fit_simulation(sources, cluster, history, Change() if request.trial else None, settings)
-    base = yaml.safe_load(files.pop(SIMULATION_FILE))["spec"]
-    own = {name: value for name, value in spec.items() if name != "duration" or history is None}
-    return merged(base, own, SimulationSpec), files
-
-
-def _sources(live: Live, seconds: int, folder: Path) -> Sources:
+    for field in _FROM_HISTORY:
+        if field in spec:
+            raise RunError(INVALID, f"spec.{field}: must not be set with spec.run.live: it comes from the history")
     ca = folder / "prometheus-ca.pem"
     ca.write_text(live.ca, encoding="utf-8")
     credentials, end = Credentials(token=live.token, ca=str(ca) if live.ca else ""), latest_end()
-    return Sources(
+    return LiveSources(
+        name=name,
+        spec=spec,
+        third_party=third_party,
+        gated=gated,
+        profiles=live.profiles,
         endpoint=direct_endpoint(live.prometheus_url, credentials) if live.prometheus_url else None,
         connection=load_connection(Path(live.kubeconfig) if live.kubeconfig else None, live.context),
         absence="the operator has no --simulation-prometheus",

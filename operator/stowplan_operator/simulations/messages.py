@@ -25,6 +25,9 @@ PASSED: Final = "Passed"
 FAILED: Final = "Failed"
 NO_LIMITS: Final = "NoLimits"
 
+COST_INCREASE: Final = "max-cost-increase"
+"""Among the conditions that a change fails on, this stands for spec.change.maxCostIncrease."""
+
 MAX_REPORT_BYTES: Final = 8 << 20
 """This limits the compressed size of a report. A larger report is left out."""
 MAX_DISK_BYTES: Final = 512 << 20
@@ -73,7 +76,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     """An Outcome says how a run ended. `report` is the gzipped HTML report.
 
     `predicted` has nodes, pendingSeconds and costPerHour, of the baseline or of a gate's proposed profile. For a gate,
-    they are over `duration` seconds, and `prices` has the hourly prices by `price_key`. `drills` go into status.
+    they are over `duration` seconds, and `prices` has the hourly prices by `price_key`. `drills` go into status,
+    and the fields of `summary` into status.lastResult.
     """
 
     reason: str
@@ -87,6 +91,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     prices: dict[str, float] = {}
     report: bytes = b""
     drills: list[dict[str, Any]] = []
+    summary: dict[str, Any] = {}
 
 
 class RunError(Exception):

@@ -1,54 +1,28 @@
 """An edit gets one verdict and one exit code, whether it is given with --set, --patch, -f or --base."""
 
 import json
-from copy import deepcopy
 from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
 
 from live.applies.edits import EDITS, draw
-from live.applies.objects import HOST, ZONE, autoscaler, budget, disk, key, make, service, template, workload
+from live.applies.objects import autoscaler, key, template, workload
 from stowplan_autoscaling.changes.loaded import records_between
 from stowplan_autoscaling.changes.view import diff_of
 from stowplan_autoscaling.experiment import plan_of, read_comparison
 from stowplan_operator.planning import Inputs, Proposal, plan, prepared
 from stowplan_operator.planning.change import ProposedChange
 from support.edits import proposed, snapshot_of
-from support.four_ways import options_by_way, outcomes
+from support.four_ways import manifests, options_by_way, outcomes, write_cluster
 from support.pull_requests import NODE
 from support.sweeps import sampled
 
 PASSES, HARMS, UNKNOWN = (0, "no difference"), (3, "worse"), (3, "not evaluated")
 
 
-def manifests():
-    limits = {"type": "Container", "max": {"memory": "3072Mi"}, "min": {"memory": "32Mi"}}
-    limits |= {"default": {"memory": "512Mi"}, "defaultRequest": {"cpu": "100m", "memory": "256Mi"}}
-    claims = {"serviceName": "db", "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": disk("20Gi")}]}
-    return [
-        make("Namespace", "", "shop", {"pod-security.kubernetes.io/enforce": "baseline"}),
-        make("ResourceQuota", "shop", "team", spec={"hard": {"requests.cpu": "6000m"}}),
-        make("LimitRange", "shop", "team", spec={"limits": [limits]}),
-        make("ServiceAccount", "shop", "default"),
-        workload("Deployment", "shop", "web", 400, 512, {}, replicas=2),
-        workload("Deployment", "shop", "api", 400, 512, {}),
-        workload("StatefulSet", "shop", "db", 400, 512, {}, replicas=2, **claims),
-        workload("DaemonSet", "shop", "logs", 100, 128, {}),
-        workload("CronJob", "shop", "backup", 500, 512, {}),
-        autoscaler("shop", "api", 2, 4),
-        budget("shop", "web", maxUnavailable=1),
-        service("shop", "web"),
-    ]
-
-
 def judged(old, new, folder):
-    nodes = [deepcopy(NODE) for _ in range(2)]
-    for node, zone in zip(nodes, "ab", strict=True):
-        node["metadata"]["name"] = zone
-        node["metadata"]["labels"] |= {HOST: zone, ZONE: f"zone-{zone}", "pool": "general"}
-    cluster = {"apiVersion": "v1", "kind": "List", "items": snapshot_of([*nodes, *old.values()])}
-    (folder / "cluster.json").write_text(json.dumps(cluster))
+    write_cluster(old, folder)
     return outcomes(options_by_way(old, new, folder), [f"--snapshot={folder}/cluster.json", "--no-prometheus"], folder)
 
 

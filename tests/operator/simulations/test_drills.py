@@ -11,7 +11,7 @@ from stowplan_operator.handlers.observed import observed
 from stowplan_operator.handlers.simulations.metrics import SimulationMetrics
 from stowplan_operator.handlers.simulations.runs import Known, progress_of, result_of
 from stowplan_operator.handlers.simulations.status import expires_at, run_status
-from stowplan_operator.resources.run_status import RunResult
+from stowplan_operator.resources.run_status import LastResult
 from stowplan_operator.simulations import running
 from stowplan_operator.simulations.messages import Request, Trial
 from stowplan_scheduler.timestamps import parse_time
@@ -39,7 +39,7 @@ def run(tmp_path, monkeypatch):
 def test_the_drills_of_a_simulation_become_status_and_metrics(run, repository):
     spec = yaml.safe_load((repository / "examples/drills/simulation.yaml").read_text())["spec"]
     result = {**result_of(run(spec)), "completionTime": "1970-01-01T00:01:00Z"}
-    assert RunResult.model_validate(result).drills[0].status == "failed"
+    assert LastResult.model_validate({**result, "generation": 1}).drills[0].status == "failed"
     registry, found = CollectorRegistry(), [simulation(spec, result)]
     SimulationMetrics(registry, SimpleNamespace(of=lambda kind: found * (kind == "Simulation")))
 

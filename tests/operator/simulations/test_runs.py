@@ -12,13 +12,16 @@ import msgspec
 import pytest
 import yaml
 
+from stowplan_autoscaling import experiment
 from stowplan_autoscaling.experiment import runner
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_operator.handlers.simulations import child
 from stowplan_operator.handlers.simulations.child import run_child
+from stowplan_operator.planning.simulation_sources import WrittenSources
 from stowplan_operator.simulations import running
+from stowplan_operator.simulations.files import OwnFiles
 from stowplan_operator.simulations.messages import Live, Request, RunError, Trial
 from stowplan_operator.simulations.progress import Tracker
 
@@ -33,6 +36,15 @@ DEFAULT = {"schedulerName": "packer"}
 @pytest.fixture
 def scenario(repository):
     return yaml.safe_load((repository / "examples/gate/scenario.yaml").read_text())["spec"]
+
+
+def stand_in_for_the_cluster(monkeypatch, spec, on_read=lambda: None):
+    def sources(name, _spec, _live, folder, third_party, gated):
+        on_read()
+        paths = {"files": OwnFiles(), "results": str(folder / "results")}
+        return WrittenSources(name=name, spec=spec, third_party=third_party, gated=gated, **paths)
+
+    monkeypatch.setattr("stowplan_operator.simulations.live.live_sources", sources)
 
 
 @pytest.fixture
@@ -111,7 +123,7 @@ def test_a_gate_that_finds_no_difference_says_so_without_listing_every_metric(sc
 
 @pytest.mark.parametrize(("allowed", "verdict"), [(False, "Failed"), (True, "Passed")])
 def test_a_live_gate_needs_a_backtest_unless_the_profile_opts_out(scenario, tmp_path, monkeypatch, allowed, verdict):
-    monkeypatch.setattr("stowplan_operator.simulations.live.fitted", lambda *_: (scenario, {}))
+    stand_in_for_the_cluster(monkeypatch, scenario)
     monkeypatch.setattr(running, "_with_page", lambda outcome, *_: outcome)
     trial = Trial(
         current=PACK, proposed=PACK, require="NoWorse", max_backtest_error_percent=5, allow_without_backtest=allowed
@@ -123,7 +135,7 @@ def test_a_live_gate_needs_a_backtest_unless_the_profile_opts_out(scenario, tmp_
 
 
 def test_a_live_run_that_schedules_no_pod_passes_nothing(scenario, tmp_path, monkeypatch):
-    monkeypatch.setattr("stowplan_operator.simulations.live.fitted", lambda *_: ({**scenario, "settle": "5m"}, {}))
+    stand_in_for_the_cluster(monkeypatch, {**scenario, "settle": "5m"})
     trial = Trial(current=PACK, proposed=PACK, require="NoWorse", max_backtest_error_percent=25)
     with pytest.raises(RunError, match="no pod was scheduled"):
         running.run_request(Request(name="x", spec=scenario, seconds=60, memory=0, live=Live(), trial=trial), tmp_path)
@@ -141,7 +153,7 @@ def test_pods_of_other_schedulers_say_nothing_about_the_profile(scenario, tmp_pa
     idle["spec"]["replicas"], other["metadata"]["name"] = 0, "other"
     other["spec"]["selector"]["matchLabels"] = other["spec"]["template"]["metadata"]["labels"] = {"app": "other"}
     del other["spec"]["template"]["spec"]["schedulerName"]
-    monkeypatch.setattr("stowplan_operator.simulations.live.fitted", lambda *_: (scenario, {}))
+    stand_in_for_the_cluster(monkeypatch, scenario)
     trial = Trial(current=PACK, proposed=DEFAULT, require="NoWorse", max_backtest_error_percent=25)
     with pytest.raises(RunError, match="no pod was scheduled"):
         running.run_request(Request(name="x", spec=scenario, seconds=60, memory=0, live=live, trial=trial), tmp_path)
@@ -250,15 +262,15 @@ def test_the_directories_of_a_killed_operator_are_removed_and_those_of_a_running
 )
 def test_a_failing_gate_adds_seeds_while_undecided(run, scenario, monkeypatch, proposed, decided_at, seeds, verdict):
     """The runs are real; only the number of seeds that the judge asks for is set here."""
-    compare, counts = running.compare, []
+    compare, counts = experiment.compare, []
 
     def undecided(plan, *arguments, **options):
         report = compare(plan, *arguments, **options)
         counts.append(len(report.seeds))
         return msgspec.structs.replace(report, needs_more_seeds=len(plan.seeds) < decided_at)
 
-    monkeypatch.setattr(running, "compare", undecided)
-    monkeypatch.setattr(running, "MOST_SEEDS", 3)
+    monkeypatch.setattr(experiment, "compare", undecided)
+    monkeypatch.setattr("stowplan_autoscaling.experiment.plan.MOST_SEEDS", 3)
     assert run({**scenario, "seeds": 1}, PACK, proposed).verdict == verdict
     assert counts == list(range(1, seeds + 1))
 
@@ -280,10 +292,6 @@ def test_an_error_names_the_place_in_the_resource_and_no_file(run, scenario):
 def test_only_the_same_recent_request_resumes_its_runs(scenario, tmp_path, monkeypatch, live, is_old, expected):
     work, run_cell = [], runner.run_cell
 
-    def fitted(*_):
-        work.append("snapshot")
-        return {**scenario, "seeds": 2}, {}
-
     def interrupted_once(loaded, folder, **options):
         work.append(Path(folder).name)
         if len(work) == 3:
@@ -291,7 +299,7 @@ def test_only_the_same_recent_request_resumes_its_runs(scenario, tmp_path, monke
         return run_cell(loaded, folder, **options)
 
     del scenario["workloads"]["objects"][0]["spec"]["template"]["spec"]["schedulerName"]
-    monkeypatch.setattr("stowplan_operator.simulations.live.fitted", fitted)
+    stand_in_for_the_cluster(monkeypatch, scenario, lambda: work.append("snapshot"))
     monkeypatch.setattr(runner, "run_cell", interrupted_once)
     monkeypatch.setattr(running, "_with_page", lambda outcome, *_: outcome)
     request = Request(name="x", spec=scenario, seconds=3600, memory=0, live=Live())

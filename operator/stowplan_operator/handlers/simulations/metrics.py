@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 from typing import Final
 
@@ -11,7 +12,8 @@ from prometheus_client.registry import Collector
 
 from stowplan_operator.handlers.names import PROFILE, SIMULATION
 from stowplan_operator.handlers.objects import Objects
-from stowplan_operator.handlers.observed import integer, mapping, text
+from stowplan_operator.handlers.observed import entries, integer, mapping, text
+from stowplan_operator.resources.run_status import OUTCOMES
 from stowplan_operator.simulations.messages import COMPLETED, FAILED, PASSED, REASONS
 from stowplan_scheduler.timestamps import NANOSECONDS
 
@@ -58,6 +60,7 @@ class SimulationMetrics(Collector):
                     backtest.add_metric((kind, each.name), integer(percent) / 100)
         yield backtest
         yield from self._of_results()
+        yield from self._of_answers()
         profiles = self._objects.of(PROFILE)
         gates = GaugeMetricFamily("stowplan_gate_state", "1 for the state of a gate.", labels=("profile", "state"))
         for each in profiles:
@@ -77,16 +80,12 @@ class SimulationMetrics(Collector):
 
     def _of_results(self) -> Iterator[GaugeMetricFamily]:
         """Yield what the last completed run of each Simulation found."""
-
-        def family(name: str, meaning: str, *labels: str) -> GaugeMetricFamily:
-            return GaugeMetricFamily(name, meaning, labels=("simulation", *labels))
-
-        succeeded = family("stowplan_simulation_succeeded", "Whether the last run of a scheduled Simulation finished.")
-        ended = family("stowplan_simulation_last_result_timestamp_seconds", "When the last completed run ended.")
-        cost = family("stowplan_simulation_cost_per_hour", "Predicted mean cost of the baseline's nodes per hour.")
-        statuses = family("stowplan_drill_status", "1 for the status of a drill.", "drill", "target", "status")
-        headroom = family("stowplan_drill_headroom_ratio", "Largest multiple of the peak load that is served.")
-        upgrade = family("stowplan_drill_upgrade_seconds", "Predicted length of a node upgrade that ends.")
+        succeeded = _family("stowplan_simulation_succeeded", "Whether the last run of a scheduled Simulation finished.")
+        ended = _family("stowplan_simulation_last_result_timestamp_seconds", "When the last completed run ended.")
+        cost = _family("stowplan_simulation_cost_per_hour", "Predicted mean cost of the baseline's nodes per hour.")
+        statuses = _family("stowplan_drill_status", "1 for the status of a drill.", "drill", "target", "status")
+        headroom = _family("stowplan_drill_headroom_ratio", "Largest multiple of the peak load that is served.")
+        upgrade = _family("stowplan_drill_upgrade_seconds", "Predicted length of a node upgrade that ends.")
         for each in self._objects.of(SIMULATION):
             result = mapping(each.status.get("result"))
             if schedule_of(each) and result and result.get("reason") not in WAITING:
@@ -96,7 +95,9 @@ class SimulationMetrics(Collector):
                 ended.add_metric((each.name,), moment // NANOSECONDS)
             if (hourly := numbers_of(result.get("predicted")).get("costPerHour")) is not None:
                 cost.add_metric((each.name,), hourly)
-            for drill in map(mapping, result.get("drills") or ()):
+            # Alternatives of a change repeat a drill. The worst comes first, and stands for all.
+            drills = {(drill.get("kind"), drill.get("target")): drill for drill in entries(result.get("drills"))[::-1]}
+            for drill in drills.values():
                 for status in _DRILL_STATUSES:
                     labels = each.name, text(drill.get("kind")), text(drill.get("target")), status
                     statuses.add_metric(labels, float(drill.get("status") == status))
@@ -105,3 +106,31 @@ class SimulationMetrics(Collector):
                 if "durationSeconds" in drill:
                     upgrade.add_metric((each.name,), integer(drill["durationSeconds"]))
         yield from (succeeded, ended, cost, statuses, headroom, upgrade)
+
+    def _of_answers(self) -> Iterator[GaugeMetricFamily]:
+        """Yield the outcomes, savings and findings of the last completed run of each Simulation."""
+        outcomes = _family("stowplan_simulation_outcome", "1 for the outcome of a change.", "candidate", "outcome")
+        savings = _family("stowplan_simulation_saving_per_month", "Predicted saving of a change.", "candidate")
+        counts = _family("stowplan_simulation_findings", "Number of findings.")
+        costs = _family("stowplan_simulation_finding_cost_per_month", "Monthly cost of the first findings.", "code")
+        for simulation in self._objects.of(SIMULATION):
+            result = last_result(simulation.status)
+            for candidate in entries(result.get("candidates")):
+                labels = simulation.name, text(candidate.get("name"))
+                for outcome in OUTCOMES:
+                    outcomes.add_metric((*labels, outcome), float(candidate.get("outcome") == outcome))
+                if (saving := numbers_of(candidate).get("savingPerMonth")) is not None:
+                    savings.add_metric(labels, saving)
+            if "findingCount" in result:
+                counts.add_metric((simulation.name,), integer(result["findingCount"]))
+            by_code: dict[str, float] = defaultdict(float)
+            for finding in entries(result.get("findings")):
+                if (cost := numbers_of(finding).get("costPerMonth")) is not None:
+                    by_code[text(finding.get("code"))] += cost
+            for code, total in by_code.items():
+                costs.add_metric((simulation.name, code), total)
+        yield from (outcomes, savings, counts, costs)
+
+
+def _family(name: str, meaning: str, *labels: str) -> GaugeMetricFamily:
+    return GaugeMetricFamily(name, meaning, labels=("simulation", *labels))

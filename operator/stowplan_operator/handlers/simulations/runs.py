@@ -119,7 +119,7 @@ def result_of(outcome: Outcome) -> dict[str, Any]:
     result: dict[str, Any] = {name: value for name, value in found.items() if value}
     if outcome.backtest_error_percent is not None:
         result["backtestErrorPercent"] = outcome.backtest_error_percent
-    return result
+    return result | outcome.summary
 
 
 def figures_of(numbers: Mapping[str, float]) -> dict[str, str]:
@@ -130,7 +130,9 @@ def figures_of(numbers: Mapping[str, float]) -> dict[str, str]:
 def numbers_of(figures: object) -> dict[str, float]:
     """Parse the result of `figures_of`, and leave out values that are not numbers."""
     found = {name: text(value) for name, value in mapping(figures).items()}
-    return {name: float(value) for name, value in found.items() if value.replace(".", "", 1).isdecimal()}
+    return {
+        name: float(value) for name, value in found.items() if value.removeprefix("-").replace(".", "", 1).isdecimal()
+    }
 
 
 def time_of(part: Mapping[str, Any], name: str) -> int | None:

@@ -7,23 +7,31 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final
 
+from stowplan_autoscaling.spec.errors import fields_of
 from stowplan_operator.handlers.conditions import Condition, condition, conditions_of, written
 from stowplan_operator.handlers.model_status import ModelVerdict
-from stowplan_operator.handlers.names import ACCEPTED, READY, SIMULATION, SUCCEEDED
+from stowplan_operator.handlers.names import ACCEPTED, HARMLESS, READY, SIMULATION, SUCCEEDED
 from stowplan_operator.handlers.observed import Observed, entries, integer, mapping, text
-from stowplan_operator.simulations.messages import COMPLETED, FAILED, INVALID, TRANSIENT, RunError
+from stowplan_operator.resources.run_status import RunResult
+from stowplan_operator.simulations.messages import COMPLETED, FAILED, INVALID, PASSED, TRANSIENT, RunError
 from stowplan_scheduler.timestamps import NANOSECONDS
 
 from .runs import QUEUED, RUNNING, Known, Progress, Result, progress_of, schedule_of, time_of
 from .settings import SimulationSettings, allowance_of
 
 NOT_REQUESTED: Final = "NotRequested"
+_OF_EVERY_RESULT: Final = frozenset(fields_of(RunResult))
+_OF_THE_RUN: Final = frozenset({"reason", "progress", "report", "startTime", "completionTime"})
 
 
 def asks_to_run(simulation: Observed) -> bool:
-    """Return whether it runs by itself. That needs spec.run, so one from before that field never starts on upgrade."""
+    """Return whether it runs by itself. That needs spec.run or spec.change, so none starts on an upgrade."""
     run = simulation.spec.get("run")
-    return run is not None and mapping(run).get("gateOnly") is not True
+    return _has_change(simulation) or (run is not None and mapping(run).get("gateOnly") is not True)
+
+
+def _has_change(simulation: Observed) -> bool:
+    return simulation.spec.get("change") is not None
 
 
 def idle_status(simulation: Observed, verdict: ModelVerdict, settings: SimulationSettings, now: int) -> dict[str, Any]:
@@ -54,19 +62,44 @@ def simulation_progress(simulation: Observed, known: Known, now: int) -> Progres
 def run_status(simulation: Observed, result: Result, now: int) -> dict[str, Any]:
     """Return the status of a Simulation that has spec.run."""
     generation, reason, message = simulation.generation, text(result.get("reason")), text(result.get("message"))
+    newest = {**simulation.status, "observedGeneration": generation, "result": result}
+    last = last_result(newest) or last_result(simulation.status)
+    # The answer stands once, in lastResult. Programs read that of a Simulation without a change in `result` too.
+    shown = {name: value for name, value in judged(result).items() if name in _OF_EVERY_RESULT}
+    if _has_change(simulation) and reason == COMPLETED:
+        message = "status.lastResult has the answer"
+        shown = {name: value for name, value in result.items() if name in _OF_THE_RUN} | {"message": message}
     ready = condition(READY, reason in {RUNNING, COMPLETED}, reason, message, generation)
     succeeded = replace(ready, type=SUCCEEDED, status="Unknown" if reason in {QUEUED, RUNNING} else ready.status)
-    conditions = written((ready, _accepted(ready), succeeded), conditions_of(simulation.status), now)
-    status = {"observedGeneration": generation, "result": judged(result), "conditions": conditions}
-    last = last_result(status) or last_result(simulation.status)
+    conditions = [ready, _accepted(ready), succeeded]
+    if _has_change(simulation):
+        conditions.append(_harmless(ready, last))
+    status = {
+        "observedGeneration": generation,
+        "result": shown,
+        "conditions": written(conditions, conditions_of(simulation.status), now),
+    }
     return {**status, "lastResult": last} if last else status
+
+
+def _harmless(ready: Condition, last: Result) -> Condition:
+    """Return the condition that follows change.failOn. It is Unknown until this generation has a complete answer."""
+    if not last or last.get("generation") != ready.generation:
+        return replace(ready, type=HARMLESS, status="Unknown")
+    failed_on, message = [text(name) for name in last.get("failedOn") or ()], text(last.get("message"))
+    if not failed_on:
+        return condition(HARMLESS, True, PASSED, message, ready.generation)
+    reason = failed_on[0].title().replace("-", "")
+    return condition(HARMLESS, False, reason, f"{message} Fails on: {', '.join(failed_on)}.", ready.generation)
 
 
 def last_result(status: Mapping[str, Any]) -> Result:
     """Return the last completed run in a Simulation's status, or nothing. Earlier releases wrote only `result`."""
-    result = mapping(status.get("result"))
-    if result.get("reason") != COMPLETED:
-        return mapping(status.get("lastResult"))
+    result, stored = mapping(status.get("result")), mapping(status.get("lastResult"))
+    run = result.get("completionTime"), status.get("observedGeneration")
+    is_stored = "findingCount" in stored and run == (stored.get("completionTime"), stored.get("generation"))
+    if result.get("reason") != COMPLETED or is_stored:
+        return stored
     last = {**judged(result), "generation": integer(status.get("observedGeneration"))}
     last.pop("progress", None)
     if counts := Counter(text(each.get("status")) for each in entries(result.get("drills"))):

@@ -1,0 +1,21 @@
+"""Turn the spec of a SchedulerProfile into a manifest, or into a profile of kube-scheduler."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from stowplan_autoscaling.spec.simulation import API_VERSION
+from stowplan_operator.resources import compile_profile, read_profile
+from stowplan_operator.resources.scheduler_profile import KIND
+from stowplan_scheduler.framework.handle import PluginFactory
+
+
+def manifest_of(spec: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a SchedulerProfile with this spec."""
+    return {"apiVersion": API_VERSION, "kind": KIND, "metadata": {"name": "profile"}, "spec": spec}
+
+
+def compiled(spec: Mapping[str, Any], third_party: Mapping[str, PluginFactory]) -> dict[str, Any]:
+    """Return the profile as a KubeSchedulerConfiguration lists it. Raises ProfileError."""
+    return compile_profile(read_profile(manifest_of(spec)), third_party, None)

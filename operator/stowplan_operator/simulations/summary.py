@@ -1,0 +1,123 @@
+"""Put the first screen of an answer into the fields of a Simulation's status, in bounded size."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.answers.blocks import Paragraph
+from stowplan_autoscaling.ecosystem.real_names import RealNames
+from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding
+from stowplan_autoscaling.experiment.wording import money, sentence
+from stowplan_autoscaling.experiment.wording.answer import _causes, _new_findings, answer_of
+from stowplan_autoscaling.experiment.wording.changes import change_blocks
+from stowplan_autoscaling.experiment.wording.parts import MONTHLY
+from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.results.findings import rank
+from stowplan_autoscaling.results.findings.edits import set_argument
+from stowplan_operator.planning.gate import HARM, NOT_EVALUATED, statuses_of, tripped
+from stowplan_operator.planning.predictions import prediction_of
+from stowplan_operator.planning.question import Answer
+from stowplan_operator.resources.run_status import LONGEST_TEXT, MAX_CANDIDATES, MAX_ITEMS, OUTCOMES
+
+from .messages import COST_INCREASE
+
+_NO_HARM, _NOT_EVALUATED, _HARM = OUTCOMES
+_LONGEST_NAME: Final = 400
+
+
+def headline_of(report: ComparisonReport) -> str:
+    """Return the headline that `stowplan plan` prints."""
+    blocks = answer_of(report, with_costs=False).blocks
+    return next(block.text for block in blocks if isinstance(block, Paragraph) and block.role == "headline")
+
+
+def summary_of(answer: Answer, *, has_change: bool) -> dict[str, Any]:
+    """Return the fields that only status.lastResult has."""
+    report = RealNames(answer.report.rollouts).view(answer.report)
+    others = [candidate for candidate in report.candidates if not candidate.is_baseline]
+    if others:
+        findings = [finding for candidate in others for finding in _objections(report, candidate)]
+    else:
+        findings = [_finding(finding) for finding in sorted(report.candidates[0].findings, key=rank)]
+    summary: dict[str, Any] = {"findingCount": len(findings), "findings": findings[:MAX_ITEMS]}
+    if report.currency:
+        summary["currency"] = report.currency
+    if others:
+        candidates = [_candidate(answer, report, candidate.name) for candidate in others]
+        summary["outcome"] = max((candidate["outcome"] for candidate in candidates), key=OUTCOMES.index)
+        summary["candidates"] = candidates[:MAX_CANDIDATES]
+        chosen = others[0].name if len(others) == 1 else report.verdict.recommended
+        if (saving := _saving(report, chosen)) is not None:
+            summary["saving"] = money(saving, report.currency)
+    if has_change:
+        summary["failedOn"] = [*answer.met, COST_INCREASE] if answer.cost_objections else list(answer.met)
+    return summary
+
+
+def _candidate(answer: Answer, report: ComparisonReport, name: str) -> dict[str, Any]:
+    statuses = statuses_of(report, name)
+    if answer.drills is not None and answer.drills.baseline:
+        statuses += answer.drills.statuses(name)
+    if tripped(statuses, [HARM]):
+        outcome = _HARM
+    else:
+        outcome = _NOT_EVALUATED if tripped(statuses, [NOT_EVALUATED]) else _NO_HARM
+    candidate: dict[str, Any] = {"name": name, "outcome": outcome}
+    if lines := _changes(report, name):
+        candidate["changes"] = [_bounded(line) for line in lines]
+    if (saving := _saving(report, name)) is not None:
+        candidate["savingPerMonth"] = f"{saving:.2f}"
+    return candidate
+
+
+def _changes(report: ComparisonReport, name: str) -> list[str]:
+    """Return a line for each of the first objects that a candidate changes."""
+    own = tuple(candidate for candidate in report.candidates if candidate.is_baseline or candidate.name == name)
+    blocks = change_blocks(replace(report, candidates=own), details=False)
+    lines = list(blocks[0].items) if blocks else []
+    if len(lines) > MAX_ITEMS:
+        return [*lines[: MAX_ITEMS - 1], f"and {len(lines) - MAX_ITEMS + 1:,} more"]
+    return lines
+
+
+def _saving(report: ComparisonReport, name: str) -> float | None:
+    """Return what a candidate saves a month, which is 0 within noise, or None if that is not known."""
+    prediction = prediction_of(report, name)
+    if prediction is None:
+        return None
+    cost = next(found for found in report.differences if (found.candidate, found.metric) == (name, MONTHLY))
+    return 0.0 if cost.is_noise or not prediction.saving else prediction.saving
+
+
+def _objections(report: ComparisonReport, candidate: CandidateReport) -> Iterator[dict[str, Any]]:
+    """Yield why a candidate is not harmless: its failed checks, the causes of its harm, the harm, and its gaps."""
+    for check in report.review.findings if report.review else ():
+        if check.candidate == candidate.name:
+            yield _entry(check.check, check.workload, sentence(check.message), check.fix)
+    yield from map(_finding, _causes(report, candidate, _new_findings(report.candidates[0], candidate)))
+    for ruling in report.rulings_of(candidate.name):
+        if ruling.blocks and (ruling.metric or not ruling.check):
+            yield _entry(ruling.kind, ruling.workload, sentence(ruling.text), "")
+    for gap in report.coverage.gaps_of(candidate.name) if report.coverage else ():
+        yield _entry(gap.code, next(iter(gap.workloads), ""), sentence(gap.reason), gap.remedy)
+
+
+def _finding(finding: Finding) -> dict[str, Any]:
+    entry = _entry(finding.code, next(iter(finding.objects), ""), finding.message or finding.text, finding.fix)
+    if finding.edits:
+        entry["set"] = [set_argument(edit)[:LONGEST_TEXT] for edit in finding.edits[:MAX_ITEMS]]
+    if finding.cost.monthly:
+        entry["costPerMonth"] = f"{finding.cost.monthly:.2f}"
+    return entry
+
+
+def _entry(code: str, name: str, message: str, fix: str) -> dict[str, Any]:
+    entry = {"code": code, "object": name[:_LONGEST_NAME], "message": _bounded(message), "fix": _bounded(fix)}
+    return {field: value for field, value in entry.items() if value}
+
+
+def _bounded(text: str) -> str:
+    return one_line(text)[:LONGEST_TEXT]

@@ -1,0 +1,293 @@
+"""spec.change gets the answer of `stowplan plan`, and the status shows it."""
+
+import gzip
+import json
+import shlex
+import tomllib
+from dataclasses import replace
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+import yaml
+from click.testing import CliRunner
+from prometheus_client import CollectorRegistry
+
+from live.applies.edits import EDITS, draw
+from live.applies.objects import key
+from stowplan_autoscaling.experiment import plan_of, read_comparison
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.loading.load import load_simulation
+from stowplan_operator.cli import cli
+from stowplan_operator.handlers.conditions import conditions_of
+from stowplan_operator.handlers.observed import observed
+from stowplan_operator.handlers.simulations.metrics import SimulationMetrics
+from stowplan_operator.handlers.simulations.runs import result_of
+from stowplan_operator.handlers.simulations.status import asks_to_run, run_status
+from stowplan_operator.handlers.transitions import happenings
+from stowplan_operator.planning import statuses_of
+from stowplan_operator.resources.simulation import SimulationStatus
+from stowplan_operator.simulations import live, running
+from stowplan_operator.simulations.messages import Live, Outcome, Request, RunError, Trial
+from support.four_ways import manifests, options_by_way, write_cluster
+from support.sweeps import sampled
+
+ROOT = Path(__file__).parents[3]
+EXAMPLE = ROOT / "examples/question/simulation.yaml"
+PATCH_CASES = sorted((ROOT / "tests/cases/patches").iterdir())
+PACK = {"schedulerName": "pack", "scoringStrategy": {"type": "MostAllocated"}}
+PROFILE = {"apiVersion": "stowplan.io/v1alpha1", "kind": "SchedulerProfile", "metadata": {"name": "pack"}, "spec": PACK}
+HEAP = """
+kind: Deployment
+metadata: {name: web}
+spec: {template: {spec: {containers: [{name: web, env: [{name: JAVA_OPTS, value: -Xmx2g -Dkey=hunter2}]}]}}}
+"""
+
+
+@pytest.fixture
+def run(tmp_path, monkeypatch):
+    """Run a spec as the operator does. With a `snapshot`, that file stands in for the live cluster."""
+    live_sources, with_page = live.live_sources, running._with_page
+    monkeypatch.setattr(live, "load_connection", lambda *_: None)
+
+    def run(spec, snapshot=None, trial=None, *, has_page=False):
+        monkeypatch.setattr(running, "_with_page", with_page if has_page else lambda outcome, *_: outcome)
+        monkeypatch.setattr(live, "live_sources", lambda *given: replace(live_sources(*given), snapshot=str(snapshot)))
+        request = Request(name="x", spec=spec, seconds=0, memory=0, live=snapshot and Live(), trial=trial)
+        try:
+            return running.run_request(request, tmp_path / "run")
+        except RunError as error:
+            return error.outcome
+
+    return run
+
+
+def example(**fields):
+    return {**yaml.safe_load(EXAMPLE.read_text())["spec"], "duration": "10m", "seeds": 1, **fields}
+
+
+def inlined(path):
+    """Return the fields of a change for a file or a folder of --patch."""
+    file = path / "kustomization.yaml" if path.is_dir() else path
+    if file.name != "kustomization.yaml":
+        return {"patches": file.read_text()}
+    component = yaml.safe_load(file.read_text())
+    for entry in component["patches"]:
+        if "path" in entry:
+            entry["patch"] = (file.parent / entry.pop("path")).read_text()
+    added = "\n---\n".join((file.parent / name).read_text() for name in component.pop("resources", ()))
+    return {"patches": json.dumps(component) if component["patches"] else "", "manifests": added}
+
+
+def change_of(options):
+    change, words = {}, iter(options)
+    for word in words:
+        if word.startswith("--set="):
+            change.setdefault("set", []).append(word.removeprefix("--set="))
+        elif word == "--patch":
+            change |= inlined(Path(next(words)))
+        elif word in {"-f", "--base"}:
+            change["manifests" if word == "-f" else "base"] = Path(next(words)).read_text()
+    return change
+
+
+def assert_same_answer(run, snapshot, options, folder):
+    common = ["--no-prometheus", "--seeds=1", "-j1", "-q", "--no-report", "--fail-on=harm,not-evaluated"]
+    done = CliRunner().invoke(cli, ["plan", f"--snapshot={snapshot}", *options, *common, f"--results={folder}/plan"])
+    outcome = run({"duration": "1h", "seeds": 1, "change": change_of(options)}, snapshot)
+    if done.exit_code == 2:
+        assert outcome.reason == "Invalid"
+        assert outcome.message.rpartition(": ")[2] == done.stderr.strip().rpartition(": ")[2]
+        return
+    assert outcome.message == " ".join(done.stdout.partition("\n\n")[0].split())
+    statuses = statuses_of(read_comparison((folder / "plan/comparison.json").read_bytes()))
+    expected = "Harm" if "harm" in statuses else "NotEvaluated" if done.exit_code else "NoHarm"
+    assert (outcome.summary["outcome"], bool(outcome.summary["failedOn"])) == (expected, done.exit_code == 3)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("number", range(sampled(2 * len(EDITS))))
+def test_a_random_edit_gets_the_headline_and_outcome_of_plan(run, tmp_path, number):
+    old = {key(value): value for value in manifests()}
+    write_cluster(old, tmp_path)
+    ways = list(options_by_way(old, draw(old, 1, number)[1], tmp_path).values())
+    assert_same_answer(run, tmp_path / "cluster.json", ways[number % len(ways)], tmp_path)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("case", PATCH_CASES, ids=lambda case: case.name)
+def test_a_users_patch_gets_the_headline_and_outcome_of_plan(run, tmp_path, monkeypatch, case):
+    monkeypatch.chdir(case)
+    words = shlex.split(tomllib.loads((case / "case.toml").read_text())["run"])
+    assert_same_answer(run, case / "cluster.json", words[words.index("harm,not-evaluated") + 1 :], tmp_path)
+
+
+@pytest.mark.slow
+def test_a_gate_and_a_change_give_a_profile_the_headline_of_plan(run, tmp_path):
+    write_cluster({key(value): value for value in manifests()}, tmp_path)
+    (tmp_path / "pack.json").write_text(json.dumps(PROFILE))
+    assert_same_answer(run, tmp_path / "cluster.json", ["-f", str(tmp_path / "pack.json")], tmp_path)
+    spec = {"duration": "1h", "seeds": 1}
+    asked = run({**spec, "change": {"manifests": json.dumps(PROFILE)}}, tmp_path / "cluster.json")
+    trial = Trial(current=None, proposed=PACK, require="NoWorse", max_backtest_error_percent=25)
+    assert run({**spec, "settle": "0s"}, tmp_path / "cluster.json", trial).message.startswith(asked.message)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("change", "outcome", "failed_on", "code"),
+    [
+        ({"set": ["hpa/web:max=14"]}, "NoHarm", [], None),
+        ({"set": ["deploy/web:cpu=20"]}, "Harm", ["harm"], "fit"),
+        ({"set": ["deploy/web:cpu=20"], "failOn": []}, "Harm", [], "fit"),
+        ({"patches": HEAP}, "NotEvaluated", ["not-evaluated"], "field-not-simulated"),
+        ({"set": ["hpa/web:min=12"], "maxCostIncrease": "5%"}, "NoHarm", ["max-cost-increase"], None),
+    ],
+)
+def test_a_change_of_an_inline_cluster_is_judged(run, change, outcome, failed_on, code):
+    summary = run(example(change=change)).summary
+    assert (summary["outcome"], summary["failedOn"]) == (outcome, failed_on)
+    assert next((finding["code"] for finding in summary["findings"]), None) == code
+    assert "shop/web" in summary["candidates"][0]["changes"][0]
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        ({"set": ["hpa/wbe:target=80"]}, "--set hpa/wbe:target: "),
+        ({"patches": "patches: [{path: /etc/hostname}]"}, "spec.change.patches: patches[0]: names a file"),
+        ({"patches": "{kind: Component, resources: [a.yaml]}"}, "spec.change.patches: resources: names a file"),
+        ({"manifests": "{kind: Kustomization, resources: [a]}"}, "spec.change.manifests: a Kustomization names files"),
+        ({"manifests": "kind: [a"}, "spec.change.manifests: "),
+        ({"manifests": "hunter2 " * 30_000}, "spec.change.manifests: has 240,000 characters: at most 200,000"),
+        ({"set": ["hpa/web:max=14"], "failOn": ["ham"]}, "spec.change.failOn[0]: "),
+        ({}, "spec.change: at least one of set, manifests, patches must be set"),
+    ],
+)
+def test_a_mistake_is_invalid_and_says_where(run, change, message):
+    outcome = run(example(change=change))
+    assert (outcome.reason, outcome.message[: len(message)]) == ("Invalid", message)
+
+
+@pytest.mark.slow
+def test_no_hidden_value_reaches_the_status_or_the_report(run):
+    spec = example(change={"patches": HEAP.replace("-Xmx2g", "-Xmx100m"), "set": ["deploy/web:cpu=800m"]})
+    spec["workloads"]["objects"][0]["spec"]["template"]["spec"]["containers"][0]["args"] = ["--password=hunter2"]
+    outcome = run(spec, has_page=True)
+    assert outcome.summary["outcome"] == "NoHarm"
+    assert "hunter2" not in json.dumps(result_of(outcome)) + gzip.decompress(outcome.report).decode()
+
+
+@pytest.mark.slow
+def test_drills_run_on_the_change(run):
+    change = {"set": ["hpa/web:min=1", "hpa/web:max=1", "deploy/web:replicas=1"]}
+    spec = example(change=change, run={"drills": ["node"]})
+    spec["demand"][0]["series"]["constant"]["value"] = "0.1"
+    spec["workloads"]["objects"][1]["spec"]["minReplicas"] = 6
+    outcome = run(spec)
+    worst = outcome.drills[0]
+    assert (worst["candidate"], worst["before"], worst["status"]) == ("proposed", "passed", "degraded")
+    assert (outcome.summary["outcome"], outcome.summary["failedOn"]) == ("Harm", ["harm"])
+
+
+def test_a_candidate_keeps_its_null_on_a_live_cluster(run, tmp_path):
+    objects = {key(value): value for value in manifests()}
+    web = next(
+        value for value in objects.values() if (value["kind"], value["metadata"]["name"]) == ("Deployment", "web")
+    )
+    web["spec"]["template"]["spec"]["nodeSelector"] = {"pool": "general"}
+    write_cluster(objects, tmp_path)
+    target = {"kind": "Deployment", "namespace": "shop", "name": "web"}
+    patches = [{"target": target, "patch": {"spec": {"template": {"spec": {"nodeSelector": None}}}}}]
+    candidates = [{"name": "today"}, {"name": "free", "patches": patches}]
+    outcome = run({"duration": "5m", "seeds": 1, "candidates": candidates}, tmp_path / "cluster.json")
+    assert outcome.summary["candidates"][0]["changes"] == ["Deployment shop/web: nodeSelector.pool general → unset"]
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [
+        {"objects": [PROFILE]},
+        {
+            "patches": [
+                {"target": {"kind": "Deployment", "namespace": "shop", "name": "web"}, "patch": yaml.safe_load(HEAP)}
+            ]
+        },
+    ],
+    ids=["an ignored profile", "a heap above its limit"],
+)
+def test_a_candidate_that_no_run_can_judge_is_not_evaluated(run, edit):
+    outcome = run(example(change=None, candidates=[{"name": "today"}, {"name": "other", **edit}]))
+    assert (outcome.summary["outcome"], "failedOn" in outcome.summary) == ("NotEvaluated", False)
+
+
+@pytest.mark.parametrize(
+    ("setting", "code", "headline"), [("hpa/web:max=14", 0, "No harm"), ("deploy/web:cpu=20", 3, "harms")]
+)
+def test_compare_asks_the_change_of_a_file(tmp_path, setting, code, headline):
+    document = {**yaml.safe_load(EXAMPLE.read_text()), "spec": example(change={"set": [setting]})}
+    (tmp_path / "a.json").write_text(json.dumps(document))
+    done = CliRunner().invoke(
+        cli, ["compare", f"-f{tmp_path}/a.json", f"--results={tmp_path}/out", "--no-report", "-q"]
+    )
+    assert (done.exit_code, headline in done.stdout.splitlines()[0]) == (code, True)
+
+
+@pytest.mark.parametrize("function", [load_simulation, plan_of])
+def test_functions_below_the_driver_refuse_a_change(function):
+    with pytest.raises(InputError, match=r"spec\.change: only `stowplan compare -f` and the operator"):
+        function(str(EXAMPLE))
+
+
+def simulation(status=None, generation=1, spec=None):
+    metadata = {"name": "cheaper", "uid": "u", "generation": generation}
+    return observed({"metadata": metadata, "spec": spec or {"change": {"set": ["a"]}}, "status": status or {}})
+
+
+def completed(outcome, failed_on, time="2026-01-05T03:00:00Z"):
+    candidate = {"name": "proposed", "outcome": outcome, "savingPerMonth": "-12.50"}
+    finding = {"code": "oom", "message": "Killed.", "costPerMonth": "3.00"}
+    summary = {"outcome": outcome, "failedOn": failed_on, "candidates": [candidate], "findingCount": 2}
+    result = result_of(Outcome(reason="Completed", message="Headline.", summary={**summary, "findings": [finding] * 2}))
+    return {**result, "completionTime": time}
+
+
+def harmless(status):
+    found = conditions_of(status)["Harmless"]
+    return found["status"], found["reason"]
+
+
+def test_the_condition_is_unknown_until_this_generation_has_its_answer():
+    assert asks_to_run(simulation())
+    assert harmless(run_status(simulation(), {"reason": "Running", "message": "it runs"}, 0)) == ("Unknown", "Running")
+    passed = run_status(simulation(), completed("NoHarm", []), 0)
+    assert harmless(passed) == ("True", "Passed")
+    assert json.dumps(SimulationStatus.model_validate(passed).result.model_dump()).count("Headline") == 0
+    # After a restart, only the status knows the answer.
+    assert run_status(simulation(passed), passed["result"], 0) == passed
+    unavailable = {"reason": "PrometheusUnavailable", "message": "down"}
+    assert harmless(run_status(simulation(passed), unavailable, 0)) == ("True", "Passed")
+    assert harmless(run_status(simulation(passed, 2), unavailable, 0)) == ("Unknown", "PrometheusUnavailable")
+
+
+def test_harm_is_one_warning_and_has_its_series():
+    passed = run_status(simulation(), completed("NoHarm", []), 0)
+    harmful = run_status(simulation(passed), completed("Harm", ["harm"], "2026-01-06T03:00:00Z"), 0)
+    assert harmless(harmful) == ("False", "Harm")
+    events = [(event.type, event.reason, event.note) for event in happenings("Simulation", "a", "u", passed, harmful)]
+    assert events == [("Warning", "Harm", "The outcome changed from NoHarm to Harm. Headline. Fails on: harm.")]
+    registry = CollectorRegistry()
+    SimulationMetrics(registry, SimpleNamespace(of=lambda kind: [simulation(harmful)] if kind == "Simulation" else []))
+
+    def value(name, **labels):
+        return registry.get_sample_value(f"stowplan_simulation_{name}", {"simulation": "cheaper", **labels})
+
+    assert [value("outcome", candidate="proposed", outcome=name) for name in ("NoHarm", "Harm")] == [0, 1]
+    assert (value("saving_per_month", candidate="proposed"), value("finding_cost_per_month", code="oom")) == (-12.5, 6)
+
+
+def test_a_simulation_without_a_change_keeps_its_conditions_and_its_result():
+    status = run_status(simulation(spec={"run": {}}), completed("Harm", []), 0)
+    assert list(conditions_of(status)) == ["Ready", "Accepted", "Succeeded"]
+    assert (status["result"]["message"], status["lastResult"]["outcome"]) == ("Headline.", "Harm")
+    assert "outcome" not in status["result"]
