@@ -254,6 +254,10 @@ bench: venv ## the tables of speeds, beside the real kube-scheduler and controll
 	@$(BIN)/python tests/benchmarks/supply_rate.py karpenter
 	@$(BIN)/python tests/benchmarks/supply_rate.py cluster-autoscaler
 
+.PHONY: test-small-run
+test-small-run: venv ## 200 random edits, each asked of a small run and of the whole cluster: about ten CPU-minutes (ARGS="--first 200")
+	PYTHONPATH=tests $(BIN)/python -m support.small_run_trial $(ARGS)
+
 .PHONY: bench-plan
 bench-plan: venv ## plan, drill and tune on a typical cluster, beside the last release (needs prometheus); ARGS="--hours 2" shortens its day
 	@$(BIN)/python tests/benchmarks/typical_plan.py $(ARGS)

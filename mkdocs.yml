@@ -90,6 +90,7 @@ nav:
     - Sizing: docs/rules/sizing.md
     - Queue workers: docs/rules/queues.md
     - Monthly cost: docs/rules/monthly-cost.md
+    - The small run: docs/rules/small-run.md
     - One-off pods: docs/rules/one-off-pods.md
     - Static placement: docs/rules/placement.md
   - Finding codes: docs/reference/findings.md

@@ -13,6 +13,9 @@ inputs:
   max-cost-increase:
     description: Fails the step if the cost rises by more than this, as an amount a month (200) or a percentage (5%). Empty sets no limit.
     default: ""
+  quick:
+    description: With true, only the workloads that the change can reach run, unless the rest of the cluster matters, as for --quick.
+    default: "false"
   args:
     description: More arguments of stowplan plan, one per line, as in --history=48h.
     default: ""
@@ -54,6 +57,7 @@ runs:
       BASE: ${{ inputs.base }}
       FAIL_ON: ${{ inputs.fail-on }}
       MAX_COST_INCREASE: ${{ inputs.max-cost-increase }}
+      QUICK: ${{ inputs.quick }}
       ARGS: ${{ inputs.args }}
       NAME: ${{ inputs.name }}
       RESULTS: ${{ inputs.results }}

@@ -24,6 +24,14 @@ fi
 add_lines --base= "$BASE"
 add_lines --fail-on= "$FAIL_ON"
 add_lines --max-cost-increase= "${MAX_COST_INCREASE:-}"
+case ${QUICK:-false} in
+  true | True | TRUE) arguments+=(--quick) ;;
+  false | False | FALSE) ;;
+  *)
+    echo "::error::quick must be true or false"
+    exit 2
+    ;;
+esac
 add_lines "" "$ARGS"
 
 # Without GH_HOST, gh would send the token to github.com.

@@ -60,5 +60,6 @@ jobs:
         base: old.yaml
         files: new.yaml
         fail-on: harm,not-evaluated
+        quick: true
         results: stowplan-plan
         args: --snapshot=day.stowplan

@@ -100,10 +100,21 @@ def test_one_comment_follows_the_pull_request_and_the_exit_code_is_the_plan_s(ac
     assert (done.returncode, "occurs twice" in comment) == (2, True)
 
 
-@pytest.mark.parametrize("inputs", [{"files": " \n"}, {"files": "new one.yaml", "name": 'a"b'}])
+@pytest.mark.parametrize(
+    "inputs", [{"files": " \n"}, {"files": "new one.yaml", "name": 'a"b'}, {"files": "new one.yaml", "quick": "yes"}]
+)
 def test_unusable_inputs_fail_before_anything_runs(action, inputs):
     done, comments = action(**inputs)
     assert (done.returncode, comments, done.stdout.startswith("::error::")) == (2, [], True)
+
+
+@pytest.mark.parametrize(("inputs", "is_quick"), [({}, False), ({"quick": "true"}, True)])
+def test_quick_is_passed_on_only_if_it_is_set(action, tmp_path, inputs, is_quick):
+    echo = tmp_path / "echo"
+    echo.write_text('#!/bin/sh\necho "$@"')
+    echo.chmod(0o755)
+    _, (comment,) = action(stowplan=echo, files="new one.yaml", **inputs)
+    assert ("--quick" in comment) == is_quick
 
 
 @pytest.mark.parametrize(("server", "uploads"), [("github.com", True), ("a.ghe.com", True), ("git.example", False)])

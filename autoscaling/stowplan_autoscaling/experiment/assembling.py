@@ -88,9 +88,12 @@ def report_of(
     `checked` is harm that was found outside these runs.
     """
     names = [candidate.name for candidate in plan.candidates]
-    changed = changes_of(plan)
+    whole = plan.whole
+    changed = changes_of(whole)
+    if plan.small_run is not None:
+        found = plan.small_run.in_cluster(found)
     found = _aligned(plan, _without_stopped(plan, changed, found))
-    small = SmallChanges(plan, changed, found)
+    small = SmallChanges(whole, changed, found)
     priced = small.candidates
     unknown = UnknownEffects(plan, changed, with_settled_nodes(small.priced_runs()))
     found = unknown.neutral_runs()
@@ -103,9 +106,9 @@ def report_of(
     own = plan.goals if plan.first.spec.goals else ()
     by_name = {metric.name: metric for metric in metrics}
     differences = _differences(plan, metrics, found, own, defaults)
-    review = review_of(plan, changed)
+    review = review_of(whole, changed)
     if review is not None:
-        review = with_rollouts(review, plan, changed, found)
+        review = with_rollouts(review, whole, changed, found)
         checked = [*rulings_of(review), *checked]
     decisions = _decisions(plan, changed, found, differences, defaults, by_name, checked, backtest, priced)
     for name, decision in decisions.items():
@@ -137,13 +140,13 @@ def report_of(
         name: [
             *unknown.gaps.get(name, ()),
             *transition_gaps(plan.loaded[name], runs[name], runs[plan.baseline]),
-            *rehearsal_gaps(plan, name),
+            *rehearsal_gaps(whole, name),
         ]
         for name in changed
     }
     footprints = {name: [run.footprints or {} for run in own] for name, own in runs.items()}
-    coverage = coverage_of(plan, changed, backtest, saving, of_runs, footprints=footprints)
-    of_changes = list(change_assumptions(plan, changed, bands, runs))
+    coverage = coverage_of(whole, changed, backtest, saving, of_runs, footprints=footprints)
+    of_changes = list(change_assumptions(whole, changed, bands, runs))
     report = ComparisonReport(
         schema=SCHEMA,
         name=plan.name,
@@ -189,8 +192,8 @@ def report_of(
         ),
         backtest=backtest,
         is_estimate=is_estimate,
-        assumptions=tuple(assumptions_of(plan, bands, is_estimate=is_estimate, of_changes=of_changes)),
-        premises=premises_of(plan, of_changes),
+        assumptions=tuple(assumptions_of(whole, bands, is_estimate=is_estimate, of_changes=of_changes)),
+        premises=premises_of(whole, of_changes),
         coverage=coverage,
         review=review and replace(review, undo=read_undo(plan.source)),
         has_own_goals=bool(own),
@@ -200,7 +203,8 @@ def report_of(
         rulings=tuple(ruling for each in decisions.values() for ruling in each.rulings),
         needs_more_seeds=any(each.needs_more_seeds for each in decisions.values()),
     )
-    return _with_freed_requests(unknown.withheld_from(report))
+    report = _with_freed_requests(unknown.withheld_from(report))
+    return plan.small_run.stated_in(report) if plan.small_run else report
 
 
 def _by_the_month(goal: Goal) -> Goal:

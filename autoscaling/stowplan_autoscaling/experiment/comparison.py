@@ -27,6 +27,7 @@ SCHEMA: Final = "stowplan.io/comparison/v1"
 COMPARISON_FILE: Final = "comparison.json"
 TABLE_FILE: Final = "comparison.csv"
 RUNS_FOLDER: Final = "runs"
+SMALL_RUN_FOLDER: Final = "small-run"
 
 CURVE_POINTS: Final = 120
 """Curves have so many points over the whole run."""
@@ -309,6 +310,14 @@ class OriginReport(ReportPart, frozen=True, kw_only=True):
     bootstrap_seed: int
 
 
+class Scope(ReportPart, frozen=True, kw_only=True):
+    """Which workloads ran. `workloads` are those of a small run, and `reason` says why one could not decide."""
+
+    is_whole_cluster: bool = True
+    workloads: tuple[str, ...] = ()
+    reason: str = ""
+
+
 class ComparisonReport(ReportPart, frozen=True, kw_only=True):
     """Candidates against a baseline. `is_complete` is false if runs are missing; all else is about those there are.
 
@@ -353,6 +362,7 @@ class ComparisonReport(ReportPart, frozen=True, kw_only=True):
     """The namespaces and workloads that the answer is narrowed to. All other fields cover the whole cluster."""
     rollouts: tuple[str, ...] = ()
     """The Argo Rollouts, as namespace/name. The other fields call them Deployments."""
+    scope: Scope = Scope()
 
     def selects(self, name: str) -> bool:
         """Return whether the answer is about an object, such as "Deployment shop/web"."""

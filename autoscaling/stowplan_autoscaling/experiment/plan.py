@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from stowplan_scheduler.framework.handle import PluginFactory
 
     from .rollout_check import RolloutFindings
+    from .small_run.scope import SmallRun
 
 MAX_RUNS: Final = 10_000
 FIRST_SEEDS: Final = 2
@@ -63,6 +64,13 @@ class Plan:
     """Whether the next rollouts are rehearsed. That can take as long as a run."""
     rehearsed: dict[tuple[str, ...], RolloutFindings] = field(default_factory=dict, compare=False, repr=False)
     """The rehearsed rollouts by the two digests and the candidate's name, so that added seeds reuse them."""
+    small_run: SmallRun | None = None
+    """Set if `loaded` has only the workloads that the change can reach."""
+
+    @property
+    def whole(self) -> Plan:
+        """Return the plan of the whole cluster."""
+        return self.small_run.whole if self.small_run else self
 
     @property
     def can_grow(self) -> bool:

@@ -169,7 +169,7 @@ class _Checks:
             return
         if (
             was is not None
-            and any(_may_run(was, node) for node in self._nodes)
+            and any(may_run(was, node) for node in self._nodes)
             and not any(self._nodes_for(self._pods[name]))
         ):
             fix = f'correct those, or annotate it with {MIN_READY}: "0" if this is meant'
@@ -279,7 +279,7 @@ class _Checks:
         requests = self._requests(pod)
         if workload.kind == "DaemonSet":
             for node in self._nodes:
-                if _may_run(pod, node) and (short := _shortage(requests, node, Counter())):
+                if may_run(pod, node) and (short := _shortage(requests, node, Counter())):
                     yield _Failure("fit", f"does not fit node {node.metadata.name}: {short}", "lower its requests")
                     return
             return
@@ -370,7 +370,7 @@ class _Checks:
 
     def _nodes_for(self, pod: ClusterPod) -> Iterator[Node]:
         """Yield the nodes whose labels and taints suit the pod: the cluster's, then those that pools can launch."""
-        yield from (node for node in self._nodes if _may_run(pod, node))
+        yield from (node for node in self._nodes if may_run(pod, node))
         weightless = replace(pod, spec=replace(pod.spec, containers=(), init_containers=(), resources=None))
         for pool in self._loaded.pools:
             if _can_grow(pool) and not problem_of(weightless, pool):
@@ -393,7 +393,7 @@ class _Checks:
         if node.metadata.name not in self._daemons:
             total = self._daemons[node.metadata.name] = Counter()
             for name, pod in self._pods.items():
-                is_there = self.workloads[name].kind == "DaemonSet" and _may_run(pod, node)
+                is_there = self.workloads[name].kind == "DaemonSet" and may_run(pod, node)
                 if is_there and not _shortage(self._requests(pod), node, Counter()):
                     total.update(self._requests(pod))
         return self._daemons[node.metadata.name]
@@ -444,7 +444,8 @@ def _amount(resource: str, nanos: int) -> str:
     return f"{nanos / NANOS:g}"
 
 
-def _may_run(pod: Pod, node: Node) -> bool:
+def may_run(pod: Pod, node: Node) -> bool:
+    """Return whether the labels and the lasting taints of a node allow a pod."""
     taints = [each for each in node.spec.taints if not each.key.startswith(_PASSING_TAINTS)]
     if pod.spec.node_name:
         return pod.spec.node_name == node.metadata.name

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -37,6 +38,9 @@ from .overview import before_and_after
 from .page import page
 from .runs import load_runs
 
+_OF_NODES: Final = ("costs", "pending", "packing", "supply")
+"""The sections that a small run has no figures for."""
+
 
 def page_of(comparison: ComparisonReport, folder: Path, advice: TuningReport | None, drills: DrillReport | None) -> str:
     """The page as text."""
@@ -63,6 +67,8 @@ def page_of(comparison: ComparisonReport, folder: Path, advice: TuningReport | N
         ("metrics", "Metrics", metric_table.build(comparison)),
         ("origin", "Origin", origin.build(comparison)),
     ]
+    if not comparison.scope.is_whole_cluster:
+        sections = [section for section in sections if section[0] not in _OF_NODES]
     if len(comparison.candidates) > 2:
         sections.insert(-1, ("settings", "Settings", settings.build(comparison)))
     if comparison.backtest is not None:

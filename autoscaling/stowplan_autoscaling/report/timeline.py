@@ -183,14 +183,14 @@ def _pods_top(these: Series, name: str) -> float:
 
 def _details(comparison: ComparisonReport, one: RunSeries, choices: Choices, documents: Documents) -> Child:
     axis = TimeAxis(comparison.start, comparison.duration)
-    currency = comparison.currency
+    currency, has_nodes = comparison.currency, comparison.scope.is_whole_cluster
     rows = [
         _demand(axis, one.services, choices),
         _replicas(axis, one.workloads, choices),
-        *([_nodes(axis, one.pools, choices)] if choices.pools else []),
+        *([_nodes(axis, one.pools, choices)] if choices.pools and has_nodes else []),
         *(
             _costs(axis, one.cluster, choices, currency, is_estimate=comparison.is_estimate)
-            if choices.rate_top > 0
+            if choices.rate_top > 0 and has_nodes
             else []
         ),
     ]

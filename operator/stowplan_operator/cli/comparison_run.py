@@ -8,6 +8,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
+from io import StringIO
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -109,6 +110,7 @@ class _Terminal(Listener):
         self.showing = showing
         self.shows_early_figures = not showing.quiet
         self.stop = Stop()
+        self._warned: set[str] = set()
 
     def is_stopped(self) -> bool:
         """Return whether a signal has asked the runs to stop."""
@@ -127,6 +129,18 @@ class _Terminal(Listener):
     def note(self, line: str) -> None:
         if self._display is not None:
             self._display.note(one_line(line))
+
+    def early_answer(self, report: ComparisonReport) -> None:
+        from stowplan_autoscaling.experiment.wording.answer import answer_of
+
+        from .output.answer import print_answer
+
+        text = StringIO()
+        print_answer(answer_of(report, options=self.showing.input_options), text, {})
+        self.note("provisional: the answer of a small run follows; --quick would stop at it")
+        if self._display is not None:
+            self._display.show(text.getvalue().rstrip())
+        self.note("the whole cluster runs now, and decides")
 
     def written(self, written: Prepared) -> None:
         from stowplan_autoscaling.edits.folders import PATCHES_FOLDER
@@ -155,7 +169,7 @@ class _Terminal(Listener):
         showing = self.showing
         _check_report(showing, results)
         if not showing.quiet:
-            _warn(plan)
+            _warn(plan, self._warned)
         if self._results is None:
             say(f"results go to {results}; use --results DIR to choose another directory", quiet=showing.quiet)
         faster = FASTER_REPLAY if showing.reads_history else FASTER_SIMULATION
@@ -228,14 +242,16 @@ def executor_of(address: str | None, jobs: int | None) -> Executor:
         raise BadInput(f"--executor: {error}") from None
 
 
-def _warn(plan: Plan) -> None:
+def _warn(plan: Plan, warned: set[str]) -> None:
     """Each warning once, with the candidates that it is about unless that is all of them."""
     from stowplan_autoscaling.spec.option_terms import is_from_options
 
     about: dict[str, list[str]] = {}
     for name, loaded in plan.loaded.items():
         for warning in loaded.warnings:
-            about.setdefault(warning, []).append(name)
+            if warning not in warned:
+                about.setdefault(warning, []).append(name)
+    warned.update(about)
     source = "" if is_from_options(plan.first.simulation) else f"{plan.source}: "
     for warning, names in about.items():
         whose = "" if len(names) == len(plan.loaded) else f"candidate{'s' * (len(names) > 1)} {', '.join(names)}: "

@@ -130,6 +130,11 @@ INPUT_NAMES = ["history", *(each.name or "" for each in input_options(click.Comm
     help="Replace the node groups by Karpenter, with the NodePools of -f or with ones written for the groups.",
 )  # fmt: skip
 @history_option("How much history is replayed, from 5m to 31d. Default: 24h, or the window of a recording.")
+@click.option(
+    "--quick", is_flag=True,
+    help="Run only the workloads that the change can reach, which takes seconds. The whole cluster still runs if it "
+    "matters, and the answer says why.",
+)  # fmt: skip
 @input_options
 @click.option(
     "--scheduler-for", multiple=True, metavar="NS[/NAME]",
@@ -183,6 +188,7 @@ def plan(ctx: click.Context, /, **options: Any) -> None:
       stowplan plan --example --set hpa/storefront:target=70,80
       stowplan plan --set deploy/shop/web:cpu=500m --set nodepool/default:capacityType=spot
       stowplan plan --patch stowplan-tune/patches
+      stowplan plan --quick --set hpa/shop/web:target=80
       stowplan plan -f change.yaml
       stowplan plan --migrate karpenter
       stowplan plan --base old.yaml -f new.yaml --fail-on harm,not-evaluated --max-cost-increase 5%

@@ -45,6 +45,7 @@ def run_plan(options: Mapping[str, Any]) -> int:
         by=options["by"],
         only=options["only"],
         all_rows=options["all_rows"],
+        quick=options["quick"],
         executor=lambda: executor_of(options["executor"], options["jobs"]),
     )
     price_options = []

@@ -7,11 +7,13 @@ used, since imports are most of the time of a question that the diff decides.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from stowplan_autoscaling.experiment.comparison import ComparisonReport
+import msgspec
+
+from stowplan_autoscaling.experiment.comparison import ComparisonReport, Scope
 from stowplan_autoscaling.experiment.directory import claimed
 from stowplan_autoscaling.experiment.reviewing import with_figures
 from stowplan_autoscaling.experiment.writing import write_comparison
@@ -80,6 +82,8 @@ class _Driver:
     def __init__(self, question: Question, listener: Listener, lock: ExitStack) -> None:
         self._question, self._listener, self._lock = question, listener, lock
         self._results = question.results or ""
+        self._why_whole = ""
+        """Why the small run could not decide, once it has been tried."""
 
     def answer(self) -> Answer:
         question = self._question
@@ -98,7 +102,7 @@ class _Driver:
             )  # fmt: skip
             prepared = steps.answer_or_write(
                 ends_at_harm=not {"harm", "worse"}.isdisjoint(question.fail_on),
-                needs_figures=question.needs_figures,
+                needs_figures=question.needs_figures and not question.quick,
                 has_drills=question.drills is not None,
                 keeps_recording=question.keeps_recording,
             )
@@ -145,13 +149,48 @@ class _Driver:
             question.check_plan(loaded)
         executor = LocalExecutor(None) if question.executor is None else question.executor()
         self._results = self._results or f"{loaded.name}-comparison"
+        if question.quick and not self._why_whole and (report := self._of_small_run(loaded, executor)):
+            return report
         while True:
             with self._listener.running(loaded, self._results) as progress:
                 report = self._run(loaded, executor, progress)
             can_grow = replace(loaded, most_seeds=MOST_SEEDS).can_grow
+            if question.quick:
+                report = msgspec.structs.replace(report, scope=Scope(reason=self._why_whole))
+                write_comparison(report, self._results)
             if question.needs_more_seeds is None or not can_grow or not question.needs_more_seeds(report):
                 return report
             loaded = loaded.with_another_seed()
+
+    def _of_small_run(self, loaded: Plan, executor: Executor) -> ComparisonReport | None:
+        """Write and return the answer of the small run, or return None if the rest of the cluster matters."""
+        from stowplan_autoscaling.experiment.small_run.running import RestMattersError
+
+        from .quick import small_answer
+
+        with self._listener.running(loaded, self._results) as progress:
+            self._lock.enter_context(claimed(self._results))
+            try:
+                report = small_answer(self._question, loaded, self._results, executor, progress)
+            except RestMattersError as error:
+                self._why_whole = str(error)
+                if self._listener.shows_early_figures:
+                    self._listener.note(f"the whole cluster runs, because {error}")
+                return None
+            write_comparison(report, self._results)
+        return report
+
+    def _preview(self, loaded: Plan, executor: Executor) -> None:
+        """Show the answer of the small run if it has one. The whole cluster decides."""
+        from stowplan_autoscaling.experiment.executor import Silent
+        from stowplan_autoscaling.experiment.small_run.running import RestMattersError
+
+        from .quick import small_answer
+
+        with suppress(RestMattersError):
+            report = small_answer(self._question, loaded, self._results, executor, Silent())
+            if report.is_complete:
+                self._listener.early_answer(report)
 
     def _run(self, loaded: Plan, executor: Executor, progress: Progress) -> ComparisonReport:
         from stowplan_autoscaling.experiment import compare
@@ -162,6 +201,8 @@ class _Driver:
         self._lock.enter_context(claimed(results))
         # Only the Simulations of real clusters, which have a recording, get provisional figures.
         is_early = self._listener.shows_early_figures and loaded.first.spec.recording is not None
+        if is_early and not self._question.quick and not isinstance(self._question.about, str):
+            self._preview(loaded, executor)
         return compare(
             loaded, results, executor, stop=stop, listener=progress, early=self._listener.note if is_early else None,
             more_rulings=migration_check(loaded, results, executor, stop),

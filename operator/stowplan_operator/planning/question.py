@@ -46,6 +46,7 @@ class Question:
     extenders: Mapping[str, ExtenderFunction] | None = None
     all_rows: bool = False
     quick: bool = False
+    """Whether the small run is the answer where it decides."""
     needs_figures: bool = True
     """Whether a change without a base is simulated although its review has decided. Programs read its metrics."""
     keeps_recording: bool = True
@@ -74,6 +75,9 @@ class Listener:
 
     def note(self, line: str) -> None:
         """Take a line about what is known before the answer."""
+
+    def early_answer(self, report: ComparisonReport) -> None:
+        """Take the answer of the small run, before the whole cluster runs. It needs `shows_early_figures`."""
 
     def written(self, written: Prepared) -> None:
         """Take the Simulation of the whole cluster, once it is written."""

@@ -136,7 +136,7 @@ class Case:
         """Return whether the change gives the replicas of any workload a reason to end up together."""
         if self.changes.is_cluster_wide:
             return True
-        before, after = (fmean(run.values["nodes.mean"] for run in runs) for runs in (self.before, self.after))
+        before, after = (fmean(run.values.get("nodes.mean", 0.0) for run in runs) for runs in (self.before, self.after))
         return not self.only_repacks and after < (1 - _REPACKED_SHARE) * before
 
     def longest_wait(self, metric: str, before: float) -> float:
@@ -221,7 +221,7 @@ class Case:
         """
         if self.changes.is_cluster_wide or self.changes.constrained:
             return False
-        nodes = fmean(run.values["nodes.mean"] for run in self.before)
+        nodes = fmean(run.values.get("nodes.mean", 0.0) for run in self.before)
         if abs(share) > max(_REPACKED_SHARE, _REPACKED_NODES / max(nodes, 1.0)):
             return False
         return not self._follows_requests(share)

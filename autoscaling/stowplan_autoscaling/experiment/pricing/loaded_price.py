@@ -120,7 +120,7 @@ class SmallChanges:
         errors = []
         for cell, price in prices.items():
             old, new = self._baseline[cell.seed].values, self._found[cell].values
-            chance = old["costPerMonth"] * max(_CHANCE_SHARE, _CHANCE_NODES / max(old["nodes.mean"], 1.0))
+            chance = old["costPerMonth"] * max(_CHANCE_SHARE, _CHANCE_NODES / max(old.get("nodes.mean", 0.0), 1.0))
             error = new["costPerMonth"] - old["costPerMonth"] - price.hourly * HOURS_PER_MONTH
             errors.append(np.sign(error) if abs(error) > chance else 0)
         return bool(abs(sum(errors)) == len(errors))

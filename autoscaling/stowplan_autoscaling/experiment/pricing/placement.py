@@ -13,7 +13,7 @@ from stowplan_autoscaling.experiment.run_tables import Floats
 from stowplan_autoscaling.inputs.gpus import gpus_in
 from stowplan_autoscaling.loading.checks.pool_use import pod_of, problem_of
 from stowplan_autoscaling.loading.devices import given_devices
-from stowplan_autoscaling.loading.owners import Owners, at, template_of
+from stowplan_autoscaling.loading.owners import Owners, at, owner_of, template_of
 from stowplan_scheduler.quantity import NANOS
 from stowplan_scheduler.resources import pod_requests
 
@@ -35,7 +35,7 @@ class Placement:
         self.workloads: dict[str, Manifest] = {
             manifest.described: manifest
             for manifest in loaded.objects
-            if template_of(manifest) and self.owners.top(manifest) == manifest.described
+            if owner_of(manifest) not in self.owners.objects and template_of(manifest)
         }
         for group, pod in loaded.timeline.pods.values():
             self.workloads.setdefault(group, pod)

@@ -27,6 +27,7 @@ from .labels import labels_of, with_labels
 from .narrowing import narrowed
 from .payback import payback_blocks
 from .sizes import alternative_blocks, workload_blocks
+from .small_changes import scope_sentence
 from .subject import Subject
 from .transitions import transition_blocks
 
@@ -141,6 +142,8 @@ def _basis(report: ComparisonReport) -> str:
         # The changed workloads have their own marks and gaps, and the error of the others does not matter here.
         totals = msgspec.structs.replace(report.backtest, workloads=())
         text = f"{window}, {seeds}. {parts.backtest_sentence(totals)}"
+    if scope := scope_sentence(report):
+        text = f"{scope} {text}"
     if report.coverage and (elsewhere := [gap for gap in report.coverage.gaps if not gap.candidates]):
         text += f" The details list {counted(len(elsewhere), 'gap')} elsewhere in the cluster."
     return text

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from stowplan_autoscaling.experiment.comparison import CandidateReport, Difference
+from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
+from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.spec.errors import some_of
 
 
 def is_priced_rise(candidate: CandidateReport, cost: Difference) -> bool:
@@ -13,3 +15,11 @@ def is_priced_rise(candidate: CandidateReport, cost: Difference) -> bool:
 def pricing_remark(candidate: CandidateReport, cost: Difference) -> str:
     """Return a few words on how a candidate was priced, or "" if its nodes were counted or its price is noise."""
     return "priced by its requests" if candidate.priced_by == "requests" and not cost.is_noise else ""
+
+
+def scope_sentence(report: ComparisonReport) -> str:
+    """Say which workloads a small run had, or why the whole cluster ran in its place."""
+    scope = report.scope
+    if scope.is_whole_cluster:
+        return f"The whole cluster ran, because {scope.reason}." if scope.reason else ""
+    return f"Only {some_of([Key.parse(name).path for name in scope.workloads])} ran; the other workloads do not matter."

@@ -43,7 +43,7 @@ def groups_over_zones(pools: Sequence[Pool], objects: Sequence[Manifest], demand
     if not wide:
         return
     with_disks = {each.described for each in objects if (each.value.get("spec") or {}).get("volumeClaimTemplates")}
-    picky = [(name, pod) for name, pod in pods_of(objects, demands) if name in with_disks or _minds_zones(pod)]
+    picky = [(name, pod) for name, pod in pods_of(objects, demands) if name in with_disks or minds_zones(pod)]
     for index, pool in wide:
         name = next((name for name, pod in picky if not problem_of(pod, pool)), None)
         if name is not None:
@@ -54,7 +54,7 @@ def groups_over_zones(pools: Sequence[Pool], objects: Sequence[Manifest], demand
             )
 
 
-def _minds_zones(pod: Pod) -> bool:
+def minds_zones(pod: Pod) -> bool:
     """Whether it has a rule about zones that must hold, or a claim, whose volume is likely to be in one."""
     spec, affinity = pod.spec, pod.spec.affinity or Affinity()
     keys = [*(spec.node_selector or ())]

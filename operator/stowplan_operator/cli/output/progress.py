@@ -188,6 +188,13 @@ class Display:
         else:
             self._bar.console.print(one_line(f"stowplan: {text}"), markup=False, highlight=False, emoji=False)
 
+    def show(self, text: str) -> None:
+        """Print lines above the bar as they are. The caller has escaped what they quote."""
+        if self._bar is None:
+            click.echo(text, err=True)
+        else:
+            self._bar.console.print(text, markup=False, highlight=False, emoji=False, soft_wrap=True)
+
     def _advance(self, title: str, share: float, text: str) -> None:
         elapsed = monotonic() - self._began
         self.pace = elapsed / share if share > 0 else 0.0

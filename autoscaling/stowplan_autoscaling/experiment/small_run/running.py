@@ -1,0 +1,197 @@
+"""Make the small run of a plan, and tell whether it decides the question."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+
+from stowplan_autoscaling.changes.effects import Changes
+from stowplan_autoscaling.experiment.assembling import report_of
+from stowplan_autoscaling.experiment.cell import Cell, folder_of
+from stowplan_autoscaling.experiment.comparing import compare
+from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, SMALL_RUN_FOLDER, TABLE_FILE, ComparisonReport
+from stowplan_autoscaling.experiment.coverage import changes_of
+from stowplan_autoscaling.experiment.executor import Executor, Listener, Silent
+from stowplan_autoscaling.experiment.measuring import Measures
+from stowplan_autoscaling.experiment.plan import Plan
+from stowplan_autoscaling.experiment.pricing.loaded_price import SMALL_SHARE, SmallChanges
+from stowplan_autoscaling.experiment.pricing.placement import Placement, size_of
+from stowplan_autoscaling.experiment.run_tables import number, read_rows
+from stowplan_autoscaling.experiment.runner import Runner
+
+from . import rules
+from .cutting import cut_down, node_start, with_late_pods
+from .reach import reach_of
+from .rest import Rest
+from .scope import SmallRun
+
+MOST_OF_CLUSTER: Final = 0.5
+"""A reach with a larger share of the cluster's workloads saves too little time."""
+TOO_LARGE: Final = f"the requests of a pool move by more than {SMALL_SHARE:.0%}, so its packing changes"
+_LATE_FOLDER: Final = "late-pods"
+
+
+class RestMattersError(Exception):
+    """The small run cannot decide. The message is a clause that says why."""
+
+
+def small_run(
+    plan: Plan,
+    root: str,
+    executor: Executor,
+    *,
+    stop: Callable[[], bool] = lambda: False,
+    listener: Listener | None = None,
+    most_of_cluster: float = MOST_OF_CLUSTER,
+    is_settled: Callable[[ComparisonReport], bool] = lambda _: False,
+) -> ComparisonReport:
+    """Return the answer of a plan's small run, whose runs go into a folder of their own under `root`.
+
+    `is_settled` says whether further harm would leave an answer's outcome as it is. The answer is incomplete if `stop`
+    returned true. Raises RestMattersError, and what `compare` raises.
+    """
+    attempt = _Attempt(plan, most_of_cluster, str(Path(root, SMALL_RUN_FOLDER)), executor, stop, listener or Silent())
+    return attempt.answer(is_settled)
+
+
+def _refuse(reasons: Iterable[str]) -> None:
+    for reason in reasons:
+        raise RestMattersError(reason)
+
+
+class _Attempt:
+    """One small run. It applies each rule as early as it can, so that little is lost where the rest matters."""
+
+    def __init__(
+        self, plan: Plan, most: float, root: str, executor: Executor, stop: Callable[[], bool], listener: Listener
+    ) -> None:
+        self._root, self._executor, self._stop, self._listener = root, executor, stop, listener
+        if len(plan.loaded) == 1:
+            raise RestMattersError("there is no change")
+        if plan.only or plan.by:
+            raise RestMattersError("the answer is to cover other workloads too")
+        for loaded in plan.loaded.values():
+            _refuse(rules.of_simulation(loaded))
+        self._changes = changes_of(plan)
+        for changes in self._changes.values():
+            _refuse(rules.of_change(changes))
+        self._sides = {name: Placement(loaded) for name, loaded in plan.loaded.items()}
+        self._edited = set().union(*map(rules.edited_workloads, self._changes.values()))
+        reach = frozenset(reach_of(self._edited, list(self._sides.values())))
+        for side in self._sides.values():
+            _refuse(rules.of_reach(reach, side))
+        self._rest = Rest(self._sides[plan.baseline])
+        if len(reach) > most * (count := len(self._rest.placement.workloads)):
+            raise RestMattersError(f"the change reaches {len(reach):,} of its {count:,} workloads")
+        loaded_small = {name: cut_down(loaded, reach) for name, loaded in plan.loaded.items()}
+        # The whole run must not reuse a rehearsal at the peaks of this one.
+        self._small = SmallRun(reach, replace(plan, rehearsed={}), self._rest)
+        self._plan = replace(plan, loaded=loaded_small, small_run=self._small)
+        self._first = {cell.candidate: cell for cell in plan.cells if cell.seed == plan.seeds[0]}
+
+    def answer(self, is_settled: Callable[[ComparisonReport], bool]) -> ComparisonReport:
+        """Return the answer, or raise RestMattersError."""
+        of_harm: list[str] = []
+        found = self._run(self._plan, self._root, list(self._first.values()))
+        if found is not None:
+            _refuse(self._unplaced())
+            self._check_price(found)
+            for name, changes in self._changes.items():
+                run_rules = self._rules_of(name, changes)
+                _refuse(run_rules.of_room())
+                of_harm += run_rules.of_harm()
+        report = compare(self._plan, self._root, self._executor, stop=self._stop, listener=self._listener)
+        # The caller writes the answer, if this is the one.
+        for name in (COMPARISON_FILE, TABLE_FILE):
+            Path(self._root, name).unlink()
+        if found is None or not report.is_complete:
+            return report
+        if "costPerMonth" in report.candidates[0].metrics and any(
+            candidate.priced_by != "requests" for candidate in report.candidates if not candidate.is_baseline
+        ):
+            raise RestMattersError(TOO_LARGE)
+        if not is_settled(report):
+            _refuse(of_harm)
+            _refuse(self._of_late_pods(found, report))
+        return report
+
+    def _run(self, plan: Plan, root: str, cells: list[Cell]) -> dict[Cell, Measures] | None:
+        """Return the measures of some runs, or None if one of them did not finish."""
+        runner = Runner(root, plan.load, self._stop)
+        if missing := runner.missing(cells):
+            list(runner.run(missing, self._executor, Silent()))
+        return runner.found if len(runner.found) == len(cells) else None
+
+    def _unplaced(self) -> Iterator[str]:
+        for cell in self._first.values():
+            for result, pod in read_rows(folder_of(cell, self._root), "attempts.csv", "result", "pod"):
+                if result == "Unschedulable":
+                    yield f"the pod {pod} needs another node than those that the window begins with"
+
+    def _check_price(self, found: Mapping[Cell, Measures]) -> None:
+        priced = SmallChanges(self._small.whole, self._changes, self._small.in_cluster(found)).candidates
+        if self._small.whole.first.has_prices and priced != self._changes.keys():
+            raise RestMattersError(TOO_LARGE)
+
+    def _rules_of(self, name: str, changes: Changes) -> rules.RunRules:
+        seconds = self._plan.first.spec.duration / 1e9
+        old, new = (
+            rules.read_courses(folder_of(self._first[side], self._root), seconds, rules.edited_workloads(changes))
+            for side in (self._plan.baseline, name)
+        )
+        return rules.RunRules(self._rest, self._sides[name], changes, old, new)
+
+    def _of_late_pods(self, found: Mapping[Cell, Measures], report: ComparisonReport) -> Iterator[str]:
+        """Yield a reason if a change does new harm once every new pod waits for a node."""
+        plan, whole = self._plan, self._small.whole.first
+        if not whole.pools:
+            return
+        late = {name: with_late_pods(loaded, node_start(whole.spec)) for name, loaded in plan.loaded.items()}
+        late_plan, root = replace(plan, loaded=late), str(Path(self._root, _LATE_FOLDER))
+        baseline = self._first[plan.baseline]
+        for name in self._changes:
+            cell = self._first[name]
+            if not self._gets_new_pods(cell):
+                continue
+            runs = self._run(late_plan, root, [cell])
+            # Pods that are no larger than today's wait no more often, so today's may be late too.
+            if runs and self._does_new_harm(report, {baseline: found[baseline], **runs}):
+                runs = None if self._has_larger_pods(name) else self._run(late_plan, root, [baseline, cell])
+                if runs and self._does_new_harm(report, runs):
+                    runs = None
+            if runs is None:
+                yield "the verdict depends on whether new pods wait for a node"
+
+    def _gets_new_pods(self, cell: Cell) -> bool:
+        """Return whether a pod became ready in the window, or so shortly before it that a late one would have."""
+        lead = node_start(self._small.whole.first.spec) / 1e9
+        rows = read_rows(folder_of(cell, self._root), "pods.csv", "ready")
+        return any(not ready or number(ready) > -lead for (ready,) in rows)
+
+    def _has_larger_pods(self, name: str) -> bool:
+        before, after = self._sides[self._plan.baseline], self._sides[name]
+        both = self._edited & before.workloads.keys() & after.workloads.keys()
+        return any((size_of(after.pod(workload)) > size_of(before.pod(workload))).any() for workload in both)
+
+    def _does_new_harm(self, report: ComparisonReport, runs: Mapping[Cell, Measures]) -> bool:
+        """Return whether the judge holds anything against a candidate in these runs that it does not in `report`."""
+        names = {cell.candidate for cell in runs}
+        plan = replace(
+            self._plan,
+            small_run=None,
+            rehearses=False,
+            seeds=self._plan.seeds[:1],
+            cells=tuple(runs),
+            candidates=tuple(candidate for candidate in self._plan.candidates if candidate.name in names),
+            loaded={name: loaded for name, loaded in self._plan.loaded.items() if name in names},
+        )
+        return bool(_objections(report_of(plan, runs)) - _objections(report))
+
+
+def _objections(report: ComparisonReport) -> set[tuple[str, str]]:
+    """Return the measured harm and the gaps that a gate counts, each with its candidate."""
+    harms = {(ruling.candidate, ruling.metric) for ruling in report.rulings if ruling.blocks and ruling.metric}
+    gaps = report.coverage.gaps if report.coverage else ()
+    return harms | {(name, gap.code) for gap in gaps for name in gap.candidates}

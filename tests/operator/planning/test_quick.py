@@ -1,0 +1,140 @@
+"""`plan --quick` ends with a small run where that decides, and otherwise runs the whole cluster and says why."""
+
+import json
+from copy import deepcopy
+
+import pytest
+
+from stowplan_autoscaling.experiment import plan_of
+from stowplan_autoscaling.experiment.pricing.placement import Placement
+from stowplan_autoscaling.experiment.small_run.reach import reach_of
+from stowplan_operator.recording import Contents, write_recording
+from stowplan_operator.snapshot.writing import SnapshotResult
+from support.commands import invoke
+from support.drill_clusters import Cluster
+from support.eks_dump import stored
+from support.small_run_trial import PER_CLUSTER, SITUATIONS, ask, cluster_of
+from support.sweeps import sampled
+
+SERVICE, WEB = "team-00/svc-005", "team-00/web-001"
+
+
+@pytest.fixture
+def plan(tmp_path):
+    """Return a function that plans on a small cluster, and returns the output and the comparison."""
+
+    def run(*options, situation="consolidation", code=0):
+        _, cluster, history = cluster_of(SITUATIONS.index(situation))
+        contents = Contents(
+            taken=history.end, objects=cluster.objects, listing=SnapshotResult(), histories=[history], usage=None,
+            is_generated=True,
+        )  # fmt: skip
+        with (tmp_path / "day.stowplan").open("wb") as file:
+            write_recording(contents, file)
+        (tmp_path / "types.csv").write_bytes(cluster.catalog)
+        inputs = "--snapshot", tmp_path / "day.stowplan", "--catalog", tmp_path / "types.csv"
+        result = invoke("plan", *inputs, "--results", tmp_path / "out", "-j1", *options, code=code)
+        return result, json.loads((tmp_path / "out/comparison.json").read_text())
+
+    return run
+
+
+def added_cost(comparison):
+    before, after = (candidate["metrics"]["costPerMonth"]["median"] for candidate in comparison["candidates"])
+    return after - before
+
+
+def on_one_line(text):
+    return " ".join(text.split())
+
+
+@pytest.mark.slow
+@pytest.mark.smoke
+def test_a_small_run_names_its_workloads_and_leaves_out_what_did_not_run(plan, tmp_path):
+    result, comparison = plan("--quick", f"--set=deploy/{SERVICE}:replicas=5")
+    assert comparison["scope"] == {"isWholeCluster": False, "workloads": [f"Deployment {SERVICE}"], "reason": ""}
+    assert f"Only {SERVICE} ran" in on_one_line(result.stdout)
+    metrics = comparison["candidates"][1]["metrics"]
+    assert [name for name in metrics if name.startswith(("replicaHours.", "node", "requested", "evictions"))] == [
+        "nodeLossRisk",
+        f"replicaHours.{SERVICE}",
+    ]
+    recorded = sum(
+        float(row.split(",")[-1]) * (node.row["name"] == row.split(",")[0]) * (0.4 if node.pool == "spot" else 1)
+        for row in cluster_of(0)[1].catalog.decode().splitlines()[1:]
+        for node in cluster_of(0)[1].nodes
+    )
+    assert comparison["candidates"][0]["metrics"]["costPerMonth"]["median"] == pytest.approx(730 * recorded, rel=0.01)
+    page = (tmp_path / "out/report.html").read_text()
+    assert ('id="time"' in page, 'id="packing"' in page) == (True, False)
+    assert not (tmp_path / "out/runs").exists()
+
+
+@pytest.mark.slow
+def test_both_scopes_fail_a_cost_gate_and_the_whole_run_shows_the_small_one_first(plan):
+    options = f"--set=deploy/{SERVICE}:replicas=5", "--max-cost-increase=1", "--no-report", "--seeds=1"
+    _, small = plan("--quick", *options, code=3)
+    result, whole = plan(*options, code=3)
+    assert added_cost(small) == pytest.approx(added_cost(whole), rel=0.25)
+    assert whole["scope"] == {"isWholeCluster": True, "workloads": [], "reason": ""}
+    assert "nodeHours" in whole["candidates"][1]["metrics"]
+    assert f"Only {SERVICE} ran" in on_one_line(result.stderr)
+    assert "--quick would stop at it" in result.stderr
+    assert "Only" not in result.stdout
+
+
+@pytest.mark.slow
+def test_harm_ends_the_question(plan):
+    lower = f"--set=deploy/{SERVICE}:memory=10Mi", f"--set=deploy/{SERVICE}:memoryLimit=10Mi"
+    _, comparison = plan("--quick", *lower, "--fail-on=harm", "--no-report", "--details", code=3)
+    assert not comparison["scope"]["isWholeCluster"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("options", "reason"),
+    [
+        (["--set=nodepool/general:consolidateAfter=5m"], "can affect other pods"),
+        ([f"--set=deploy/{SERVICE}:replicas=1"], "without a spare replica"),
+        ([f"--set=hpa/{WEB}:target=25"], "move by more than 5%"),
+        ([f"--set=deploy/{SERVICE}:replicas=5", "--fail-on=inconclusive"], "only it can tell"),
+        ([f"--set=deploy/{SERVICE}:replicas=5", "--no-prometheus"], "no history"),
+    ],
+)
+def test_the_whole_cluster_runs_where_it_matters_and_the_answer_says_why(plan, options, reason):
+    result, comparison = plan("--quick", *options, "--no-report", "--seeds=1")
+    assert comparison["scope"]["isWholeCluster"]
+    assert reason in comparison["scope"]["reason"]
+    assert f"The whole cluster ran, because {comparison['scope']['reason']}." in on_one_line(result.stdout)
+    assert "nodeHours" in comparison["candidates"][1]["metrics"]
+
+
+def anti_affinity(app):
+    term = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": {"app": app}}}
+    return {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+
+
+def test_the_reach_follows_budgets_and_hard_placement_rules_in_both_directions(tmp_path):
+    cluster = Cluster(4).deployment("web", 2).deployment("api", 2).deployment("other", 2)
+    cluster.deployment("shy", 1, affinity=anti_affinity("api"))
+    both = {"matchExpressions": [{"key": "app", "operator": "In", "values": ["web", "api"]}]}
+    cluster.add(stored("PodDisruptionBudget", "both", {"selector": both, "maxUnavailable": 1}))
+    shared = deepcopy(cluster)
+    shared.add(stored("ResourceQuota", "team", {"hard": {"pods": "20"}}))
+
+    def reach(of, name):
+        side = Placement(plan_of(of.write(tmp_path, candidates=[{"name": "today"}])).first)
+        return {workload.removeprefix("Deployment shop/") for workload in reach_of([f"Deployment shop/{name}"], [side])}
+
+    assert reach(cluster, "web") == reach(cluster, "shy") == {"web", "api", "shy"}
+    assert reach(cluster, "other") == {"other"}
+    assert reach(shared, "other") == {"web", "api", "shy", "other"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "case", [PER_CLUSTER * cluster + edit for cluster in range(8) for edit in range(sampled(4) - 1)]
+)
+def test_a_small_run_passes_no_gate_that_the_whole_cluster_fails(tmp_path, case):
+    """`make test-small-run` asks 200 such cases."""
+    assert ask(case, tmp_path).missed == []
