@@ -8,7 +8,6 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.answers.gates import CostLimit
-from stowplan_autoscaling.experiment.executor import Silent
 
 from .change import Proposal
 
@@ -90,12 +89,12 @@ class Listener:
     @contextmanager
     def running(self, plan: Plan, results: str) -> Iterator[Progress]:
         """Enclose the runs of a comparison, and yield what is told of their progress."""
-        yield Silent()
+        yield _silent()
 
     @contextmanager
     def drilling(self) -> Iterator[Progress]:
         """Enclose the drills, and yield what is told of their progress."""
-        yield Silent()
+        yield _silent()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -108,3 +107,10 @@ class Answer:
     met: Sequence[str] = ()
     """The conditions of `fail_on` that are met."""
     cost_objections: Sequence[str] = ()
+
+
+def _silent() -> Progress:
+    # That module imports the engine, which a question that the diff decides does not need.
+    from stowplan_autoscaling.experiment.executor import Silent
+
+    return Silent()
