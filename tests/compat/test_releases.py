@@ -174,6 +174,7 @@ def test_a_stored_comparison_opens_whole_and_is_continued(stored):
         ("0.2.0", "plan-0.2"),
         ("0.3.0", "plan-0.3"),
         ("0.4.0", "plan-0.4"),
+        ("0.5.0", "plan-0.5"),
     ],
 )
 def test_the_stored_results_of_plan_and_tune_open_and_run_again(tmp_path, file, name):
@@ -207,6 +208,41 @@ def test_the_stored_patches_of_plan_can_be_planned_again(tmp_path):
     question = ("--snapshot", tmp_path / "bookshop.stowplan", "--patch", tmp_path / "plan-0.4/patches/proposed")
     printed = stowplan("plan", *question, "--results", tmp_path / "again", "--seeds", "1", "-j1", "--no-report")
     assert "averageUtilization 50 -> 70" in printed
+
+
+@pytest.fixture
+def release_5(tmp_path):
+    with tarfile.open(HERE / "0.5.0.tar.gz") as archive:
+        archive.extractall(tmp_path, filter="data")
+    return tmp_path
+
+
+def plan_with_patches(folder, patches, *options):
+    question = ("--snapshot", folder / "bookshop-0.5.stowplan", "--patch", folder / patches)
+    return stowplan("plan", *question, "--results", folder / "again", "--seeds", "1", "-j1", "--no-report", *options)
+
+
+@pytest.mark.slow
+def test_a_plan_keeps_the_keys_and_metrics_of_its_json(release_5):
+    now = json.loads(plan_with_patches(release_5, "plan-0.5/patches/proposed", "-o", "json"))
+    then = json.loads((release_5 / "plan-0.5/comparison.json").read_text())
+    assert then.keys() <= now.keys()
+    assert then["candidates"][-1]["metrics"].keys() <= now["candidates"][-1]["metrics"].keys()
+
+
+@pytest.mark.slow
+def test_a_stored_undo_is_read_as_an_undo(release_5):
+    """The recording is older than the change. An ordinary patch would not be reported as never applied."""
+    printed = plan_with_patches(release_5, "plan-0.5/undo/proposed")
+    assert "the cluster has none of the edits" in " ".join(printed.split())
+
+
+@pytest.mark.slow
+def test_the_stored_patches_of_a_drill_repair_it(release_5):
+    options = ("--results", release_5 / "again", "-j1", "-o", "json")
+    now = json.loads(stowplan("drill", "--example", "node", "--patch", release_5 / "drill-0.5/patches", *options))
+    assert "degraded" in {drill["status"] for drill in now["baseline"]}
+    assert {drill["status"] for drill in now["drills"]} == {"passed"}
 
 
 def test_a_stored_drill_opens(tmp_path):
