@@ -108,22 +108,11 @@ nav:
     - docs/architecture/plan.md
     - docs/architecture/experiment.md
     - docs/architecture/cosim.md
-    - docs/architecture/skipping.md
     - docs/architecture/cluster.md
-    - docs/architecture/kubelet.md
     - docs/architecture/demand.md
-    - docs/architecture/metrics.md
     - docs/architecture/supply.md
-    - docs/architecture/karpenter.md
-    - docs/architecture/cluster-autoscaler.md
-    - docs/architecture/cache.md
-    - docs/architecture/queue.md
-    - docs/architecture/framework.md
-    - docs/architecture/crds.md
-    - docs/architecture/operator-handlers.md
+    - docs/architecture/scheduler.md
+    - docs/architecture/operator.md
     - docs/architecture/worker.md
-    - docs/architecture/node-pools.md
-    - docs/architecture/api.md
-    - docs/architecture/deploy.md
   - Decisions: docs/decisions/README.md
   - Security policy: SECURITY.md

@@ -1,6 +1,6 @@
 """KEDA: activation and cool-down on top of an HPA, and external metrics for it.
 
-`poll` decides without doing anything; `Keda` runs it in virtual time. docs/architecture/metrics.md shows where the
+`poll` decides without doing anything; `Keda` runs it in virtual time. docs/architecture/demand.md shows where the
 values come from.
 """
 
