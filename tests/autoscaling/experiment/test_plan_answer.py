@@ -105,7 +105,7 @@ def test_only_hides_the_findings_and_costs_of_others_but_not_their_harm(planned)
     assert "Stops shop/api." in text
 
 
-@pytest.mark.parametrize("code", ["recorded-oom-kills", "recorded-throttling"])
+@pytest.mark.parametrize("code", ["recorded-oom-kills", "recorded-throttling", "recorded-evictions"])
 @pytest.mark.parametrize(
     ("only", "is_repaired", "is_shown"), [((), False, True), ((), True, False), (["shop/web"], False, False)]
 )

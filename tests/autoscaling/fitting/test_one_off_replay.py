@@ -7,12 +7,14 @@ import numpy as np
 import pytest
 
 from stowplan_autoscaling.changes.effects import Changes
+from stowplan_autoscaling.edits.setters.workloads import setters_of
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.backtest import backtest_of
 from stowplan_autoscaling.experiment.cell import run_cell
 from stowplan_autoscaling.experiment.coverage import coverage_of
 from stowplan_autoscaling.fitting import History, Series, Settings, Signal, fit, write_directory
 from stowplan_autoscaling.loading.job_groups import runs_by_group
+from stowplan_autoscaling.loading.owners import RECORDED_POD
 from stowplan_autoscaling.results.workload_findings import recorded_findings
 from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster, container
 
@@ -214,6 +216,13 @@ def test_a_container_without_requests_stays_even_in_a_pod_that_never_started(tmp
     story.pod("build-2", "", 1700)
     pods = story.plan(tmp_path).first.timeline.pods.values()
     assert {tuple(part["name"] for part in pod.value["spec"]["containers"]) for _, pod in pods} == {("main", "dind")}
+
+
+def test_a_size_without_a_container_name_is_for_the_one_that_has_resources():
+    pod = {"spec": {"containers": [container("runner"), {"name": "dind", "resources": {}}]}}
+    template = {"kind": RECORDED_POD, "spec": {"template": pod}}
+    setters_of(template)["cpu"](template, "", "3")
+    assert [part["resources"].get("requests", {}).get("cpu") for part in pod["spec"]["containers"]] == ["3", None]
 
 
 def test_memory_grows_as_it_was_recorded(tmp_path):

@@ -6,8 +6,10 @@ from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.fitting import Settings, fit
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.loading.manager_flags import manager_settings
+from stowplan_autoscaling.loading.owners import put
 from stowplan_operator.planning import prepared
 from support.pull_requests import workload
+from support.queues import scaled_object
 
 SYNC = "--horizontal-pod-autoscaler-sync-period"
 
@@ -36,3 +38,18 @@ def test_the_flags_of_the_controller_manager_reach_the_run(write, tmp_path):
 def test_flags_that_differ_or_cannot_be_simulated_are_named():
     settings, warnings = manager_settings([manager(f"{SYNC}=0s"), manager(f"{SYNC}=5s")])
     assert (settings, "different flags" in warnings[0], f"{SYNC}=0s" in warnings[1]) == ({}, True, True)
+
+
+def test_an_autoscaler_that_is_left_out_gets_a_remedy_that_can_work(write):
+    template = put(workload()["spec"]["template"], ("spec", "restartPolicy"), "Never")
+    queue = {"type": "azure-queue", "metadata": {"queueName": "files"}}
+    job = scaled_object("convert", queue, jobTargetRef={"template": template}) | {"kind": "ScaledJob"}
+    broken = put(
+        scaled_object("web", {"type": "cpu", "metadata": {"value": "60"}}), ("metadata", "namespace"), "default"
+    )
+    del job["spec"]["scaleTargetRef"]
+    inputs, results, _ = write([job, workload(), broken], [], [])
+    with prepared(inputs, results) as written:
+        remedies = {frozen.object: frozen.remedy for frozen in plan_of(written.source).first.frozen.workloads}
+    assert "write a Simulation" in remedies["ScaledJob shop/convert"]
+    assert "correct the autoscaler" in remedies["ScaledObject default/web"]

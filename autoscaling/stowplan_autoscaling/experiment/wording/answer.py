@@ -36,7 +36,7 @@ _PAYBACK_LINES: Final = 15
 _HARM_WORDS: Final = 40
 _WITHOUT_COST: Final = frozenset({"hpa-failing", "jobs-failed", "hpa-at-max"})
 """These findings explain harm even if they have no figure for it."""
-_RECORDED_HARM: Final = frozenset({"recorded-oom-kills", "recorded-throttling"})
+_RECORDED_HARM: Final = frozenset({"recorded-oom-kills", "recorded-throttling", "recorded-evictions"})
 _USUAL_FIXES: Final = {
     **dict.fromkeys(("throttledShare", "throttleDelay"), "Raise or remove the CPU limit."),
     **dict.fromkeys(
