@@ -19,6 +19,7 @@ from stowplan_scheduler.config.schema import API_VERSION, CONFIGURATION_KIND
 
 from .edit import Identity, Object, ObjectEdit, written_key
 from .groups.instructions import APPENDS, instructions_for
+from .groups.offers import offer_for
 from .groups.steps import SCRIPT_FILE, script_of
 from .patches import Patch, patches_of
 from .targets import MARKS, exact_target, with_marks
@@ -62,7 +63,8 @@ def components_of(
     """
     edits = [edit for edit in edits if edit.old != edit.new]
     restorable, by_hand = [], list(by_hand)
-    for edit in edits:
+    of_groups = offer_for([edit for edit in edits if is_group_object(edit.latest)]).edits
+    for edit in [*(edit for edit in edits if not is_group_object(edit.latest)), *of_groups]:
         if is_restorable(edit):
             restorable.append(edit)
         else:

@@ -28,8 +28,7 @@ def written(folder, cluster, *sets):
 @pytest.mark.parametrize(
     ("label", "argument", "change", "undo"),
     [
-        (EKS, "nodepool/work:min=1", "--scaling-config minSize=1\n", "--scaling-config minSize=2"),
-        (EKS, "nodepool/work:min=+1", "minSize=3,desiredSize=3\n", "minSize=2\n"),
+        (EKS, "nodepool/work:min=1", "--scaling-config minSize=1\n", "minSize=2"),
         (EKS, "nodepool/work:max=0", 'delete-nodegroup --cluster-name "$CLUSTER" --nodegroup-name work', "Create the"),
         (GKE, "nodepool/work:max=9", "--enable-autoscaling --min-nodes 2 --max-nodes 9", "--max-nodes 5"),
         (GKE, "nodepool/work:instanceTypes=n2-standard-4", "--machine-type n2-standard-4", "--machine-type m5.xlarge"),
@@ -50,10 +49,12 @@ def test_each_provider_gets_its_own_command(tmp_path, label, argument, change, u
         (GKE, "nodepool/work:min=3", "GKE adds no nodes only to reach the minimum"),
         (AKS, "nodepool/work:instanceTypes=m6a.xlarge", "AKS needs a new node pool"),
         (EKS, "nodepool/work:capacityType=spot", "EKS needs a new node group"),
+        (EKS, "nodepool/work:min=1 nodepool/work:max=1", "Drain and remove the other nodes first"),
+        (AKS, "nodepool/work:min=1 nodepool/work:max=1", "Drain and remove the other nodes first"),
     ],
 )
 def test_the_answer_names_the_steps_that_are_left(tmp_path, label, argument, warning):
-    assert warning in written(tmp_path, grouped(WORK, label, None), argument).warnings[0]
+    assert warning in written(tmp_path, grouped(WORK, label, None), *argument.split()).warnings[0]
 
 
 def with_system_pools(*names):
@@ -83,6 +84,7 @@ def regional(*sizes):
         (grouped(WORK, AKS, None), "autoscaler/default:expander=price", "AKS does not offer --expander=price"),
         (grouped(WORK, AKS, None), "autoscaler/default:unneededTime=90s", "offer --scale-down-unneeded-time=90s"),
         (with_system_pools("system"), "nodepool/system:min=0", "a minimum of 0"),
+        (with_system_pools("system"), "nodepool/system:min=0 nodepool/system:max=1", "a minimum of 0"),
         (with_system_pools("system"), "nodepool/system:max=0", "without a system node pool"),
         (with_system_pools("system"), "nodepool/system:min=0 nodepool/system:max=0", "without a system node pool"),
         (with_system_pools("system", "other"), "nodepool/system:max=0 nodepool/other:max=0", "without a system"),
@@ -97,6 +99,14 @@ def test_what_a_provider_refuses_is_neither_simulated_nor_scripted(tmp_path, clu
     assert {(gap.code, refusal in gap.reason) for gap in change.gaps} == {("setting-not-offered", True)}
     result = run_script(tmp_path)
     assert (result.returncode, result.stdout) == (1, "")
+    assert not (tmp_path / "undo/proposed/node-groups.sh").exists()
+
+
+@pytest.mark.parametrize(("pool", "is_system"), [("system", True), ("work", False)])
+def test_the_successor_of_a_system_pool_is_one_too(tmp_path, pool, is_system):
+    written(tmp_path, with_system_pools("system"), f"nodepool/{pool}:instanceTypes=m6a.xlarge")
+    script = (tmp_path / "patches/proposed/node-groups.sh").read_text().replace("\n#", "")
+    assert ("--mode System" in script) == is_system
 
 
 @pytest.mark.parametrize(
@@ -178,7 +188,7 @@ def run_script(folder, desired_size=2, total="", side="patches", **variables):
 
 
 @pytest.mark.parametrize(
-    ("label", "setting"), [(EKS, "min=3"), (AKS, "max=3"), ("alpha.eksctl.io/nodegroup-name", "max=3")]
+    ("label", "setting"), [(EKS, "max=3"), (AKS, "max=3"), ("alpha.eksctl.io/nodegroup-name", "max=3")]
 )
 @pytest.mark.parametrize(("desired_size", "code"), [(3, 0), (5, 1)])
 def test_the_script_does_not_shrink_a_group_that_has_grown(tmp_path, label, setting, desired_size, code):
@@ -188,6 +198,34 @@ def test_the_script_does_not_shrink_a_group_that_has_grown(tmp_path, label, sett
     written(tmp_path, cluster, f"nodepool/work:{setting}")
     result = run_script(tmp_path, desired_size)
     assert (result.returncode, "update" in result.stdout) == (code, code == 0)
+
+
+@pytest.mark.parametrize(
+    ("setting", "side", "desired_size", "sizes"),
+    [
+        ("min=3", "patches", 2, "minSize=3,desiredSize=3"),
+        ("min=3", "patches", 5, "minSize=3"),
+        ("min=0", "undo", 0, "minSize=2,desiredSize=2"),
+        ("min=0", "undo", 4, "minSize=2"),
+    ],
+)
+def test_a_higher_minimum_on_eks_follows_the_size_that_the_group_has_then(tmp_path, setting, side, desired_size, sizes):
+    """EKS refuses a minimum above the desired size, and a group shrinks once its minimum is lower."""
+    written(tmp_path, grouped(WORK, EKS, None), f"nodepool/work:{setting}")
+    result = run_script(tmp_path, desired_size, side=side)
+    assert (result.returncode, result.stdout.split()[-1:]) == (0, [sizes])
+
+
+def test_an_undo_frees_a_drained_group_before_it_takes_room_from_another(tmp_path):
+    written(tmp_path, grouped([("old", 1, 1, 6), *WORK], AKS, None), "nodepool/old:max=0", "nodepool/work:max=9")
+    result = run_script(tmp_path, desired_size=7, side="undo", KUBE_CONTEXT="live")
+    assert (result.returncode, "uncordon" in result.stdout) == (1, True)
+
+
+def test_the_total_limits_of_a_removed_gke_pool_are_not_lost(tmp_path):
+    written(tmp_path, grouped([("old", 1, 1, 6), *WORK], GKE, None), "nodepool/old:max=0")
+    assert run_script(tmp_path, total="totalMaxNodeCount: 9", KUBE_CONTEXT="live").stdout.startswith("totalMax")
+    assert "--total-max-nodes" in (tmp_path / "undo/proposed/node-groups.sh").read_text()
 
 
 def test_a_group_is_drained_last_and_only_in_a_named_context(tmp_path):
@@ -210,7 +248,7 @@ def test_a_group_is_drained_last_and_only_in_a_named_context(tmp_path):
 def test_no_removed_group_can_take_a_node_or_a_pod_once_one_is_drained(tmp_path, label, stop, resume):
     written(tmp_path, grouped([("old-a", 1, 1, 6), ("old-b", 1, 1, 6), *WORK], label, None), "nodepool/old-*:max=0")
     result = run_script(tmp_path, desired_size=4, KUBE_CONTEXT="live")
-    calls = result.stdout.splitlines()
+    calls = list(filter(None, result.stdout.splitlines()))
     assert result.returncode == 0
     for call, word in zip(calls, [stop, stop, "cordon", "cordon", *["drain", "delete"] * 2], strict=True):
         assert word in call

@@ -16,8 +16,8 @@ from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, Autosca
 
 from .offers import aks_setting, offer_for
 from .providers import group_steps, removal_steps
-from .settings import changed_values, is_removal
-from .steps import CLUSTER, RESOURCE_GROUP, Note, Step, command
+from .settings import changed_values, is_removal, is_restoration
+from .steps import CLUSTER, RESOURCE_GROUP, Guard, Note, Step, command
 
 APPENDS: Final = "The last value of a flag counts, so this appends. If a shell starts the autoscaler, edit its script."
 
@@ -32,7 +32,9 @@ class Instructions:
     @property
     def limits(self) -> list[str]:
         """Return what the provider does not offer, and what is left to do by hand."""
-        return list(dict.fromkeys(step.text for step in self.steps if isinstance(step, Note) and step.is_limit))
+        notes = [step.text for step in self.steps if isinstance(step, Note) and step.is_limit]
+        stops = [step.reason for step in self.steps if isinstance(step, Guard) and step.is_known_to_stop]
+        return list(dict.fromkeys([*notes, *stops]))
 
 
 def instructions_for(edits: Sequence[ObjectEdit]) -> Instructions:
@@ -40,7 +42,8 @@ def instructions_for(edits: Sequence[ObjectEdit]) -> Instructions:
     edits, refusals = offer_for(edits)
     result = Instructions([Note(f"{reason}.", is_limit=True) for reason in refusals])
     removals = []
-    for edit in edits:
+    # An undo first gives back the groups that went, since it may then take room from the others.
+    for edit in sorted(edits, key=is_restoration, reverse=True):
         if is_removal(edit):
             removals.append(edit)
             continue

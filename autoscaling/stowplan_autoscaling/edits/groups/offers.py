@@ -70,7 +70,9 @@ def _refused_settings(edit: ObjectEdit, removed_systems: int) -> Iterator[tuple[
             yield setting, f"{service} does not offer a cluster without a system node pool, such as {name}"
     elif origin.is_system:
         if changed.get("min") == 0:
-            yield "min", f"{service} does not offer a minimum of 0 for the system node pool {name}"
+            # The new maximum may be below the minimum that stays.
+            for bound in ("min", "max"):
+                yield bound, f"{service} does not offer a minimum of 0 for the system node pool {name}"
         if changed.get("capacityType") == SPOT:
             yield "capacityType", f"{service} does not offer spot nodes for the system node pool {name}"
 

@@ -11,7 +11,7 @@ from stowplan_autoscaling.ecosystem.clouds.azure import AKS
 from stowplan_autoscaling.ecosystem.clouds.gcp import GKE
 from stowplan_autoscaling.edits.edit import ObjectEdit
 
-from .settings import changed_values, origin_of
+from .settings import changed_values, is_restoration, origin_of
 from .steps import (
     CLUSTER,
     KUBE_CONTEXT,
@@ -72,11 +72,12 @@ class _Group:
         self.origin, self.changed = origin_of(edit), changed_values(edit)
         self.name, self.service = self.origin.name, service_named(self.origin.service)
         self.old, self.new = (edit.old or edit.latest)["spec"], edit.latest["spec"]
+        self.is_restored = is_restoration(edit)
         self.least = str(self.new.get("min"))
         self.most = Variable("MAX_NODES") if self.new.get("max") is None else str(self.new["max"])
 
     def steps(self) -> Iterator[Step]:
-        if self.old.get("max") == 0:
+        if self.is_restored:
             yield from self._restore()
             return
         if self.changed.keys() & {"min", "max"}:
@@ -101,7 +102,8 @@ class _Group:
         if self.origin.zones:
             size += " per zone"
         has_commands = self.has_commands and self.takes_bounds and not self.origin.is_in_flags
-        text = f"Create the node group {self.name} again if it was deleted, with {self._instances} and {size}."
+        noun = "system node pool" if self.origin.is_system else "node group"
+        text = f"Create the {noun} {self.name} again if it was deleted, with {self._instances} and {size}."
         yield Note(text, is_limit=not has_commands)
         if has_commands and self.is_autoscaled:
             yield from self.resume_growth()
@@ -113,9 +115,10 @@ class _Group:
         return f"{self.new['capacityType']} instances of {self.new['instanceType']}"
 
     @property
-    def size(self) -> int:
-        """Return the number of nodes within the new bounds that is nearest to today's."""
-        return int(max(self.new["min"], min(self.origin.nodes, self.new.get("max") or self.origin.nodes)))
+    def is_too_large(self) -> bool:
+        """Return whether the snapshot has more of its nodes than the new maximum allows, in any zone."""
+        sizes = self.origin.zone_sizes or (self.origin.nodes,)
+        return self.changed.get("max") is not None and max(sizes) > self.new["max"]
 
     def _change_bounds(self) -> Iterator[Step]:
         if self.takes_bounds:
@@ -135,17 +138,17 @@ class _Group:
                 is_limit=True,
             )
 
-    def size_check(self, query: Command, most: int) -> Iterator[Step]:
+    def size_check(self, query: Command) -> Iterator[Step]:
         """Stop before the provider shrinks the group without a drain. It may have grown since the snapshot."""
         yield Query("size", query)
-        reason = f"This would cut {self.name} to {most} nodes, ignoring PodDisruptionBudgets."
+        reason = f"A maximum of {self.most} would cut {self.name} without regard to PodDisruptionBudgets."
         remedy = "Drain and remove the other nodes first, or plan again with a new snapshot."
-        yield Guard(f'"$size" -le {most}', f"{reason} {remedy}")
+        yield Guard(f'"$size" -le {self.most}', f"{reason} {remedy}", is_known_to_stop=self.is_too_large)
 
     def resize(self) -> Iterator[Step]:
         bounds = " and ".join(f"{end} {self.changed[end]}" for end in ("min", "max") if end in self.changed)
-        if self.size < self.origin.nodes:
-            yield Note(f"First drain and remove all but {self.size} of the nodes of {self.name}, as the run did.")
+        if self.is_too_large:
+            yield Note(f"First drain and remove all but {self.most} of the nodes of {self.name}, as the run did.")
         yield Note(f"Give {self.name} {bounds} in the tool that manages it.", is_limit=True)
 
     def replace(self) -> Iterator[Step]:
@@ -217,7 +220,7 @@ class _AutoScalingGroup(_Group):
                 "--query=AutoScalingGroups[0].DesiredCapacity",
                 "--output=text",
             )
-            yield from self.size_check(query, self.new["max"])
+            yield from self.size_check(query)
         group = ["--auto-scaling-group-name", self.origin.ids[0], *self.region]
         yield command(
             "aws autoscaling update-auto-scaling-group", *group, "--min-size", self.least, "--max-size", self.most
@@ -246,11 +249,19 @@ class _Eks(_AutoScalingGroup):
         if not sizes:
             yield Note(f"The snapshot does not hold the maximum of {self.name}.", is_limit=True)
             return
-        if self.size != self.origin.nodes:
-            # EKS refuses bounds that exclude the desired size.
-            yield from self.size_check(self._desired_size, self.size)
-            sizes.append(f"desiredSize={self.size}")
-        yield from self._scale(",".join(sizes))
+        # EKS refuses bounds that exclude the desired size, which may have changed since the snapshot.
+        is_min_higher = self.new["min"] > self.old["min"]
+        if self.changed.get("max") is not None and (self.old["max"] is None or self.new["max"] < self.old["max"]):
+            yield from self.size_check(self._desired_size)
+        elif is_min_higher:
+            yield Query("size", self._desired_size)
+        bounds = ",".join(sizes)
+        if is_min_higher:
+            yield from self._scale(
+                Expansion(f'{bounds}$([ "$size" -ge {self.least} ] || echo ,desiredSize={self.least})')
+            )
+        else:
+            yield from self._scale(bounds)
 
     def stop_growth(self) -> Iterator[Step]:
         if self.is_autoscaled:
@@ -292,22 +303,31 @@ class _Gke(_Group):
             f"{self.name} has limits for all zones together, and the run had them per zone. GKE refuses a mix: "
             "set --total-min-nodes and --total-max-nodes instead.",
         )
-        yield from self.resume_growth()
-        sizes = self.origin.zone_sizes or (self.origin.nodes,)
-        if "max" in self.changed and self.new["max"] is not None and max(sizes) > self.new["max"]:
+        yield Note("These bounds are per zone.")
+        yield self._bounds
+        if self.is_too_large:
             text = f"GKE does not shrink {self.name} to its maximum: drain and remove the other nodes, as the run did."
             yield Note(text, is_limit=True)
-        if "min" in self.changed and min(sizes) < self.new["min"]:
+        if "min" in self.changed and min(self.origin.zone_sizes or (self.origin.nodes,)) < self.new["min"]:
             text = f"GKE adds no nodes only to reach the minimum of {self.name}"
             yield Note(f"{text}: use `gcloud container clusters resize`.", is_limit=True)
 
     def stop_growth(self) -> Iterator[Step]:
         if self.is_autoscaled and self.takes_bounds:
+            yield Note("Keep this output for the undo: a snapshot does not show total limits.")
+            yield self._command("describe", "--format=yaml(autoscaling)")
             yield self._command("update", "--no-enable-autoscaling")
 
     def resume_growth(self) -> Iterator[Step]:
-        yield Note("These bounds are per zone.")
-        yield self._command("update", "--enable-autoscaling", "--min-nodes", self.least, "--max-nodes", self.most)
+        yield Note(
+            "These bounds are per zone. If the removal printed total limits, set those instead, with "
+            "--total-min-nodes and --total-max-nodes."
+        )
+        yield self._bounds
+
+    @property
+    def _bounds(self) -> Command:
+        return self._command("update", "--enable-autoscaling", "--min-nodes", self.least, "--max-nodes", self.most)
 
     def delete(self) -> Iterator[Step]:
         # Without a terminal, gcloud would refuse after the drain.
@@ -332,7 +352,7 @@ class _Aks(_Group):
 
     def resize(self) -> Iterator[Step]:
         if self.changed.get("max") is not None:
-            yield from self.size_check(self._command("show", "--query=count", "--output=tsv"), self.new["max"])
+            yield from self.size_check(self._command("show", "--query=count", "--output=tsv"))
         yield self._bounds("--update-cluster-autoscaler")
 
     def _bounds(self, flag: str) -> Command:
@@ -351,6 +371,8 @@ class _Aks(_Group):
     def replace(self) -> Iterator[Step]:
         priority = "Spot" if self.new["capacityType"] == "spot" else "Regular"
         how = f"az aks nodepool add --node-vm-size {self.new['instanceType']} --priority {priority}"
+        if self.origin.is_system:
+            how += " --mode System"
         if "capacityType" in self.changed:
             return self.recreate("AKS needs a new node pool for another priority, and a spot pool is a user pool.", how)
         return self.recreate("AKS needs a new node pool for another VM size; resizing in place is a preview.", how)

@@ -38,6 +38,11 @@ def is_removal(edit: ObjectEdit) -> bool:
     return edit.target.kind != AUTOSCALER and changed_values(edit).get("max") == 0
 
 
+def is_restoration(edit: ObjectEdit) -> bool:
+    """Return whether an edit undoes the removal of a node group."""
+    return edit.old is not None and edit.old["spec"].get("max") == 0
+
+
 def removed_groups(edits: Sequence[ObjectEdit]) -> list[GroupOrigin]:
     """Return the node groups that the edits remove as a whole."""
     return [origin for origin in map(origin_of, filter(is_removal, edits)) if not origin.is_one_zone]

@@ -52,6 +52,8 @@ class Guard(NamedTuple):
 
     test: str
     reason: str
+    is_known_to_stop: bool = False
+    """The test fails on the cluster as the snapshot has it, so the answer gives the reason too."""
 
 
 class Barrier:
