@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from stowplan_autoscaling.cluster.controllers.deployment.arithmetic import canary_surge
 from stowplan_autoscaling.cosim.next_release import CongestedError, Holdup, ReleaseRehearsal
 from stowplan_autoscaling.inputs.converters import CONVERTERS
+from stowplan_autoscaling.loading.changed_fields import is_lower
 from stowplan_autoscaling.loading.checks.pool_use import pod_of, problem_of
 from stowplan_autoscaling.loading.limits import rolls_out
 from stowplan_autoscaling.loading.owners import at, template_of
@@ -109,7 +110,8 @@ def rollout_findings(before: Releases, after: Releases, changed: Sequence[str]) 
     earlier = before.rehearse(list(rehearsed)) if holdups else {}
     unfinished = [name for name in names if name not in rehearsed]
     unfinished += [name for name in holdups if name in before.workloads and name not in earlier]
-    gaps = list(_left_out(after.loaded, affected))
+    resized = [name for name in affected if name in changed]
+    gaps = list(_left_out(after.loaded, affected if _has_less_room(before.loaded, after.loaded) else resized))
     findings = RolloutFindings([], [], skipped=affected[_MOST_REHEARSED:], unfinished=unfinished, gaps=gaps)
     placeholders = placeholders_of(after.loaded)
     for name, holdup in holdups.items():
@@ -201,6 +203,24 @@ def _with_new_policies(before: LoadedSimulation, after: LoadedSimulation) -> Ite
 def _room(loaded: LoadedSimulation) -> object:
     """Return the settings that cap the cluster's nodes, for comparison."""
     return {pool.name: (pool.spec.max, pool.spec.limits, pool.replicas) for pool in loaded.pools}
+
+
+def _has_less_room(before: LoadedSimulation, after: LoadedSimulation) -> bool:
+    """Return whether a pool is gone, or a cap of a pool or of a quota is new or lower."""
+    old, new = _caps(before), _caps(after)
+    is_pool_gone = not {pool.name for pool in before.pools} <= {pool.name for pool in after.pools}
+    return is_pool_gone or any(is_lower(amount, old.get(cap)) for cap, amount in new.items())
+
+
+def _caps(loaded: LoadedSimulation) -> dict[tuple[str, str], object]:
+    """Return each cap by its pool or quota, and by what it counts."""
+    caps: dict[tuple[str, str], object] = {}
+    for pool in loaded.pools:
+        limits = {**pool.spec.limits, "max": pool.spec.max, "replicas": pool.replicas}
+        caps |= {(pool.name, name): amount for name, amount in limits.items()}
+    for quota in loaded.of("ResourceQuota"):
+        caps |= {(quota.described, name): amount for name, amount in at(quota.value, "spec", "hard").items()}
+    return caps
 
 
 def _finding(releases: Releases, name: str, holdup: Holdup) -> StaticFinding:
