@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
+from stowplan_autoscaling.ecosystem.real_names import HasRealNames
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY, Damage, Status, is_worse, worse_off
 from stowplan_autoscaling.results.coverage import GapReport
 from stowplan_autoscaling.results.report import Finding, RecoveryPoint, ReportPart, WorkloadHarm
@@ -29,7 +30,7 @@ class Fix(ReportPart, frozen=True, kw_only=True):
     """Why a fix that was tried is not confirmed."""
 
 
-class WrittenFixes(ReportPart, frozen=True, kw_only=True):
+class WrittenFixes(ReportPart, HasRealNames, frozen=True, kw_only=True):
     """The confirmed fixes of a candidate, as patches. `folder` and `undo` are relative to the results.
 
     `edits` has a line for each object, and `by_hand` one for each fix that no patch makes.

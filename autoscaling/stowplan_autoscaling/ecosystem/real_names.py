@@ -20,11 +20,16 @@ _Result = TypeVar("_Result")
 def converted_among(objects: Iterable[tuple[str, str]]) -> tuple[str, ...]:
     """Return the field `rollouts` of a result, given the kind and namespace/name of each object as it was written.
 
-    It lists the converted workloads whose stored name no other object has. The format's first kind goes without saying.
+    It lists the converted workloads. The format's first kind goes without saying.
     """
-    written = set(objects)
-    converted = ((kind, path) for kind, path in written if (simulated_kind(kind), path) not in written)
+    converted = {(kind, path) for kind, path in objects if simulated_kind(kind) != kind}
     return tuple(sorted(path if kind == ARGO_ROLLOUT.name else f"{kind} {path}" for kind, path in converted))
+
+
+class HasRealNames:
+    """A part of a result that names objects as they were written, so that a view leaves it as it is."""
+
+    __slots__ = ()
 
 
 class RealNames:
@@ -46,7 +51,7 @@ class RealNames:
     def _view(self, value: Any) -> Any:
         if type(value) is str:
             return self._name.sub(lambda name: self._real.get(name[0], name[0]), value)
-        if isinstance(value, msgspec.Struct):
+        if isinstance(value, msgspec.Struct) and not isinstance(value, HasRealNames):
             fields = {field: self._view(getattr(value, field)) for field in value.__struct_fields__}
             return msgspec.structs.replace(value, **fields)
         if isinstance(value, dict):

@@ -9,6 +9,7 @@ from typing import Final, Literal, NamedTuple
 
 import msgspec
 
+from stowplan_autoscaling.ecosystem.real_names import HasRealNames
 from stowplan_autoscaling.inputs.frozen import Frozen
 from stowplan_autoscaling.inputs.needs import ONE_POD, Need
 
@@ -364,7 +365,7 @@ class FindingCost(ReportPart, frozen=True, kw_only=True):
     is_estimate: bool = False
 
 
-class FixEdit(ReportPart, frozen=True, kw_only=True):
+class FixEdit(ReportPart, HasRealNames, frozen=True, kw_only=True):
     """A new value for a field of an object. `key` and `value` are written as for `stowplan plan --set`."""
 
     object: str

@@ -13,6 +13,7 @@ from stowplan_autoscaling.ecosystem.clouds import CLOUDS, cloud_of, group_labels
 from stowplan_autoscaling.ecosystem.real_names import RealNames, converted_among
 from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.inputs.keys import CONVERTED
+from stowplan_autoscaling.results.report import Finding, FixEdit
 from support.priced_clusters import grouped, write_catalog
 
 OF_UPSTREAM = {"node_autoscaler_settings.py", "similar_groups.py"}
@@ -64,6 +65,13 @@ def test_a_view_has_the_real_names_in_keys_and_values_but_of_no_namesake():
     assert RealNames(converted_among([("Rollout", "shop/web"), ("Deployment", "shop/web-2")])).view(stored) == {
         "Rollout shop/web": ("Deployment shop/web-2", "StatefulSet shop/web", 1.5, "Rollout shop/web.")
     }
+
+
+def test_the_edit_of_a_fix_keeps_the_deployment_that_has_a_rollout_s_name():
+    edit = FixEdit(object="Deployment shop/web", key="cpu", value="1")
+    names = RealNames(converted_among([("Rollout", "shop/web"), ("Deployment", "shop/web")]))
+    shown = names.view(Finding(objects=("Deployment shop/web",), edits=(edit,)))
+    assert (shown.objects, shown.edits) == (("Rollout shop/web",), (edit,))
 
 
 @pytest.fixture

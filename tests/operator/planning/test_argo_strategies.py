@@ -100,6 +100,13 @@ def test_what_a_rollout_needs_beyond_the_run_is_a_gap_for_a_change_of_its_size(w
     assert [left_out in gap.reason for gap in found.gaps] == ([True] if left_out else [])
 
 
+@pytest.mark.parametrize(("cores", "is_gap"), [("8", False), ("6", True)])
+def test_that_gap_counts_for_an_unchanged_workload_only_if_it_may_lose_room(write, cores, is_gap):
+    quota = {**QUOTA, "spec": {"hard": {"requests.cpu": cores}}}
+    found = rollout_findings(*sides(write([rollout(EXPERIMENT), QUOTA], [QUOTA], [quota])), [])
+    assert bool(found.gaps) == is_gap
+
+
 def test_placement_by_an_ephemeral_label_is_a_gap():
     value = rollout({"canary": {"stableMetadata": {"labels": {"role": "stable"}}}})
     value["spec"]["template"]["spec"]["topologySpreadConstraints"] = [{"matchLabelKeys": ["role"]}]
@@ -146,6 +153,18 @@ def test_an_answer_without_runs_names_the_real_kind(write):
     options = "--snapshot cluster.yaml --no-prometheus --base base.yaml -f new.yaml --fail-on harm --results out"
     text = invoke("plan", *options.split(), code=3).output
     assert ("harms Rollout default/web" in text, "Deployment" in text, "Simulated" in text) == (True, False, False)
+
+
+@pytest.mark.slow
+def test_a_rollout_is_told_from_the_deployment_of_its_name_that_holds_its_template(write):
+    holder, old = workload(cpu="1", replicas=0), rollout(BLUE_GREEN)
+    del old["spec"]["template"]
+    old["spec"]["workloadRef"] = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
+    write([old, holder], [holder], [holder])
+    options = "--snapshot cluster.yaml --no-prometheus --set deploy/web:cpu=1500m --seeds 1 -j1 --no-report"
+    text = invoke("plan", *options.split(), "--results", "out").output
+    assert "harms Rollout default/web" in text
+    assert "Deployment default/web: requests.cpu" in text
 
 
 def test_every_field_of_the_crd_is_accounted_for(repository):
