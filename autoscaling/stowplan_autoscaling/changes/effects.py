@@ -104,7 +104,9 @@ class Changes:
         if self.idle:
             yield new_gap("schedule-not-due", f"{_subject(self.idle)} not due in the run")
         for old, new in self.successors.items():
-            yield new_gap("load-not-moved", f"{new} may take over from {old}, and a run does not move load")
+            # A converted workload has the name of the Deployment that it replaces.
+            move = f"{Key.parse(new).path} changes its kind" if new == old else f"{new} may take over from {old}"
+            yield new_gap("load-not-moved", f"{move}, and a run does not move load")
 
     def affect(self, workload: str, use: Use) -> None:
         """Record which gaps bear on a workload because a field of that use changed."""

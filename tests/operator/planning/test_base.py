@@ -99,6 +99,7 @@ def test_a_deployment_that_becomes_a_rollout_is_not_stopped(write):
         loaded = plan_of(written.source).loaded
     found = changes_between(loaded["current"], loaded["proposed"])
     assert (found.stopped, [gap.code for gap in found.gaps()]) == ([], ["load-not-moved"])
+    assert "default/web changes its kind" in next(found.gaps()).reason
 
 
 def test_no_credential_of_an_extender_or_a_trigger_is_stored(write, tmp_path):
