@@ -52,6 +52,7 @@ def sides(arguments):
         (ROUTED, "1300m", [], ""),
         (DYNAMIC, "1500m", [], "make room for 3 more pods"),
         (dynamic(50), "1500m", [], ""),
+        (dynamic(50, 0), "1500m", [], "make room for 3 more pods"),
         (dynamic(50), "1700m", [], "make room for 2 more pods"),
         (dynamic(33, 66), "1700m", [], "make room for 2 more pods"),
         (dynamic(1, 2, whole=3), "1700m", [], ""),

@@ -107,7 +107,7 @@ class Strategy(msgspec.Struct, rename="camel"):
         scales = [scale for scale in scales if not scale.match_traffic_weight]
         return msgspec.structs.replace(
             needs,
-            weights=(*(min(step.set_weight, whole) for step in canary.steps if step.set_weight), whole),
+            weights=(*(min(step.set_weight, whole) for step in canary.steps if step.set_weight is not None), whole),
             fixed_replicas=max((scale.replicas for scale in scales), default=0),
             has_own_scale=bool(scales) or canary.min_pods_per_replica_set > 1,
         )
