@@ -67,9 +67,8 @@ nav:
   - Security: docs/security.md
   - Upgrading: CHANGELOG.md
 - Accuracy and speed:
-  - Summary: docs/accuracy.md
-  - Conformance: docs/conformance.md
-  - Live checks: docs/live-check.md
+  - Accuracy: docs/accuracy.md
+  - Methods: docs/live-check.md
   - Benchmarks: docs/benchmarks.md
   - Third-party data: docs/data.md
 - Reference:
