@@ -11,6 +11,7 @@ nav:
 - Home: README.md
 - Getting started:
   - Install: docs/install.md
+  - What is supported: docs/reference/supported.md
   - Tutorial: docs/tutorial.md
   - Connect Prometheus: docs/prometheus.md
   - Snapshots and recordings: docs/snapshot.md
@@ -18,7 +19,7 @@ nav:
   - Other tools: docs/alternatives.md
 - Tasks:
   - Plan a change: docs/plan.md
-  - Ask about many workloads: docs/what-if.md
+  - Plan for growth: docs/growth.md
   - Check pull requests: docs/pull-requests.md
   - Record nightly for CI: docs/ci.md
   - Right-size workloads: docs/tune.md
@@ -73,6 +74,7 @@ nav:
   - Third-party data: docs/data.md
 - Reference:
   - Command line: docs/reference/cli.md
+  - --set and --patch: docs/reference/set.md
   - Fields:
     - Simulation: docs/reference/simulation-fields.md
     - SchedulerProfile: docs/reference/scheduler-profile-fields.md

@@ -38,7 +38,7 @@ class Cause(NamedTuple):
     remedy: str
 
 
-_TRIGGER_TYPES: Final = {
+TRIGGER_TYPES: Final = {
     "rabbitmq": Broker.RABBITMQ,
     "kafka": Broker.KAFKA,
     "apache-kafka": Broker.KAFKA,
@@ -88,7 +88,7 @@ _NO_ARRIVALS: Final = {
 def broker_of(metric: ScalerMetric) -> Broker | None:
     """Return the broker whose queue a trigger or an HPA's metric reads, or None if it is not a known one."""
     if metric.type:
-        return _TRIGGER_TYPES.get(metric.type)
+        return TRIGGER_TYPES.get(metric.type)
     return next((broker for broker, names in _HPA_METRICS.items() if re.fullmatch(names, metric.name)), None)
 
 

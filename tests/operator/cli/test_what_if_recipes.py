@@ -12,8 +12,9 @@ from stowplan_operator.cli import cli
 
 pytestmark = pytest.mark.slow
 
-PAGE = Path(__file__).parents[3] / "docs/what-if.md"
-SMALLER, GROWTH = re.findall(r"^stowplan (.*)", PAGE.read_text(), re.MULTILINE)
+DOCS = Path(__file__).parents[3] / "docs"
+PAGES = (DOCS / "reference/set.md").read_text() + (DOCS / "growth.md").read_text()
+SMALLER, GROWTH = re.findall(r"^stowplan (.*)", PAGES, re.MULTILINE)
 
 
 @pytest.fixture

@@ -13,6 +13,7 @@ from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.pools.group_objects import is_group_object
 
 from . import autoscalers, node_groups, node_pools, scheduler, workloads
+from .common import Setter
 from .elsewhere import place_of
 
 _SETTERS: Final = (
@@ -35,9 +36,14 @@ OF_CONTAINERS: Final = frozenset({"cpu", "memory", "cpuLimit", "memoryLimit"})
 _WITH_NAME: Final = OF_CONTAINERS | {"target"}
 
 
+def short_keys(value: Object) -> dict[str, Setter]:
+    """Return the short keys that an object takes, each with its setter."""
+    return {word: setter for setters_of in _SETTERS for word, setter in setters_of(value).items()}
+
+
 def set_key(value: Object, key: str, text: str) -> None:
     """Set a key of an object in place. Raises FieldError."""
-    setters = {word: setter for setters_of in _SETTERS for word, setter in setters_of(value).items()}
+    setters = short_keys(value)
     word, _, name = key.partition("@")
     word = ALIASES.get(word, word)
     if word in OF_CONTAINERS:

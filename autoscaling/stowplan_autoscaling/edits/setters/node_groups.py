@@ -18,7 +18,7 @@ from stowplan_autoscaling.supply.pools import ON_DEMAND, SPOT
 
 from .common import Setter, check_choice, set_count
 
-_SHORT_FLAGS: Final = {
+SHORT_FLAGS: Final = {
     "threshold": "scale-down-utilization-threshold",
     "unneededTime": "scale-down-unneeded-time",
     "delayAfterAdd": "scale-down-delay-after-add",
@@ -31,7 +31,7 @@ def setters_of(value: Object) -> dict[str, Setter]:
     if not is_group_object(value):
         return {}
     if value["kind"] == AUTOSCALER:
-        flags = dict(_SHORT_FLAGS)
+        flags = dict(SHORT_FLAGS)
         for flag in default_flags():
             flags |= dict.fromkeys((flag, f"--{flag}", to_camel(flag.replace("-", "_"))), flag)
         return {key: partial(_flag, flag) for key, flag in flags.items()}
@@ -48,7 +48,7 @@ def unknown_key(value: Object, key: str) -> FieldError:
     if close := get_close_matches(key, setters_of(value), n=1, cutoff=0.8):
         hint = f"did you mean {close[0]}?"
     elif value["kind"] == AUTOSCALER:
-        hint = f"the autoscaler takes {', '.join(_SHORT_FLAGS)} and each simulated flag, such as expander"
+        hint = f"the autoscaler takes {', '.join(SHORT_FLAGS)} and each simulated flag, such as expander"
     else:
         hint = f"a node group takes {', '.join(setters_of(value))}"
     return FieldError("", f"unknown key {shown(key)}; {hint}")
