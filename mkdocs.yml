@@ -52,8 +52,7 @@ nav:
 - Operator:
   - Adopt a profile: docs/adopt.md
   - Install:
-    - Helm: docs/helm.md
-    - Kustomize: docs/deploy.md
+    - Helm and Kustomize: docs/deploy.md
     - Argo CD: docs/argo-cd.md
     - Cluster settings: docs/clusters.md
   - Profiles:
@@ -66,7 +65,6 @@ nav:
   - Node pools: docs/node-pools.md
   - Monitoring: docs/monitoring.md
   - Security: docs/security.md
-  - Upgrading: CHANGELOG.md
 - Accuracy and speed:
   - Accuracy: docs/accuracy.md
   - Methods: docs/live-check.md
@@ -100,6 +98,9 @@ nav:
   - Prometheus metrics: docs/metrics.md
   - Python API: docs/python-api.md
   - Python names: docs/reference/python.md
+- Upgrading:
+  - Upgrade: docs/upgrade.md
+  - Changelog: CHANGELOG.md
 - Troubleshooting: docs/troubleshooting.md
 - Contributing:
   - Set-up and tests: CONTRIBUTING.md
