@@ -57,8 +57,7 @@ nav:
     - Cluster settings: docs/clusters.md
   - Profiles:
     - SchedulerProfile: docs/scheduler-profile.md
-    - Status and reconciling: docs/operator.md
-    - Workers: docs/worker.md
+    - The operator and its workers: docs/operator.md
     - Extenders: docs/extenders.md
     - Write a plugin: examples/plugins/README.md
   - Gates: docs/gate.md
