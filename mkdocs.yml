@@ -16,7 +16,6 @@ nav:
   - Connect Prometheus: docs/prometheus.md
   - Snapshots and recordings: docs/snapshot.md
   - The bookshop example: examples/bookshop/README.md
-  - Other tools: docs/alternatives.md
 - Tasks:
   - Plan a change: docs/plan.md
   - Plan for growth: docs/growth.md
@@ -29,7 +28,6 @@ nav:
   - Pack jobs, CI runners and GPUs: docs/jobs.md
   - See who costs what: docs/costs.md
   - Ask why: docs/why.md
-  - Find out why a node stays: docs/why-a-node-stays.md
   - Change node groups: docs/node-groups.md
   - Use or migrate to Karpenter: docs/karpenter.md
   - Write a Simulation: docs/write-a-simulation.md
@@ -43,8 +41,7 @@ nav:
   - CPU and memory limits: docs/limits.md
   - Prices: docs/prices.md
   - What is modelled:
-    - The HPA: docs/hpa.md
-    - Workloads and KEDA: docs/workloads.md
+    - Workloads, the HPA and KEDA: docs/workloads.md
     - Providers: docs/providers.md
     - Volumes: docs/volumes.md
     - Devices: docs/devices.md
@@ -90,7 +87,6 @@ nav:
     - Monthly cost: docs/rules/monthly-cost.md
     - The small run: docs/rules/small-run.md
     - One-off pods: docs/rules/one-off-pods.md
-    - Static placement: docs/rules/placement.md
   - Finding codes: docs/reference/findings.md
   - Gap codes: docs/reference/gaps.md
   - Comparison metrics: docs/reference/measures.md

@@ -694,7 +694,7 @@ CODES: Final[Mapping[str, Code]] = {
     # ---- nodes -------------------------------------------------------------------------------
     "node-kept": Code(
         when="Nodes could be removed, or replaced by cheaper ones, but for this cause. See "
-        "[Find out why a node stays](../why-a-node-stays.md).",
+        "[Find out why a node stays](../why.md#why-a-node-stays).",
         message="{nodes:node}{names: (%)} cannot be scaled down because {cause}",
         causes=_KEPT_CAUSES,
         is_collective=True,
