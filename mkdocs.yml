@@ -17,24 +17,30 @@ nav:
   - Snapshots and recordings: docs/snapshot.md
   - The bookshop example: examples/bookshop/README.md
 - Tasks:
-  - Plan a change: docs/plan.md
-  - Plan for growth: docs/growth.md
-  - Check pull requests: docs/pull-requests.md
-  - Record nightly for CI: docs/ci.md
-  - Right-size workloads: docs/tune.md
-  - Choose a target for a queue worker: docs/queues.md
-  - Rehearse faults: docs/drill.md
-  - Apply, undo, and see whether it paid: docs/undo.md
-  - Pack jobs, CI runners and GPUs: docs/jobs.md
-  - See who costs what: docs/costs.md
-  - Ask why: docs/why.md
-  - Change node groups: docs/node-groups.md
-  - Use or migrate to Karpenter: docs/karpenter.md
-  - Write a Simulation: docs/write-a-simulation.md
-  - Compare candidates: docs/compare.md
-  - Explain a Pending pod: docs/simulate.md
-  - Test real scaling: docs/check.md
-  - Large clusters and long waits: docs/large-clusters.md
+  - Plan and apply:
+    - Plan a change: docs/plan.md
+    - Apply, undo, and see whether it paid: docs/undo.md
+    - Check pull requests: docs/pull-requests.md
+    - Record nightly for CI: docs/ci.md
+    - Large clusters and long waits: docs/large-clusters.md
+  - Understand:
+    - See who costs what: docs/costs.md
+    - Ask why: docs/why.md
+    - Explain a Pending pod: docs/simulate.md
+  - Workloads:
+    - Right-size workloads: docs/tune.md
+    - Choose a target for a queue worker: docs/queues.md
+    - Pack jobs, CI runners and GPUs: docs/jobs.md
+  - Nodes:
+    - Change node groups: docs/node-groups.md
+    - Use or migrate to Karpenter: docs/karpenter.md
+  - Faults and growth:
+    - Rehearse faults: docs/drill.md
+    - Plan for growth: docs/growth.md
+    - Test real scaling: docs/check.md
+  - Your own simulations:
+    - Write a Simulation: docs/write-a-simulation.md
+    - Compare candidates: docs/compare.md
 - Concepts:
   - How it works: docs/concepts.md
   - How a verdict is made: docs/judge.md
