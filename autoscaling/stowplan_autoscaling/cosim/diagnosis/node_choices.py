@@ -73,7 +73,7 @@ class NodeChoices:
             workloads = [name for name, _ in purchases.pods.most_common()]
             yield finding(
                 "node-chosen",
-                [f"NodePool {pool}", f"InstanceType {instance_type}", *workloads],
+                [f"NodePool {pool}", *workloads],
                 cause=rule,
                 nodes=purchases.nodes,
                 type=instance_type,

@@ -136,11 +136,14 @@ def _gains(report: ComparisonReport, candidate: CandidateReport) -> str:
     titles = {metric.name: metric.title for metric in report.metrics}
     outcomes = {goal.metric for goal in report.goals if family_of(goal.metric) in HARMS}
     better = [
-        titles[found.metric]
+        found.metric
         for found in report.differences
         if found.candidate == candidate.name and found.outcome == "better" and found.metric in outcomes
     ]
-    return f"Better: {some_of(better, 2)}." if better else ""
+    # A total only repeats what its workloads say.
+    totals = {family_of(metric) for metric in better if family_of(metric) != metric}
+    told = [titles[metric] for metric in better if metric not in totals]
+    return f"Better: {some_of(told, 2)}." if told else ""
 
 
 def _monthly(report: ComparisonReport, cost: Difference) -> str:
