@@ -95,9 +95,11 @@ namespace_option = click.option(
 )  # fmt: skip
 set_option = click.option(
     "--set", "sets", metavar="KIND/NAME:KEY=VALUE", multiple=True,
-    help="Change one setting, as in hpa/shop/web:target=70; may be repeated. KEY is a field path, or one of replicas, "
-    "cpu, memory, cpuLimit, memoryLimit; target, min, max; instanceTypes, capacityType, consolidationPolicy, "
-    "consolidateAfter; scoring (of scheduler/default). Values with commas are alternatives, at most 8 in all. "
+    help="Change one setting, as in hpa/shop/web:target=70; may be repeated. KEY is a field path, or a short key. "
+    "Workloads: replicas, cpu, memory, cpuLimit, memoryLimit. hpa and scaledobject: target, min, max. nodepool: "
+    "instanceTypes, capacityType, consolidationPolicy, consolidateAfter. nodegroup: min, max, instanceTypes, "
+    "capacityType. autoscaler/default: the Cluster Autoscaler's flags, such as expander. scheduler/default: scoring, "
+    "pack. Values with commas are alternatives, at most 8 in all. "
     "Names take *, and amounts may be relative: 'deploy/shop/*:cpu=-30%'. load=2x multiplies the recorded load.",
 )  # fmt: skip
 patch_option = click.option(

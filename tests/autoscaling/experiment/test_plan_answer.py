@@ -86,7 +86,7 @@ def test_growth_that_needs_no_node_is_in_the_open_part_of_the_comment(planned):
 def test_alternatives_share_one_table(planned):
     text = shown(planned(14, 11))
     assert text.startswith("Best: web-11. No harm found.")
-    assert "Replicas, cores and GiB are those of shop/web." in text
+    assert "Replicas and requests are those of shop/web." in text
     assert f"web-14: {WEB}: replicas 12 -> 14" in text
     for row in ("web-11 recommended 730 1 11 11", "today baseline 730 1 12 12", "web-14 no difference 730 1 14 14"):
         assert row in text
@@ -155,7 +155,7 @@ def test_a_cost_that_depends_on_the_seed_says_so(planned, costs, sentence):
     )
     cost = paired("web-11", "today", metric, [(value, 730) for value in costs], better="lower", tolerance=7)
     text = shown(replace(report, candidates=candidates, differences=(cost,)))
-    assert text.partition("workload replicas")[0].rpartition(").")[2].strip() == sentence
+    assert text.partition("cores GiB workload replicas")[0].rpartition(").")[2].strip() == sentence
 
 
 @pytest.mark.parametrize(

@@ -137,3 +137,9 @@ def test_a_pass_states_what_it_assumes_about_the_change():
     )
     shown, folded = comment(report)
     assert ("No interruptions." in shown, "Prices." in shown, "Prices." in folded) == (True, False, True)
+
+
+def test_the_edit_that_does_harm_is_listed_first():
+    diff = [changed(new=f"{number}Mi", name=f"app{number}") for number in range(3)]
+    shown, _ = comment(simulated([*diff, changed(f"{CONTAINER}.resources.limits.cpu")], [HARM]))
+    assert shown.partition("**Change**")[2].split("- ")[1].startswith(WEB)

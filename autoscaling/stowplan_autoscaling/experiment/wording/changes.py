@@ -29,7 +29,7 @@ def change_blocks(report: ComparisonReport, *, details: bool) -> list[Listing]:
     if report.review is None:
         return []
     diffs = {
-        one.name: _with_new_profiles(report.review.diff_of(one.name))
+        one.name: _harmful_first(report, one.name, _with_new_profiles(report.review.diff_of(one.name)))
         for one in report.candidates
         if not one.is_baseline
     }
@@ -42,12 +42,18 @@ def change_blocks(report: ComparisonReport, *, details: bool) -> list[Listing]:
     return [shown, Listing("All changed fields", everything if is_cut else (), is_folded=True)]
 
 
+def _harmful_first(report: ComparisonReport, candidate: str, diff: Sequence[ObjectChange]) -> list[ObjectChange]:
+    """Return the changes with those first that the verdict is about."""
+    harmed = {ruling.workload for ruling in report.rulings_of(candidate) if ruling.blocks}
+    return sorted(diff, key=lambda change: harmed.isdisjoint((change.described, *change.workloads)))
+
+
 def _is_cut(diff: Sequence[ObjectChange]) -> bool:
     """Return whether the short lines leave out an object or a field."""
     if _similar(diff) or any(len(objects) > 2 for objects in _grouped(diff).values()):
         return True
     return any(
-        phrases_of(change)[:_FIELDS] != [field_text(change, field) for field in change.fields] for change in diff
+        _shown_phrases(phrases_of(change)) != [field_text(change, field) for field in change.fields] for change in diff
     )
 
 
@@ -154,9 +160,15 @@ def _action(change: ObjectChange) -> list[str]:
     return [] if change.action == "changed" and change.fields else [change.action]
 
 
+def _shown_phrases(phrases: list[str]) -> list[str]:
+    """Return the phrases for an object's line. One more takes no more room than saying that it is left out."""
+    return phrases if len(phrases) <= _FIELDS + 1 else phrases[:_FIELDS]
+
+
 def _change_text(change: ObjectChange) -> str:
     phrases = phrases_of(change)
-    texts = [*_action(change), *phrases[:_FIELDS]]
-    if len(phrases) > _FIELDS:
-        texts.append(counted(len(phrases) - _FIELDS, "more field"))
+    shown = _shown_phrases(phrases)
+    texts = [*_action(change), *shown]
+    if len(phrases) > len(shown):
+        texts.append(counted(len(phrases) - len(shown), "more field"))
     return "; ".join(texts)

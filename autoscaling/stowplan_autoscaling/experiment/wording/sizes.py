@@ -19,7 +19,7 @@ _MISFIT: Final = 0.1
 _ROWS: Final = 10
 _NOTABLE: Final = 0.02
 """The surge pods of a rollout move a workload's mean requests by less than this share."""
-_SIZES: Final = (Column("replicas", "figure"), Column("cores", "figure"), Column("GiB", "figure"))
+_SIZES: Final = (Column("replicas", "figure"), Column("cores requested", "figure"), Column("GiB requested", "figure"))
 _DOUBTS: Final = {"backtest": "the workload's backtest error", "noise": "the variation between seeds"}
 
 
@@ -60,7 +60,7 @@ def alternative_blocks(report: ComparisonReport) -> list[Block]:
     sizes[report.baseline] = list(before.values())
     candidates = {candidate.name: candidate for candidate in report.candidates}
     workers = workers_among(report, before)
-    columns, subject = _SIZES, "Replicas, cores and GiB"
+    columns, subject = _SIZES, "Replicas and requests"
     if len(workers) == len(before):
         columns, subject = (_SIZES[0], *QUEUE_COLUMNS), "Replicas, the wait of messages and the largest backlog"
     rows = []
