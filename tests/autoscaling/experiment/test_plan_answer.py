@@ -207,7 +207,7 @@ def stuck(workload, code="pods-pending"):
 @pytest.mark.parametrize(
     ("before", "after", "title"),
     [
-        ([stuck(WEB)], [], "The change fixes"),
+        ([stuck(WEB)], [], "No longer a problem"),
         ([stuck(WEB)], [stuck(WEB)], "Still a problem"),
         pytest.param([stuck(WEB)], [stuck(WEB, "replicas-not-ready")], "Still a problem", id="another symptom"),
         pytest.param([stuck(API)], [], "Change", id="gone elsewhere"),

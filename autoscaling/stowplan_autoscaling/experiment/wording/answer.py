@@ -33,6 +33,7 @@ from .transitions import transition_blocks
 
 _LINES: Final = 30
 _PAYBACK_LINES: Final = 15
+_FINDING_LINES: Final = 5
 _HARM_WORDS: Final = 40
 _WITHOUT_COST: Final = frozenset({"hpa-failing", "jobs-failed", "hpa-at-max"})
 """These findings explain harm even if they have no figure for it."""
@@ -77,7 +78,7 @@ def answer_of(
         left = {name: [finding.text for finding in own] for name, own in remaining.items()}
         leading = [
             *_harm(report, verdict, causes),
-            Listing("The change fixes", parts.by_candidate(fixed), most=2),
+            Listing("No longer a problem", parts.by_candidate(fixed), most=2),
             Listing("Still a problem", parts.by_candidate(left), most=2),
         ]
         following = [*_consequences(report, verdict, subjects)]
@@ -97,6 +98,9 @@ def answer_of(
     blocks.append(Listing("Warnings", warnings, is_folded=True))
     # The rows of many changed workloads take no room from the harm.
     rows = sum(len(table.rows) for table in figures if isinstance(table, Table) and table.keeps_columns)
+    # Nor do the findings that it fixes or leaves take room from the change.
+    if any(subject.fixed() or subject.remaining() for subject in subjects):
+        rows += _FINDING_LINES
     if report.review and report.review.undo and len(others) == 1:
         blocks = payback_blocks(report, report.review.undo, blocks)
         rows += _PAYBACK_LINES

@@ -21,7 +21,7 @@ _FIELDS: Final = 3
 """So many fields of an object fit on its line."""
 _OBJECTS: Final = 3
 """More objects of one kind, in which the same amounts change, share a line."""
-_CHANGE_WORDS: Final = 50
+_CHANGE_WORDS: Final = 60
 
 
 def change_blocks(report: ComparisonReport, *, details: bool) -> list[Listing]:
