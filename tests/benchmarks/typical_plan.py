@@ -3,7 +3,9 @@
     python tests/benchmarks/typical_plan.py [--only ROW]... [--baseline COMMIT|FOLDER|none] [-- STOWPLAN ARGS]
 
 Each command runs in the working tree and in --baseline at the same time, so that both see the same machine. It gets
-`-j 1 --seeds 1`, unless STOWPLAN ARGS say otherwise. A second question reuses the results of the first.
+`-j 1 --seeds 1`, unless STOWPLAN ARGS say otherwise; the rows about one HPA get the default seeds.
+Those that read Prometheus take turns, so that its CPU time can be told apart.
+A second question reuses the results of the first.
 It needs Linux and two idle cores, and prometheus and promtool for the recordings that are not given.
 The instance types are those of AWS if STOWPLAN_DATA holds their catalog, and twelve made-up ones otherwise.
 With --against COMMIT it needs no Prometheus: `stowplan simulate` of that commit and of the working tree take turns.
@@ -19,11 +21,14 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
+from urllib.request import urlopen
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))  # as a program it has only its own folder on the path
 
@@ -61,8 +66,12 @@ class Row(NamedTuple):
     mark: Callable[[Path], bool] | None = None
     follows: str = ""
     ends_at_mark: bool = False
+    own_options: str = ""
+    """Only the working tree gets these."""
+    seeds: str = "--seeds 1"
 
 
+ONE_HPA = "plan -f one-hpa.yaml --no-report"
 ROWS = {
     "diff": Row("plan --base that ends at the diff", "typical", "plan --base old.yaml -f new.yaml"),
     "plan": Row("a whole plan", "typical", "plan -f change.yaml"),
@@ -89,6 +98,12 @@ ROWS = {
         partial(has_printed, "^results:"),
         "example",
     ),
+    "quick": Row("one HPA, --quick", "typical", ONE_HPA, own_options="--quick", seeds=""),
+    "large-quick": Row("one HPA, --quick", "large", ONE_HPA, own_options="--quick", seeds=""),
+    "prometheus-quick": Row(
+        "one HPA, --quick, with Prometheus's time", "served", ONE_HPA, own_options="--quick", seeds=""
+    ),
+    "both-runs": Row("one HPA, without --quick", "typical", ONE_HPA, seeds=""),
     "jobs": Row(f"plan, a day with {JOBS_A_DAY:,} Jobs", "jobs", "plan"),
 }
 DEFAULT_ROWS = ("large-second", "large-drill", "example-second", "plan", "jobs")
@@ -103,6 +118,7 @@ def write_inputs(cluster: TypicalCluster, folder: Path) -> None:
     manifests = {
         "change.yaml": cluster.change,
         "second-change.yaml": cluster.change[::2],
+        "one-hpa.yaml": cluster.change[3:4] or cluster.change[:1],
         "old.yaml": [*cluster.change, settings | {"data": {"greeting": "hello"}}],
         "new.yaml": [*cluster.change, settings | {"data": {"greeting": "welcome"}}],
     }
@@ -112,15 +128,41 @@ def write_inputs(cluster: TypicalCluster, folder: Path) -> None:
             (folder / name).write_bytes(content)
 
 
-def record(cluster: TypicalCluster, recording: Path) -> None:
-    """Record the cluster through a real Prometheus."""
-    folder = recording.parent
+@contextmanager
+def served(cluster: TypicalCluster, folder: Path) -> Iterator[tuple[str, list[str | Path]]]:
+    """Yield the URL of a real Prometheus with the cluster's history, and the options that name both."""
     (folder / "cluster.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": cluster.objects}))
     write_open_metrics(cluster, folder / "history.om")
     with serving(folder / "history.om", folder / "prometheus") as url:
         source = ["--snapshot", folder / "cluster.json", "--prometheus-url", url, "--prometheus-timeout", "10m"]
-        window = ["--history", f"{cluster.end - cluster.start}s", "--end", timestamp(cluster.end)]
-        cost = measure(ROOT, ["snapshot", *source, *window, recording], recording)
+        yield url, [*source, "--history", f"{cluster.end - cluster.start}s", "--end", timestamp(cluster.end)]
+
+
+def cpu_seconds_of(prometheus: str) -> float:
+    with urlopen(f"{prometheus}/metrics") as page:
+        return float(re.search(rb"^process_cpu_seconds_total (.*)", page.read(), re.MULTILINE)[1])
+
+
+def costs_with_prometheus(
+    name: str, options: argparse.Namespace, folder: Path, trees: dict[str, Path]
+) -> list[CommandCost]:
+    """Run a row in each tree in turn, and add the server's CPU time to the command's."""
+    cluster, inputs, costs = cluster_of(options, "typical"), folder / ROWS[name].cluster, []
+    write_inputs(cluster, inputs)
+    with served(cluster, inputs) as (url, source):
+        for side, tree in trees.items():
+            before = cpu_seconds_of(url)
+            cost = cost_of(name, folder, [*source, "--catalog", inputs / "catalog.csv", *options.more], side, tree)
+            server = cpu_seconds_of(url) - before
+            print(f"{side}: Prometheus took {server:.1f} CPU s", file=sys.stderr)
+            costs.append(replace(cost, cpu=cost.cpu + server))
+    return costs
+
+
+def record(cluster: TypicalCluster, recording: Path) -> None:
+    """Record the cluster through a real Prometheus."""
+    with served(cluster, recording.parent) as (_, source):
+        cost = measure(ROOT, ["snapshot", *source, recording], recording)
     print(f"recording: {recording.stat().st_size / 1e6:.2f} MB in {cost.elapsed:.0f} s", flush=True)
 
 
@@ -152,7 +194,9 @@ def cost_of(name: str, folder: Path, more: Sequence[str | Path], side: str, tree
     if not row.follows:
         shutil.rmtree(results, ignore_errors=True)
     command = [folder / row.cluster / word if word.endswith(".yaml") else word for word in row.command.split()]
-    arguments = [*command, "--results", results, "-j", "1", "--seeds", "1", *more]
+    arguments = [*command, "--results", results, "-j", "1", *row.seeds.split(), *more]
+    if side == "ours":
+        arguments += row.own_options.split()
     if row.mark is None:
         return measure(tree, arguments, results)
     cost = measure(tree, arguments, results, partial(row.mark, results), ends_at_mark=row.ends_at_mark)
@@ -190,12 +234,15 @@ def time_commands(options: argparse.Namespace, folder: Path) -> int:
     names = dict.fromkeys(
         name for asked in options.only or DEFAULT_ROWS for name in (ROWS[asked].follows, asked) if name
     )
-    clusters = dict.fromkeys(ROWS[name].cluster for name in names)
+    clusters = dict.fromkeys(ROWS[name].cluster for name in names if ROWS[name].cluster != "served")
     inputs = {cluster: input_options(cluster, options, folder, trees.get("baseline", ROOT)) for cluster in clusters}
     print("| Command | CPU s | baseline | ratio | Peak MB | baseline | ratio | Whole command: CPU s | elapsed s |")
     print("|---" * 9 + "|", flush=True)
     for name in names:
         sides = {"ours": ROOT} if name in WITHOUT_BASELINE else trees
+        if ROWS[name].cluster == "served":
+            print(table_row(ROWS[name], *costs_with_prometheus(name, options, folder, sides)), flush=True)
+            continue
         run = partial(cost_of, name, folder, [*inputs[ROWS[name].cluster], *options.more])
         with ThreadPoolExecutor() as pool:
             print(table_row(ROWS[name], *pool.map(run, sides.keys(), sides.values())), flush=True)

@@ -164,6 +164,12 @@ class History:
     scrape_interval: int = 30
     gaps: tuple[Gap, ...] = ()
     """What the history may lack. `warnings` has their texts too."""
+    namespaces: tuple[str, ...] = ()
+    """If set, only the workloads of these namespaces are fitted. Others may lack the signals about single pods."""
+
+    def covers(self, namespace: str) -> bool:
+        """Return whether the workloads of a namespace can be fitted."""
+        return not self.namespaces or namespace in self.namespaces
 
     def of(self, signal: Signal) -> Sequence[Series]:
         """Return all series of a signal, or none if it was not recorded."""

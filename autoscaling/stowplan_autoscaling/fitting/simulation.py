@@ -126,6 +126,17 @@ class Change:
         return [value for change in self.alternatives for objects in change.files.values() for value in objects]
 
     @property
+    def namespaces(self) -> tuple[str, ...]:
+        """Return the namespaces that any alternative edits, or none if it edits more than their objects and loads."""
+        named = {dig(value, "metadata", "namespace") for value in self.objects}
+        for change in self.alternatives:
+            if change.scheduler or change.scheduler_name or change.migrates or change.group_edits or change.patches:
+                return ()
+            named.update(target.get("namespace") for target in change.delete)
+            named.update(Key.parse(workload).namespace for workload in change.load_factors)
+        return tuple(sorted(filter(None, named)))
+
+    @property
     def folder(self) -> str:
         """Return the folder in the directory that holds the files."""
         return _PROPOSED if self.name == PROPOSED else f"{DATA}/alternatives/{self.name}"
@@ -386,15 +397,17 @@ def _of_history(
     workloads = list(with_sharp_edges(workloads_of(simulated, history, owners), objects, history))
     scalers = fit_scalers(objects, workloads, history, out)
     entries = usage_entries(workloads, history, out, objects, {key: scalers[key].queues for key in scalers})
-    if surviving.isdisjoint(entries):
+    covered = [workload for workload in workloads if history.covers(workload.key.namespace)]
+    measured = {workload.key for workload in workloads if not np.isnan(workload.cpu).all()}
+    if surviving.isdisjoint(measured):
         message = "none of the snapshot's workloads has recorded CPU usage: is this the same cluster's Prometheus?"
         raise InputError("history", "", "", message)
-    scaled, workers = scalers.keys() & entries.keys(), Workers(objects, history, out)
-    for workload in workloads:
+    scaled, workers = scalers.keys() & measured, Workers(objects, history, out)
+    for workload in covered:
         if workload.key in scaled:
             add_metrics(entries[workload.key], scalers[workload.key].replayed, history, out)
             workers.add(workload, scalers[workload.key].queues, entries[workload.key]["usage"])
-    for key in check_history(workloads, history, owners, out) & entries.keys():
+    for key in check_history(covered, history, owners, out) & entries.keys():
         entries[key]["usage"]["throttled"] = True
     kubelet = kubelet_spec({each.key: each.value for each in workloads}, objects, recorded_starts(history, owners))
     delay = parse_duration(kubelet.get("containerStart", "0s")) / 1e9
@@ -407,7 +420,7 @@ def _of_history(
     one_offs = OneOffPods(objects, history, owners, {each.name: each.like for each in nodes}, loaded)
     rest = [run for run in runs if not is_simulated(run, simulated, owners, history, settle)]
     one_offs.add([run for run in rest if run.pod not in frozen], SANDBOX + delay, settle, out)
-    measure_replayed(objects, entries, runs, frozen, history, owners, out)
+    measure_replayed(objects, measured, runs, frozen, history, owners, out)
     objects = [each for each in objects if key_of(each) not in one_offs.keys]
     steps = list(scalings(workloads, objects, scaled, history, out))
     deploys = list(rollouts(workloads, history, owners))
@@ -446,6 +459,10 @@ def _of_history(
     for key, value in no_longer_rebuilt(rebuilt, first, owners).items():
         out.warn(LACKING, key)
         first.append(value)
+    # Without a load, the loader would freeze the autoscalers of the other workloads, and warn of each.
+    first = [
+        value for value in first if history.covers(key_of(value).namespace) or not dig(value, "spec", "scaleTargetRef")
+    ]
     out.add(_CLUSTER, _list([*first, *sample_nodes(objects, node_names, nodes, loaded.pools)]))
     provider = node_startup | losses.shutdown_spec() | _spot(losses.spot_rate)
     tasks = job_tasks(runs, simulated, owners, history, SANDBOX + delay)

@@ -50,7 +50,8 @@ def usage_entries(
 ) -> dict[Key, dict[str, Any]]:
     """Return one entry for each workload whose CPU was recorded. `objects` are those of the snapshot.
 
-    The entries of `workers` have no load, because their queues bring it.
+    The entries of `workers` have no load, because their queues bring it. A workload that the history does not cover
+    gets no entry, but still counts in the estimate of idle CPU.
     """
     measured = [each for each in workloads if not np.isnan(each.cpu).all()]
     starts = {each.key: start_ups(each, history) for each in measured}
@@ -65,7 +66,7 @@ def usage_entries(
     for key, container in oom_kills(objects, history):
         killed[key].append(container)
     entries = {}
-    for each in measured:
+    for each in (workload for workload in measured if history.covers(workload.key.namespace)):
         if queues := (workers or {}).get(each.key):
             idle[each.key] = idle_cores_of(each, queues, history)
         fit = _Fit(each, history, out, starts[each.key], idle.get(each.key, 0.0), is_worker=bool(queues))

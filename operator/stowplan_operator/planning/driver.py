@@ -6,13 +6,15 @@ used, since imports are most of the time of a question that the diff decides.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import msgspec
 
+from stowplan_autoscaling.edits.folders import PATCHES_FOLDER
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Scope
 from stowplan_autoscaling.experiment.directory import claimed
 from stowplan_autoscaling.experiment.reviewing import with_figures
@@ -30,6 +32,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.runner import Progress
 
     from .sources import Inputs
+    from .steps import Prepared
 
 
 def plan(
@@ -105,16 +108,37 @@ class _Driver:
                 needs_figures=question.needs_figures and not question.quick,
                 has_drills=question.drills is not None,
                 keeps_recording=question.keeps_recording,
+                narrows=question.quick,
             )
         if isinstance(prepared, ComparisonReport):
             return self._judged(prepared)
+        if prepared.namespaces:
+            if small := self._of_narrow(prepared):
+                steps.remove_simulation()
+                return self._with_predictions(self._judged(small), proposed)
+            with self._listener.reading() as report:
+                prepared = steps.write_whole(report, keeps_recording=question.keeps_recording)
         self._listener.written(prepared)
         written = _Written(prepared.source, prepared.originals, prepared.decided)
         del steps, prepared
-        answer = self._simulated(written)
+        return self._with_predictions(self._simulated(written), proposed)
+
+    def _with_predictions(self, answer: Answer, proposed: ProposedChange) -> Answer:
         if answer.report.is_complete:
             proposed.record_predictions(answer.report, self._results)
         return answer
+
+    def _of_narrow(self, prepared: Prepared) -> ComparisonReport | None:
+        """Return the answer of the small run of a Simulation in which only some namespaces have a load, or None."""
+        try:
+            loaded = self._loaded(prepared.source)
+        except InputError:
+            # If the whole cluster has this flaw too, it is reported with the files that the user can look at.
+            return None
+        report = self._of_small_run(loaded, self._executor(), prepared.namespaces)
+        if report and prepared.has_patches and self._listener.shows_early_figures:
+            self._listener.note(f"wrote the patches to {Path(self._results, PATCHES_FOLDER)}, and their undo beside it")
+        return report
 
     def _simulated(self, written: _Written) -> Answer:
         try:
@@ -128,8 +152,13 @@ class _Driver:
         except InputError as error:
             raise error.naming(written.originals) from None
 
-    def _compared(self, source: str) -> ComparisonReport:
-        from stowplan_autoscaling.experiment import LocalExecutor, plan_of
+    def _executor(self) -> Executor:
+        from stowplan_autoscaling.experiment import LocalExecutor
+
+        return LocalExecutor(None) if self._question.executor is None else self._question.executor()
+
+    def _loaded(self, source: str) -> Plan:
+        from stowplan_autoscaling.experiment import plan_of
         from stowplan_autoscaling.experiment.plan import MOST_SEEDS
 
         question = self._question
@@ -147,7 +176,12 @@ class _Driver:
             )
         if question.check_plan is not None:
             question.check_plan(loaded)
-        executor = LocalExecutor(None) if question.executor is None else question.executor()
+        return loaded
+
+    def _compared(self, source: str) -> ComparisonReport:
+        from stowplan_autoscaling.experiment.plan import MOST_SEEDS
+
+        question, loaded, executor = self._question, self._loaded(source), self._executor()
         self._results = self._results or f"{loaded.name}-comparison"
         if question.quick and not self._why_whole and (report := self._of_small_run(loaded, executor)):
             return report
@@ -162,7 +196,9 @@ class _Driver:
                 return report
             loaded = loaded.with_another_seed()
 
-    def _of_small_run(self, loaded: Plan, executor: Executor) -> ComparisonReport | None:
+    def _of_small_run(
+        self, loaded: Plan, executor: Executor, namespaces: Collection[str] = ()
+    ) -> ComparisonReport | None:
         """Write and return the answer of the small run, or return None if the rest of the cluster matters."""
         from stowplan_autoscaling.experiment.small_run.running import RestMattersError
 
@@ -171,7 +207,7 @@ class _Driver:
         with self._listener.running(loaded, self._results) as progress:
             self._lock.enter_context(claimed(self._results))
             try:
-                report = small_answer(self._question, loaded, self._results, executor, progress)
+                report = small_answer(self._question, loaded, self._results, executor, progress, namespaces)
             except RestMattersError as error:
                 self._why_whole = str(error)
                 if self._listener.shows_early_figures:

@@ -67,9 +67,17 @@ class Gate:
 
 
 def small_answer(
-    question: Question, plan: Plan, results: str, executor: Executor, listener: Listener
+    question: Question,
+    plan: Plan,
+    results: str,
+    executor: Executor,
+    listener: Listener,
+    namespaces: Collection[str] = (),
 ) -> ComparisonReport:
-    """Return the answer of the small run, which is incomplete if it was stopped. Raises RestMattersError."""
+    """Return the answer of the small run, which is incomplete if it was stopped. Raises RestMattersError.
+
+    `namespaces` is as for `small_run`.
+    """
     if question.drills is not None:
         raise RestMattersError("drills need it")
     gate = Gate(question.fail_on, question.cost_limit)
@@ -78,6 +86,7 @@ def small_answer(
     try:
         report = small_run(
             plan, results, executor, stop=question.stop, listener=listener, is_settled=gate.is_settled,
+            namespaces=namespaces,
             most_of_cluster=MOST_OF_CLUSTER if question.quick else _MOST_OF_PREVIEW,
         )  # fmt: skip
     except Failures:

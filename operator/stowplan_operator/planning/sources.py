@@ -140,15 +140,22 @@ class Sources:
         """Opens a Prometheus client for a `with` block, or returns None if there is no Prometheus."""
         return None if self.endpoint is None else Client(self.endpoint, timeout=self.timeout)
 
-    def read_history(self, report: Report = silent, objects: Sequence[Object] = ()) -> History | None:
-        """Read the history with the queues of `objects`, or return None without Prometheus. Raises PrometheusError."""
+    def read_history(
+        self, report: Report = silent, objects: Sequence[Object] = (), namespaces: Sequence[str] = ()
+    ) -> History | None:
+        """Read the history with the queues of `objects`, or return None without Prometheus. Raises PrometheusError.
+
+        With `namespaces`, Prometheus is asked about the single pods of those alone.
+        """
         if self.recording is not None and not self.absence:
             return self.recording.history(self.start, self.end)
         client = self.client()
         if client is None:
             return None
         with client:
-            return read_history(client, self.start, self.end, self.labels, report, self.request_metric, objects)
+            return read_history(
+                client, self.start, self.end, self.labels, report, self.request_metric, objects, namespaces
+            )
 
     def fit(
         self, objects: Sequence[Object], history: History | None, change: Change | None, settings: Settings,

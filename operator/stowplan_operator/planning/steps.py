@@ -15,6 +15,7 @@ from stowplan_autoscaling.experiment.directory import claimed
 from stowplan_autoscaling.experiment.plan import FIRST_SEEDS
 from stowplan_autoscaling.experiment.static_checks import static_findings
 from stowplan_autoscaling.fitting import Change, History, Settings, claim_directory, write_directory
+from stowplan_autoscaling.fitting.directory import HEADER, SIMULATION_FILE
 from stowplan_autoscaling.fitting.kept import KeptFit
 from stowplan_autoscaling.fitting.simulation import CURRENT, PROPOSED
 from stowplan_autoscaling.fitting.snapshot import Object
@@ -38,6 +39,9 @@ from .sources import Cluster, Inputs, Report, Sources, silent
 from .without_runs import answer_from, remove_answer, write_answer
 
 _PRESENT_LOAD: Final = "the run holds the snapshot's present load, and there is no backtest"
+_NO_SIMULATION: Final = (
+    b"# A small run gave the answer. Without --quick, stowplan plan writes the whole cluster here.\n"
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -55,6 +59,8 @@ class Prepared:
     decided: ComparisonReport | None = None
     """The answer, if the review has given it and the runs only add their figures."""
     has_patches: bool = False
+    namespaces: tuple[str, ...] = ()
+    """If set, only the workloads of these namespaces have a load, and `source` is in a temporary directory."""
 
     @property
     def originals(self) -> dict[str, str]:
@@ -152,11 +158,12 @@ class Steps:
 
     def answer_or_write(
         self, *, ends_at_harm: bool = False, needs_figures: bool = True, has_drills: bool = False,
-        keeps_recording: bool = True,
+        keeps_recording: bool = True, narrows: bool = False,
     ) -> ComparisonReport | Prepared:  # fmt: skip
         """Write and return the comparison if the change needs no run, and the Simulation otherwise.
 
-        With `ends_at_harm`, a failed static check is answer enough. Drills always need the Simulation.
+        With `ends_at_harm`, a failed static check is answer enough. Drills always need the Simulation. With
+        `narrows`, the Simulation may serve only for a small run, and `write_whole` gives that of the whole cluster.
         """
         decided = None
         if (review := self._deciding_review(ends_at_harm=ends_at_harm)) is not None:
@@ -165,8 +172,15 @@ class Steps:
             if is_enough and not has_drills:
                 return write_answer(self._proposed, review, self._results, self._lock)
             decided = answer_from(self._proposed, review)
-        self._settings = replace(self._settings, surveys_nodes=True)
-        written = replace(self.write(keeps_placement=has_drills), decided=decided)
+        if narrows and decided is None and not has_drills and (narrow := self._write_narrow()):
+            return narrow
+        written = self.write_whole(self._report, keeps_placement=has_drills, keeps_recording=keeps_recording)
+        return replace(written, decided=decided)
+
+    def write_whole(self, report: Report, *, keeps_placement: bool = False, keeps_recording: bool) -> Prepared:
+        """Write the Simulation of the whole cluster, and keep what was read from Prometheus for the next question."""
+        self._report, self._settings = report, replace(self._settings, surveys_nodes=True)
+        written = self.write(keeps_placement=keeps_placement)
         if written.history is None or self._sources.recording is not None or not keeps_recording:
             return written
         self._report("writing the recording", 0, 0)
@@ -186,13 +200,46 @@ class Steps:
         if self._early and kept.was_reused:
             self._early("reusing the fit of this history")
         remove_answer(Path(self._results), settings.seeds if change else 0)
-        files[NAME_FILE] = sources.cluster_name.encode(errors="replace")
+        return self._written(self._results, files, history, settings)
+
+    def _write_narrow(self) -> Prepared | None:
+        """Fit only the namespaces of the change, or return None if that cannot serve.
+
+        The Simulation is not kept, and neither is its history: either would pass for that of the whole cluster.
+        """
+        sources, cluster, change = self._sources, self._cluster, self._change
+        if change is None or not (namespaces := change.namespaces):
+            return None
+        sources.check_size(cluster)
+        self._claim()
+        history = (
+            self._history if sources.recording else sources.read_history(self._report, cluster.objects, namespaces)
+        )
+        if history is None:
+            return None
+        self._proposed.write_patches(self._results)
+        settings = replace(self._settings, notes=self._proposed.warnings)
+        history = replace(history, namespaces=namespaces)
+        files = fit_simulation(sources, cluster, history, change, settings, self._report)
+        remove_answer(Path(self._results), settings.seeds)
+        folder = self._lock.enter_context(TemporaryDirectory(prefix="stowplan-"))
+        return replace(self._written(folder, files, history, settings), namespaces=namespaces)
+
+    def remove_simulation(self) -> None:
+        """Remove the Simulation of an earlier question from the results, once a small run has answered this one."""
+        files = {
+            SIMULATION_FILE: HEADER + _NO_SIMULATION,
+            NAME_FILE: self._sources.cluster_name.encode(errors="replace"),
+        }
+        write_directory(self._results, files)
+
+    def _written(self, root: str, files: dict[str, bytes], history: History | None, settings: Settings) -> Prepared:
+        files[NAME_FILE] = self._sources.cluster_name.encode(errors="replace")
         if (undone := self._proposed.undone) is not None:
             files[UNDO_FILE] = report_bytes(undone)
-        source = write_directory(self._results, files)
         return Prepared(
-            source=source, sources=sources, cluster=cluster, history=history, change=change, settings=settings,
-            has_patches=self._proposed.has_patches,
+            source=write_directory(root, files), sources=self._sources, cluster=self._cluster, history=history,
+            change=self._change, settings=settings, has_patches=self._proposed.has_patches,
         )  # fmt: skip
 
     def _deciding_review(self, *, ends_at_harm: bool) -> Review | None:

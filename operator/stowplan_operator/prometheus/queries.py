@@ -7,7 +7,8 @@ twice. No job name and no recording rule is assumed.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Mapping
+import re
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from stowplan_autoscaling.ecosystem.clouds import notice_taints
@@ -82,15 +83,35 @@ def _owned_by_name(by_pod: str) -> str:
 class Queries:
     """This class builds the queries for one cluster, which `labels` select in a shared store. Durations are seconds."""
 
-    def __init__(self, labels: Mapping[str, str], request_metric: str = "", *, has_owners: bool = True) -> None:
+    def __init__(
+        self,
+        labels: Mapping[str, str],
+        request_metric: str = "",
+        *,
+        has_owners: bool = True,
+        namespaces: Sequence[str] = (),
+        is_exported: bool = False,
+    ) -> None:
         self.has_owners = has_owners
         self._request_counters = ((request_metric,), *_REQUEST_COUNTERS) if request_metric else _REQUEST_COUNTERS
         # PromQL strings are Go's, and JSON's escapes are a subset of those.
         self._matchers = [f"{name}={json.dumps(value, ensure_ascii=False)}" for name, value in labels.items()]
+        pattern = json.dumps("|".join(map(re.escape, namespaces)))
+        self._narrowing, self._is_exported = [f"namespace=~{pattern}"] if namespaces else [], is_exported
+        self._labels, self._request_metric = labels, request_metric
+
+    def within(self, namespaces: Sequence[str], *, is_exported: bool) -> Queries:
+        """Return the queries about the pods of some namespaces, or of all. For `is_exported`, see `dialects`."""
+        return Queries(
+            self._labels, self._request_metric, has_owners=self.has_owners, namespaces=namespaces,
+            is_exported=is_exported,
+        )  # fmt: skip
 
     def series(self, name: str, *matchers: str) -> str:
         """Return a series selector with these matchers and the cluster's."""
         every = [*map(in_either_case, matchers), *self._matchers]
+        if not (self._is_exported and name.startswith("kube_")):
+            every += self._narrowing
         return f"{name}{{{','.join(every)}}}" if every else name
 
     def samples_per_series(self, window: int) -> str:

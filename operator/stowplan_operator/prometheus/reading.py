@@ -39,6 +39,13 @@ _WIDTHS: Final = {
 }  # fmt: skip
 """A workload with a sidecar has this many series. Wide signals are read in shorter ranges to keep replies small."""
 
+_OF_SINGLE_PODS: Final = frozenset({
+    Signal.MEMORY, Signal.MEAN_MEMORY, Signal.LARGEST_MEMORY, Signal.PEAK_MEMORY, Signal.MEMORY_LIMITS,
+    Signal.MEMORY_PEAKS, Signal.OOM_KILLS, Signal.BUSIEST_CPU, Signal.THROTTLED, Signal.CPU_BURSTS,
+    Signal.REQUESTS_SERVED, Signal.RESETS, Signal.DOUBLE_SCRAPES,
+})  # fmt: skip
+"""Only a workload that runs needs these. The sums of all others tell the room, the price and the coverage."""
+
 _Ask = Callable[[], list[Series]]
 
 
@@ -55,10 +62,12 @@ def read_history(
     report: Callable[[str, int, int], None] = lambda *_: None,
     request_metric: str = "",
     objects: Sequence[Object] = (),
+    namespaces: Sequence[str] = (),
 ) -> History:
     """Read from start to end, in Unix seconds. `labels` select a cluster in a shared store. Raises PrometheusError.
 
-    The autoscalers among `objects` name the queues to read.
+    The autoscalers among `objects` name the queues to read. With `namespaces`, the signals about single pods are read
+    only for those.
     """
     report("reading history", 0, 0)
     interval, has_owners = _probe(client, start, end, labels or {})
@@ -72,7 +81,13 @@ def read_history(
     window = max(3 * interval, step + interval, 45)
     coarse_step = step * math.ceil(max(min(300, (end - start) / 10), window) / step)
     empty = History(
-        start=start, end=end, step=step, coarse_step=coarse_step, rate_window=window, scrape_interval=interval
+        start=start,
+        end=end,
+        step=step,
+        coarse_step=coarse_step,
+        rate_window=window,
+        scrape_interval=interval,
+        namespaces=tuple(namespaces),
     )
     return _Reading(client, queries, empty, report).history(objects)
 
@@ -91,6 +106,7 @@ class _Reading:
         self._span = math.ceil((empty.end - empty.start) / spans)
         self._span_ends = [empty.end - self._span * before for before in reversed(range(spans))]
         self._is_exported = bool(client.at(queries.has_exported_labels(self._span), [empty.end]))
+        self._narrow = queries.within(empty.namespaces, is_exported=self._is_exported)
 
     def history(self, objects: Sequence[Object]) -> History:
         queues = QueueReader(self._client, self._queries, self._history, self._spelled)
@@ -117,9 +133,12 @@ class _Reading:
     def _of_cluster(self) -> dict[Signal, _Ask]:
         client, queries, history, window = self._client, self._queries, self._history, self._history.rate_window
         asks: dict[Signal, _Ask] = {}
+        coarse = queries.coarse(window, history.coarse_step)
+        narrow = self._narrow.coarse(window, history.coarse_step)
+        coarse |= {signal: query for signal, query in narrow.items() if signal in _OF_SINGLE_PODS}
         for group, times, step in (
             (queries.fine(window), history.times, history.step),
-            (queries.coarse(window, history.coarse_step), history.coarse_times, history.coarse_step),
+            (coarse, history.coarse_times, history.coarse_step),
         ):
             for signal, query in group.items():
                 points = POINTS_PER_QUERY // _WIDTHS.get(signal, 1)
@@ -153,7 +172,8 @@ class _Reading:
         return self._client.spanning(lambda end, span: self._spelled(query_of(end, span)), self._span_ends, self._span)
 
     def _summary_of(self, signal: Signal) -> list[Series]:
-        return self._summary(lambda _, span: self._queries.summaries(span)[signal])
+        queries = self._narrow if signal in _OF_SINGLE_PODS else self._queries
+        return self._summary(lambda _, span: queries.summaries(span)[signal])
 
     def _one_off_pods(self) -> list[Series]:
         found = self._summary(lambda _, span: self._queries.one_off_names(span))
@@ -167,7 +187,7 @@ class _Reading:
         if not names:
             return []
         steps = math.ceil(_MEMORY_STEP / history.step)
-        query = self._queries.one_off_memory(steps * history.step, covering(sorted(names)))
+        query = self._narrow.one_off_memory(steps * history.step, covering(sorted(names)))
         return self._client.over(self._spelled(query), history.times[::steps], steps * history.step)
 
     def _node_last_seen(self, end: int, span: int) -> str:

@@ -63,7 +63,7 @@ def _starts(history: History) -> Iterator[Start]:
         ready[pod_key(series)].update(series.values.tolist())
     by_name: dict[tuple[str, str], dict[float, Series]] = defaultdict(dict)
     for series in history.of(Signal.POD_SCHEDULED):
-        if series.label("owner_kind") in _KINDS:
+        if series.label("owner_kind") in _KINDS and history.covers(series.label("namespace")):
             by_name[series.label("namespace"), series.label("pod")] |= dict.fromkeys(series.values.tolist(), series)
     for (namespace, pod), scheduled in by_name.items():
         begins = sorted(scheduled)

@@ -4,10 +4,15 @@ import json
 from copy import deepcopy
 
 import pytest
+import yaml
 
+from benchmarks.typical_cluster import TypicalCluster
+from benchmarks.typical_plan import served
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.pricing.placement import Placement
 from stowplan_autoscaling.experiment.small_run.reach import reach_of
+from stowplan_autoscaling.fitting import Settings, Signal, fit
+from stowplan_operator.planning import Inputs
 from stowplan_operator.recording import Contents, write_recording
 from stowplan_operator.snapshot.writing import SnapshotResult
 from support.commands import invoke
@@ -68,6 +73,7 @@ def test_a_small_run_names_its_workloads_and_leaves_out_what_did_not_run(plan, t
     page = (tmp_path / "out/report.html").read_text()
     assert ('id="time"' in page, 'id="packing"' in page) == (True, False)
     assert not (tmp_path / "out/runs").exists()
+    assert "demand" not in (tmp_path / "out/simulation.yaml").read_text()
 
 
 @pytest.mark.slow
@@ -85,7 +91,7 @@ def test_both_scopes_fail_a_cost_gate_and_the_whole_run_shows_the_small_one_firs
 
 @pytest.mark.slow
 def test_harm_ends_the_question(plan):
-    lower = f"--set=deploy/{SERVICE}:memory=10Mi", f"--set=deploy/{SERVICE}:memoryLimit=10Mi"
+    lower = f"--set=deploy/{SERVICE}:memory@app=10Mi", f"--set=deploy/{SERVICE}:memoryLimit@app=10Mi"
     _, comparison = plan("--quick", *lower, "--fail-on=harm", "--no-report", "--details", code=3)
     assert not comparison["scope"]["isWholeCluster"]
 
@@ -107,6 +113,29 @@ def test_the_whole_cluster_runs_where_it_matters_and_the_answer_says_why(plan, o
     assert reason in comparison["scope"]["reason"]
     assert f"The whole cluster ran, because {comparison['scope']['reason']}." in on_one_line(result.stdout)
     assert "nodeHours" in comparison["candidates"][1]["metrics"]
+
+
+@pytest.mark.slow
+def test_prometheus_is_asked_only_about_the_pods_of_the_change_and_that_history_is_not_kept(tmp_path):
+    cluster = TypicalCluster(scale=0.1, from_hour=9, hours=0.25, seed=0, cores="8")
+    (tmp_path / "types.csv").write_bytes(cluster.catalog)
+    with served(cluster, tmp_path) as (url, source):
+        change = "--set=hpa/team-00/web-001:max=40", "--catalog", tmp_path / "types.csv"
+        invoke("plan", "--quick", *source, *change, "--results", tmp_path / "out", "-j1", "--no-report", "--seeds=1")
+        sources = Inputs(snapshot="cluster.json", prometheus_url=url, history=900, end=cluster.end).connect()
+        whole, narrow = (sources.read_history(namespaces=namespaces) for namespaces in ((), ("team-00",)))
+    assert not json.loads((tmp_path / "out/comparison.json").read_text())["scope"]["isWholeCluster"]
+    assert not list((tmp_path / "out").glob("*.stowplan"))
+    assert {series.label("namespace") for series in narrow.of(Signal.LARGEST_MEMORY)} == {"team-00"}
+
+    def fitted(history):
+        spec = yaml.safe_load(
+            fit(cluster.objects, history, None, Settings(catalog=cluster.catalog))["simulation.yaml"]
+        )["spec"]
+        return spec["demand"], spec["recording"]["replayed"], spec["recording"]["warnings"]
+
+    demand, *coverage = fitted(whole)
+    assert fitted(narrow) == ([entry for entry in demand if entry["target"]["namespace"] == "team-00"], *coverage)
 
 
 def anti_affinity(app):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
@@ -20,6 +20,7 @@ from stowplan_autoscaling.experiment.pricing.loaded_price import SMALL_SHARE, Sm
 from stowplan_autoscaling.experiment.pricing.placement import Placement, size_of
 from stowplan_autoscaling.experiment.run_tables import number, read_rows
 from stowplan_autoscaling.experiment.runner import Runner
+from stowplan_autoscaling.inputs.keys import Key
 
 from . import rules
 from .cutting import cut_down, node_start, with_late_pods
@@ -46,13 +47,17 @@ def small_run(
     listener: Listener | None = None,
     most_of_cluster: float = MOST_OF_CLUSTER,
     is_settled: Callable[[ComparisonReport], bool] = lambda _: False,
+    namespaces: Collection[str] = (),
 ) -> ComparisonReport:
     """Return the answer of a plan's small run, whose runs go into a folder of their own under `root`.
 
-    `is_settled` says whether further harm would leave an answer's outcome as it is. The answer is incomplete if `stop`
-    returned true. Raises RestMattersError, and what `compare` raises.
+    `is_settled` says whether further harm would leave an answer's outcome as it is. `namespaces` are the only ones
+    whose load the plan has, if it lacks any. The answer is incomplete if `stop` returned true.
+    Raises RestMattersError, and what `compare` raises.
     """
     attempt = _Attempt(plan, most_of_cluster, str(Path(root, SMALL_RUN_FOLDER)), executor, stop, listener or Silent())
+    if namespaces and (others := sorted(name for name in attempt.reach if Key.parse(name).namespace not in namespaces)):
+        raise RestMattersError(f"the change reaches {others[0]}, in another namespace")
     return attempt.answer(is_settled)
 
 
@@ -79,7 +84,7 @@ class _Attempt:
             _refuse(rules.of_change(changes))
         self._sides = {name: Placement(loaded) for name, loaded in plan.loaded.items()}
         self._edited = set().union(*map(rules.edited_workloads, self._changes.values()))
-        reach = frozenset(reach_of(self._edited, list(self._sides.values())))
+        reach = self.reach = frozenset(reach_of(self._edited, list(self._sides.values())))
         for side in self._sides.values():
             _refuse(rules.of_reach(reach, side))
         self._rest = Rest(self._sides[plan.baseline])
