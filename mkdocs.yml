@@ -53,6 +53,7 @@ nav:
     - Devices: docs/devices.md
     - Gangs: docs/gangs.md
 - Operator:
+  - Ask the operator: docs/ask-the-operator.md
   - Adopt a profile: docs/adopt.md
   - Install:
     - Helm and Kustomize: docs/deploy.md

@@ -276,3 +276,18 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, name: batch, profile: pakc}
       exp_annotations: {summary: A namespace label names no SchedulerProfile., description: Namespace batch has stowplan.io/profile=pakc.}
+- name: a change becomes harmful at minute 10, and another stays harmless when the leader changes
+  interval: 1m
+  input_series:
+  - {series: 'stowplan_simulation_outcome{simulation="cheaper",candidate="proposed",outcome="NoHarm"}', values: 1x9 0x80}
+  - {series: 'stowplan_simulation_outcome{simulation="cheaper",candidate="proposed",outcome="Harm"}', values: 0x9 1x80}
+  - {series: 'stowplan_simulation_outcome{simulation="same",candidate="proposed",outcome="NoHarm",pod="a"}', values: 1x9 stale}
+  - {series: 'stowplan_simulation_outcome{simulation="same",candidate="proposed",outcome="NoHarm",pod="b"}', values: _x10 1x80}
+  alert_rule_test:
+  - {alertname: StowplanAnswerChanged, eval_time: 9m, exp_alerts: []}
+  - {alertname: StowplanAnswerChanged, eval_time: 75m, exp_alerts: []}
+  - alertname: StowplanAnswerChanged
+    eval_time: 12m
+    exp_alerts:
+    - exp_labels: {severity: info, simulation: cheaper, candidate: proposed, outcome: Harm}
+      exp_annotations: {summary: The outcome of a Simulation's change is not what it was an hour ago., description: 'It is now Harm. Run: kubectl describe sim cheaper'}

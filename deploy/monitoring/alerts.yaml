@@ -127,6 +127,14 @@ groups:
     annotations:
       summary: The node count differs from what a rollout gate predicted.
       description: "The prediction for profile {{ $labels.profile }} is off by {{ $value | humanizePercentage }}. Check that the gate's scenario matches the cluster."
+  - alert: StowplanAnswerChanged
+    expr: |
+      max by (simulation, candidate, outcome) (stowplan_simulation_outcome) == 1
+        and min by (simulation, candidate, outcome) (min_over_time(stowplan_simulation_outcome[1h])) == 0
+    labels: {severity: info}
+    annotations:
+      summary: The outcome of a Simulation's change is not what it was an hour ago.
+      description: "It is now {{ $labels.outcome }}. Run: kubectl describe sim {{ $labels.simulation }}"
 - name: stowplan-drills
   rules:
   - alert: StowplanZoneLossNotSurvived

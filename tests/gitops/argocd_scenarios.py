@@ -87,6 +87,34 @@ def test_a_failed_gate_is_degraded_while_the_old_profile_schedules_and_a_revert_
     synced(world, "Healthy")
 
 
+def in_two_waves(setting):
+    """Return the files of a Simulation that asks about a setting, and of an object in the next sync wave."""
+    question = yaml.safe_load(example("question/simulation.yaml"))
+    question["spec"]["change"]["set"] = [setting]
+    metadata = {"name": "applied", "namespace": "default", "annotations": {"argocd.argoproj.io/sync-wave": "1"}}
+    applied = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"setting": setting}}
+    return {"stowplan/question.yaml": yaml.safe_dump(question), "stowplan/applied.yaml": yaml.safe_dump(applied)}
+
+
+def test_a_harmless_simulation_lets_the_next_wave_sync_and_a_harmful_one_holds_it_back(world):
+    kubectl, harmless = world.cluster.kubectl, "hpa/shop/web:target=80"
+    world.config.commit(in_two_waves(harmless))
+    synced(world, "Healthy")
+    assert kubectl.get("configmap", "applied", "--namespace=default")["data"]["setting"] == harmless
+
+    world.config.commit(in_two_waves("deploy/shop/web:cpu=20"))
+    world.application.patch({"metadata": {"annotations": {"argocd.argoproj.io/refresh": "normal"}}})
+
+    def operation():
+        return kubectl.get("application", "stowplan", "--namespace=argocd")["status"]["operationState"]
+
+    world.cluster.until(lambda: "Fails on: harm" in str(operation()), "the sync fails on the Simulation")
+    assert kubectl.get("configmap", "applied", "--namespace=default")["data"]["setting"] == harmless
+
+    world.config.commit({"stowplan/question.yaml": None, "stowplan/applied.yaml": None})
+    synced(world, "Healthy")
+
+
 def test_resources_are_pruned_before_the_operator_and_a_scenario_before_its_profile(world):
     before = present(world)
     (scenario,) = (each["metadata"]["name"] for each in yaml.safe_load_all(example("gate/scenario.yaml")))

@@ -8,7 +8,7 @@ import pytest
 import requests
 
 from gitops.helm import CHART, REPOSITORY, helm
-from gitops.monitoring import alerts, dashboard_queries, scrape_configs
+from gitops.monitoring import MONITORING, alerts, dashboard_queries, scrape_configs
 from integration.kube_api import sure
 from integration.pod_cluster import pod_cluster
 from integration.scheduling_load import create_all, pod
@@ -33,7 +33,11 @@ def cluster(rig, tmp_path_factory):
 @pytest.fixture(scope="module")
 def prometheus(cluster, tmp_path_factory):
     """The URL of a Prometheus that finds its targets as the PodMonitors say."""
-    config = {"global": {"scrape_interval": "1s"}, "scrape_configs": list(scrape_configs(cluster))}
+    config = {
+        "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
+        "scrape_configs": list(scrape_configs(cluster)),
+        "rule_files": [str(MONITORING / "alerts.yaml")],
+    }
     with serving(None, tmp_path_factory.mktemp("prometheus"), config=json.dumps(config)) as url:
         # Two operators with two endpoints each, and one worker's pod.
         cluster.until(lambda: [value for _, value in query(url, "up")] == [1] * 5, "all targets are up")
@@ -46,8 +50,27 @@ def query(url, expression):
     return [(each["metric"], float(each["value"][1])) for each in answer["data"]["result"]]
 
 
+def test_an_answer_that_changes_fires_its_alert(cluster, prometheus):
+    firing = 'ALERTS{alertname="StowplanAnswerChanged",alertstate="firing"}'
+    cluster.kubectl("apply", "--filename", str(REPOSITORY / "examples/question/simulation.yaml"))
+    cluster.until(lambda: query(prometheus, 'stowplan_simulation_outcome{outcome="NoHarm"} == 1'), "it is harmless")
+    assert query(prometheus, firing) == []
+    harmful = {"spec": {"change": {"set": ["deploy/shop/web:memoryLimit=128Mi", "deploy/shop/web:memory=128Mi"]}}}
+    cluster.kubectl("patch", "sim", "cheaper", "--type=merge", "--patch", json.dumps(harmful))
+    cluster.until(lambda: query(prometheus, firing), "the alert fires")
+    assert [(labels["simulation"], labels["outcome"]) for labels, _ in query(prometheus, firing)] == [
+        ("cheaper", "Harm")
+    ]
+
+
 def test_every_dashboard_query_returns_data(cluster, prometheus):
-    for name in ("bookshop/node-pools.yaml", "gate/scenario.yaml", "gate/profile.yaml", "drills/simulation.yaml"):
+    for name in (
+        "bookshop/node-pools.yaml",
+        "gate/scenario.yaml",
+        "gate/profile.yaml",
+        "drills/simulation.yaml",
+        "question/simulation.yaml",
+    ):
         cluster.kubectl("apply", "--filename", str(REPOSITORY / "examples" / name))
     cluster.wait("packer", Ready="True")
     cluster.until(lambda: query(prometheus, "stowplan_drill_status"), "the drills have run")

@@ -25,7 +25,7 @@ import urllib.request
 from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 TESTS: Final = Path(__file__).resolve().parent.parent
 REPOSITORY: Final = TESTS.parent
@@ -38,6 +38,7 @@ from integration.demo_gate import show_gate  # noqa: E402
 from integration.demo_pool import POOL_OPTIONS, show_pool  # noqa: E402
 from integration.kubectl import Kubectl, KubectlError  # noqa: E402
 from integration.operator_process import NAMESPACE, OperatorProcess  # noqa: E402
+from integration.simulation_bench import PATIENCE  # noqa: E402
 from integration.stowplan_process import ProcessError  # noqa: E402
 
 BOOKSHOP: Final = REPOSITORY / "examples/bookshop"
@@ -66,6 +67,8 @@ def install(kubectl: Kubectl) -> None:
     """What a user does in any cluster. The pods of the operator would need an image: it runs here, as a process."""
     print("== Install ==")
     show(kubectl, "apply", "--kustomize", str(REPOSITORY / "deploy/kustomize/default"), quiet=True)
+    rbac = REPOSITORY / "deploy/kustomize/components/live-simulations/rbac.yaml"
+    show(kubectl, "apply", "--filename", str(rbac), quiet=True)
     kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=50s")
     kubectl("scale", "deployment/stowplan-operator", "--namespace", NAMESPACE, "--replicas=0")
     print("(there is no image here: the operator's Deployment is scaled to 0, and the operator runs as a process, with")
@@ -151,28 +154,22 @@ class Bookshop:
         return "\n".join(line for line in lines if line.startswith(EXCERPT) and not line.endswith(" 0.0"))
 
 
-def compare_snapshot(plane: ControlPlane, folder: Path) -> None:
-    """Take a snapshot, and compare an hour of Jobs with and without the profile. Raises DemoError, KubectlError."""
-    print("\n== What does the profile save? A snapshot of this cluster, and an hour of simulated Jobs ==")
-    kubectl = Kubectl(plane)
+def ask(kubectl: Kubectl, operator: OperatorProcess) -> None:
+    """Ask the operator what the profile saves. Raises KubectlError, ProcessError."""
+    print("\n== What does the profile save? A Simulation of this cluster, with an hour of Jobs ==")
     finished = (REPOSITORY / "examples/gate", REPOSITORY / "examples/node-pool", BOOKSHOP / "cluster/jobs.yaml")
     show(kubectl, "delete", *(f"--filename={path}" for path in finished), quiet=True)
     kubectl("delete", "pods", "--namespace=bookshop", "--selector=app=image-resize", "--force")
-    shutil.copy(BOOKSHOP / "from-snapshot.yaml", folder)
-    for command in ("snapshot cluster.json.gz", "compare -f from-snapshot.yaml --results comparison --no-report"):
-        print(f"$ stowplan {command}")
-        done = subprocess.run(
-            [sys.executable, "-m", "stowplan_operator", *command.split()],
-            cwd=folder,
-            env={**os.environ, "KUBECONFIG": str(plane.kubeconfig)},
-            capture_output=True,
-            text=True,
-            timeout=120,
-            check=False,
-        )
-        if done.returncode:
-            raise DemoError(f"stowplan {command}: {done.stderr}")
-        print((done.stderr + done.stdout).rstrip())
+    show(kubectl, "apply", "--filename", str(BOOKSHOP / "cluster/question.yaml"))
+
+    def status() -> dict[str, Any]:
+        return dict(kubectl.get("sim", "packing-jobs").get("status", {}))
+
+    operator.until(lambda: "completionTime" in status().get("result", {}), "the question is answered", PATIENCE)
+    show(kubectl, "get", "sim")
+    if "lastResult" not in status():
+        raise DemoError(status()["result"]["message"])
+    show(kubectl, "get", "sim", "packing-jobs", "--output=jsonpath={.status.lastResult.message}")
 
 
 def play(rig: Path, folder: Path, *, keep: bool) -> None:
@@ -186,13 +183,14 @@ def play(rig: Path, folder: Path, *, keep: bool) -> None:
         kubectl("apply", "--filename", str(BOOKSHOP / "cluster/nodes.yaml"))
         install(kubectl)
         kubeconfig = kubeconfig_of(plane, "stowplan-operator", NAMESPACE, folder)
-        options = ("--work-dir", str(work), *POOL_OPTIONS)
-        with OperatorProcess(plane, folder, kubeconfig=kubeconfig, options=options) as operator:
+        options = ("--work-dir", str(work), "--simulation-live", *POOL_OPTIONS)
+        with OperatorProcess(plane, folder, kubeconfig=kubeconfig, options=options, lease=()) as operator:
+            operator.patience = PATIENCE
             operator.wait_acting()
             Bookshop(kubectl, work).run()
             show_gate(kubectl, show, operator, REPOSITORY / "examples/gate")
             show_pool(kubectl, show, operator, REPOSITORY / "examples/node-pool")
-            compare_snapshot(plane, folder)
+            ask(kubectl, operator)
             if keep:
                 print(f"\nIt runs until Ctrl-C: export KUBECONFIG={plane.kubeconfig}", flush=True)
                 with contextlib.suppress(KeyboardInterrupt):

@@ -16,7 +16,7 @@ def show_pool(kubectl, show, operator, example):
 
     def has_seen_all_pods():
         status = kubectl.get("spnp", "rehearsal").get("status", {})
-        return status.get("pendingPods") == 6 and "recommendation" in status
+        return status.get("pendingPods") == 6 and status.get("recommendation", {}).get("add", 0) > 0
 
     operator.until(has_seen_all_pods, "the pool has a recommendation for six pods")
     columns = "NAME:.metadata.name,NODES:.status.nodes,PENDING:.status.pendingPods,ADD:.status.recommendation.add"

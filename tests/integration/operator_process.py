@@ -43,10 +43,11 @@ class OperatorProcess(StowplanProcess):
         kubeconfig: Path | None = None,
         label: str = "operator",
         options: Sequence[str] = (),
+        lease: Sequence[str] = FAST_LEASE,
     ) -> None:
         super().__init__(folder / f"{label}.log")
         self._kubeconfig = (kubeconfig or plane.kubeconfig).absolute()
-        self._options = tuple(options)
+        self._options = (*lease, *options)
 
     def start(self) -> None:
         """Start it; its log goes on where the one before ended."""
@@ -55,7 +56,7 @@ class OperatorProcess(StowplanProcess):
             [
                 *(sys.executable, "-m", "stowplan_operator", "operator"),
                 *("--kubeconfig", str(self._kubeconfig), "--namespace", NAMESPACE),
-                *("--bind", f"{HOST}:{self.port}", *FAST_LEASE, *self._options),
+                *("--bind", f"{HOST}:{self.port}", *self._options),
             ],
             # So that a test can find, and end, whatever was started by it.
             env={**os.environ, "TMPDIR": str(self.log.parent)},

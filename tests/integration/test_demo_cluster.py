@@ -39,9 +39,7 @@ def test_the_bookshop_s_pods_are_placed_by_its_profile_beside_kube_scheduler_s(
     row = {name[0]: cells[name.start() :].partition(" ")[0] for name in re.finditer(r"\S+", header)}
     assert (row["MODE"], row["READY"], row["PENDING"], row["STRATEGY"]) == ("Active", "True", "0", "MostAllocated")
     assert 'scheduler_schedule_attempts_total{profile="batch-packer",result="scheduled"} 10' in done.stdout
-    comparison = done.stdout.partition("$ stowplan compare")[2].partition("\n== ")[0]
-    assert re.search(r"^packed +recommended", comparison, re.MULTILINE)
-    assert "batch-packer" not in comparison, "the snapshot's profile must schedule its pods, without a warning"
+    assert re.search(r"^packing-jobs .* NoHarm +[1-9][0-9]* USD", done.stdout, re.MULTILINE)
     assert (
         "generation 1 is still running because generation 2 was rejected: generation 2 failed Simulation packing"
         in done.stdout

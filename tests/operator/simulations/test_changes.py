@@ -99,7 +99,7 @@ def assert_same_answer(run, snapshot, options, folder):
         assert outcome.reason == "Invalid"
         assert outcome.message.rpartition(": ")[2] == done.stderr.strip().rpartition(": ")[2]
         return
-    assert outcome.message == " ".join(done.stdout.partition("\n\n")[0].split())
+    assert outcome.message == " ".join(done.stdout.partition("\n\n")[0].split()).replace("->", "→")
     statuses = statuses_of(read_comparison((folder / "plan/comparison.json").read_bytes()))
     expected = "Harm" if "harm" in statuses else "NotEvaluated" if done.exit_code else "NoHarm"
     assert (outcome.summary["outcome"], bool(outcome.summary["failedOn"])) == (expected, done.exit_code == 3)

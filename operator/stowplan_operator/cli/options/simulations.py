@@ -1,4 +1,4 @@
-"""The operator's --simulation-* flags: what a Simulation resource may use. docs/gate.md explains them."""
+"""The operator's --simulation-* flags: what a Simulation resource may use. docs/ask-the-operator.md explains them."""
 
 from __future__ import annotations
 

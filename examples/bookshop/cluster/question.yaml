@@ -1,12 +1,24 @@
-# The last step of `make demo-cluster`. It starts from `stowplan snapshot cluster.json.gz`, adds an hour of image-resize
-# Jobs on a pool that removes empty nodes, and compares kube-scheduler with the profile that runs in the cluster.
+# The last step of `make demo-cluster`. It starts from the cluster in which the operator runs, adds an hour of image-resize
+# Jobs on a pool that removes empty nodes, and asks what the profile would save if it scheduled them.
 apiVersion: stowplan.io/v1alpha1
 kind: Simulation
-metadata: {name: from-snapshot}
+metadata: {name: packing-jobs}
 spec:
+  run: {live: {}}
+  change:
+    manifests: |
+      apiVersion: stowplan.io/v1alpha1
+      kind: SchedulerProfile
+      metadata: {name: batch-packer}
+      spec:
+        schedulerName: batch-packer
+        scoringStrategy: {type: MostAllocated}
+        plugins:
+          multiPoint: {enabled: [{name: NodeResourcesFit, weight: 10}]}
+          score: {disabled: [{name: NodeResourcesBalancedAllocation}, {name: PodTopologySpread}]}
   duration: 1h
   seeds: 3
-  cluster: {snapshot: cluster.json.gz}
+  settle: 0s
   instanceTypes:
   - {name: general-8, capacity: {cpu: "8", memory: 32Gi}, price: "0.384"}
   - {name: compute-8, capacity: {cpu: "8", memory: 16Gi}, price: "0.34"}
@@ -39,13 +51,3 @@ spec:
               - {key: dedicated, value: batch, effect: NoSchedule}
               containers:
               - {name: resize, image: "bookshop/image-resize:1.4", resources: {requests: {cpu: "1", memory: 1Gi}}}
-  goals:
-  - {metric: cost}
-  - {metric: pending.p95, limit: 60s, tolerance: 30s}
-  candidates:
-  - name: spread
-  - name: packed
-    spec:
-      demand:
-      - name: image-resize
-        jobs: {template: {spec: {template: {spec: {schedulerName: batch-packer}}}}}
