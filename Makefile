@@ -199,7 +199,7 @@ reference: venv ## regenerate docs/reference from the code
 	@$(BIN)/python docs/generate.py
 
 .PHONY: answers
-answers: venv ## run the commands of the README and the tutorial, and rewrite the answers that they show
+answers: venv ## run the commands of the README and the manual, and rewrite the answers that they show
 	@PYTHONPATH=tests $(BIN)/python -m support.shown_answers
 
 .PHONY: example-recording

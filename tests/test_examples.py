@@ -1,11 +1,11 @@
-"""The bundled examples give the answers that the README and the tutorial show, and the text around them holds."""
+"""The bundled examples give the answers that the README and the manual show, and the text around them holds."""
 
 import json
 
 import pytest
 
 from support.commands import invoke
-from support.shown_answers import PAGES, Terminal
+from support.shown_answers import PAGES, TASK_PAGES, Terminal, excerpt
 
 
 @pytest.fixture(scope="module")
@@ -51,6 +51,19 @@ class TestAnswers:
     def test_a_page_shows_what_its_commands_print(self, terminal, repository, name):
         page = (repository / name).read_text(encoding="utf-8")
         assert page == terminal.refreshed(page), "run `make answers`, and check the text around the answers"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", TASK_PAGES)
+def test_a_task_page_shows_what_its_commands_print(terminal, repository, name):
+    page = (repository / name).read_text(encoding="utf-8")
+    assert page == terminal.refreshed(page), "run `make answers`, and check the text around the answers"
+
+
+def test_an_excerpt_follows_a_paragraph_that_has_moved_and_changed():
+    printed = ["Saves 9 USD.", "Change", "Findings", "Cost a month: 91 USD", "Why"]
+    shown = ["Saves 5 USD.", "[...]", "Cost a month: 95 USD"]
+    assert excerpt(printed, shown) == ["Saves 9 USD.", "[...]", "Cost a month: 91 USD"]
 
 
 @pytest.mark.parametrize(

@@ -1,18 +1,39 @@
 """The answers that the README and the manual show. `make answers` rewrites them.
 
 A `console` block holds one command and the first paragraphs of its output. To show one more, add a placeholder
-paragraph and rewrite. A `yaml` block whose first line is a comment with a file name is saved for later commands.
+paragraph and rewrite. After a paragraph `[...]`, the block goes on at the output that is most like its next paragraph.
+A `yaml` block whose first line is a comment with a file name is saved for later commands.
 """
 
 import re
 import shlex
+import sys
 from contextlib import chdir
+from difflib import get_close_matches
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from support.commands import invoke
 
-PAGES = ("README.md", "docs/tutorial.md")
+REPOSITORY = Path(__file__).parents[2]
+PAGES = ("README.md", "docs/tutorial.md", "docs/tune.md", "docs/drill.md")
+"""These pages share their commands, which are the smoke tests of the command line."""
+TASK_PAGES = tuple(
+    f"docs/{name}.md"
+    for name in (
+        "undo",
+        "pull-requests",
+        "costs",
+        "why",
+        "simulate",
+        "queues",
+        "jobs",
+        "node-groups",
+        "karpenter",
+        "growth",
+    )
+)
+_SKIPPED = "[...]"
 _FILE = re.compile(r"^```yaml\n# ([\w-]+\.yaml)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 _ANSWER = re.compile(r"^```console\n\$ stowplan (.*?)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 
@@ -22,6 +43,7 @@ class Terminal:
 
     def __init__(self, folder):
         self.folder = folder
+        (folder / "examples").symlink_to(REPOSITORY / "examples")
         self._results = {}
         self._copies = {}
 
@@ -47,16 +69,26 @@ class Terminal:
 
     def _block(self, match):
         arguments, shown = match.groups()
-        paragraphs = self.run(arguments).stdout.strip().split("\n\n")
-        answer = "\n\n".join(paragraphs[: len(shown.split("\n\n"))])
+        printed = "\n".join(line.rstrip() for line in self.run(arguments).stdout.splitlines())
+        answer = "\n\n".join(excerpt(printed.strip().split("\n\n"), shown.rstrip().split("\n\n")))
         return f"```console\n$ stowplan {arguments}\n{answer}\n```"
+
+
+def excerpt(printed, shown):
+    """Return the printed paragraphs that take the place of the shown ones."""
+    if _SKIPPED not in shown:
+        return printed[: len(shown)]
+    gap = shown.index(_SKIPPED)
+    rest = printed[gap:]
+    (closest,) = get_close_matches(shown[gap + 1], rest, n=1, cutoff=0)
+    return [*printed[:gap], _SKIPPED, *excerpt(rest[rest.index(closest) :], shown[gap + 1 :])]
 
 
 def main():
     with TemporaryDirectory() as folder:
         terminal = Terminal(Path(folder))
-        for name in PAGES:
-            path = Path(__file__).parents[2] / name
+        for name in sys.argv[1:] or (*PAGES, *TASK_PAGES):
+            path = REPOSITORY / name
             path.write_text(terminal.refreshed(path.read_text(encoding="utf-8")), encoding="utf-8")
 
 
