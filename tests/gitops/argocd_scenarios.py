@@ -102,15 +102,20 @@ def test_a_harmless_simulation_lets_the_next_wave_sync_and_a_harmful_one_holds_i
     synced(world, "Healthy")
     assert kubectl.get("configmap", "applied", "--namespace=default")["data"]["setting"] == harmless
 
+    # The next commit would have to wait for the retries of the failed sync.
+    retry = kubectl.get("application", "stowplan", "--namespace=argocd")["spec"]["syncPolicy"]["retry"]
+    world.application.patch({"spec": {"syncPolicy": {"retry": {"limit": 0}}}})
     world.config.commit(in_two_waves("deploy/shop/web:cpu=20"))
     world.application.patch({"metadata": {"annotations": {"argocd.argoproj.io/refresh": "normal"}}})
 
     def operation():
-        return kubectl.get("application", "stowplan", "--namespace=argocd")["status"]["operationState"]
+        return kubectl.get("application", "stowplan", "--namespace=argocd")["status"].get("operationState", {})
 
-    world.cluster.until(lambda: "Fails on: harm" in str(operation()), "the sync fails on the Simulation")
+    world.cluster.until(lambda: operation().get("phase") == "Failed", "the sync fails")
+    assert "Fails on: harm" in str(operation())
     assert kubectl.get("configmap", "applied", "--namespace=default")["data"]["setting"] == harmless
 
+    world.application.patch({"spec": {"syncPolicy": {"retry": retry}}})
     world.config.commit({"stowplan/question.yaml": None, "stowplan/applied.yaml": None})
     synced(world, "Healthy")
 
