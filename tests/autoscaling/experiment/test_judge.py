@@ -247,3 +247,29 @@ def test_an_autoscaler_at_its_maximum_is_no_harm_while_the_workload_has_as_much_
     after = run({metric: 3500}, pods=8, cpu_requested=cpu, ready=ready)
     hpa = SimpleNamespace(target=Key("HorizontalPodAutoscaler", "shop", "web"), workloads=(WEB,))
     assert kinds(before, after, {"records": [hpa]}, same_load=same_load) == [kind]
+
+
+def capped(wait, ready, peak):
+    pods = sum(ready) / len(ready)
+    return run({"capacityWait.shop/web": wait}, pods=pods, cpu_requested=pods, ready=ready, peak_replicas=peak)
+
+
+HPA_CHANGE = {"records": [SimpleNamespace(target=Key("HorizontalPodAutoscaler", "shop", "web"), workloads=(WEB,))]}
+
+
+@pytest.mark.parametrize(
+    ("after", "kind"),
+    [
+        pytest.param(capped(900, (20, 20, 20), 20), "harm", id="a lower maximum cuts a short peak"),
+        pytest.param(capped(900, (20, 20.2, 20), 26), "harm", id="a slower scale-up reaches the peak later"),
+        pytest.param(capped(900, (22, 22, 22), 22), "harm", id="a lower target and a maximum below today's peak"),
+        pytest.param(capped(900, (24, 25, 24), 26), "price", id="a lower target and a maximum at today's peak"),
+    ],
+)
+def test_a_peak_that_the_means_hide_is_not_cut_without_harm(after, kind):
+    assert kinds(capped(0, (20, 20.6, 20), 26), after, HPA_CHANGE, same_load={WEB}) == [kind]
+
+
+def test_a_higher_maximum_repairs_the_wait_for_capacity():
+    before, after = capped(3500, (6, 6, 6), 6), capped(0, (9, 9, 9), 9)
+    assert decided([before] * 2, [after] * 2, HPA_CHANGE, same_load={WEB}).repairs == {"capacityWait.shop/web"}

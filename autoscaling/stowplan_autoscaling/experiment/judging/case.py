@@ -189,13 +189,15 @@ class Case:
     @cached_property
     def no_smaller(self) -> set[str]:
         """Return the services whose autoscaler changes under the same load, and that never have less than today."""
-        records = (record for record in self.changes.records if record.target.kind in _AUTOSCALERS)
-        names = {name for record in records for name in record.workloads if name in self.same_load}
+        names = rescaled(self.changes).intersection(self.same_load)
         seeds = list(zip(self.before, self.after, strict=True))
         return {name for name in names if all(_is_no_smaller(_of(old, name), _of(new, name)) for old, new in seeds)}
 
     def _wait(self, name: str, run: Measures) -> float:
-        if name in self.pinned or name in self.no_smaller:
+        if name in self.pinned:
+            return self.seconds
+        # The baseline's wait stays harm, so that a change which ends it is a repair.
+        if name in self.no_smaller and any(run is own for own in self.after):
             return self.seconds
         if Key.parse(name).kind not in LONG_RUNNING and run.values.get("nodesStarted"):
             return RESTART
@@ -281,6 +283,11 @@ def case_of(
     )
 
 
+def rescaled(changes: Changes) -> set[str]:
+    """Return the workloads whose HPA or ScaledObject changes."""
+    return {name for record in changes.records if record.target.kind in _AUTOSCALERS for name in record.workloads}
+
+
 def _same_load(baseline: LoadedSimulation, candidate: LoadedSimulation) -> set[str]:
     before, after = ({entry.name: entry for entry in loaded.spec.demand} for loaded in (baseline, candidate))
     entries = (*before.values(), *after.values())
@@ -289,11 +296,16 @@ def _same_load(baseline: LoadedSimulation, candidate: LoadedSimulation) -> set[s
 
 
 def _is_no_smaller(old: Footprint, new: Footprint) -> bool:
-    """Return whether a workload's ready pods request at least as much as before, in every part of the run."""
+    """Return whether a workload's ready pods request at least as much as before: at the peak, and throughout."""
     if not (old.ready and old.pods and new.pods) or len(old.ready) != len(new.ready):
         return False
     sizes = (old.cpu_requested, new.cpu_requested), (old.memory_requested, new.memory_requested)
     size = min((after / new.pods / (before / old.pods) for before, after in sizes if before), default=1.0)
+    # The mean of a part hides a short peak, and the allowance for evictions would hide a slower scale-up.
+    if new.peak_replicas * size < old.peak_replicas * (1 - _SAME_REQUESTS) or fmean(new.ready) * size < fmean(
+        old.ready
+    ):
+        return False
     pairs = zip(old.ready, new.ready, strict=True)
     return all(after * size >= before * (1 - _SAME_READY) - _RESTARTING for before, after in pairs)
 
