@@ -44,6 +44,8 @@ _VOLUMES: Final = ("VolumeBinding", "VolumeZone", "VolumeRestrictions", "NodeVol
 _OF_FAILURE: Final = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 _OF_HEALTH: Final = (*_OF_FAILURE, "node.kubernetes.io/unschedulable")
 _OF_CONTROL_PLANE: Final = ("node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master")
+_OF_PLATFORM: Final = ("kubernetes.io/arch", "kubernetes.io/os")
+"""An image runs only where it was built for, so arm64 is no typo of amd64."""
 _TYPO: Final = 0.8
 
 
@@ -131,9 +133,11 @@ def _labels(pod: Pod, places: Sequence[_Place]) -> Constraint:
         if value in values:
             continue
         facts: Evidence = {"label": key, "said": f"{key}={value}", "present": some_of(values)}
-        if meant := values if len(values) == 1 else get_close_matches(value, values, n=1):
+        if key not in _OF_PLATFORM and (meant := get_close_matches(value, values, n=1)):
             return Constraint("selector-value", {**facts, "meant": meant[0]})
-        if not values and (keys := get_close_matches(key, {key for labels in nodes for key in labels}, 1, _TYPO)):
+        if values:
+            return Constraint("selector-unmet", facts)
+        if keys := get_close_matches(key, {key for labels in nodes for key in labels}, 1, _TYPO):
             return Constraint("selector-key", {**facts, "meant": keys[0]})
         return Constraint("node-selector", facts)
     if selector and not any(selector.items() <= labels.items() for labels in nodes):

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 _NOTABLE: Final = 0.1
 """A rule that no longer holds at the end is named if it held in this share of the syncs."""
-_FOLLOWING: Final = frozenset({"target", "rounding", "tolerance", "unready-pods"})
+_FOLLOWING: Final = frozenset({"target", "rounding", "tolerance", "unready-pods", "at-min", "at-max"})
 """Under these rules the replicas follow the metric as closely as an HPA can."""
 
 
@@ -84,6 +84,11 @@ class ReplicaRules:
         if row.desired != row.current or row.value is None or not row.target:
             return "target"
         ratio = row.value / row.target
+        # At a bound, neither another target nor another tolerance would move the count.
+        if ratio > 1 and row.current >= self.hpa.spec.max_replicas:
+            return "at-max"
+        if ratio < 1 and 1 < row.current <= (self.hpa.spec.min_replicas or 0):
+            return "at-min"
         if math.ceil(ratio * row.current) != row.current:
             return "tolerance" if self.tolerances.is_within(ratio) else "unready-pods"
         return "rounding" if ratio < 1 and row.current > 1 else "target"

@@ -38,7 +38,7 @@ class Code:
 _PROTECT: Final = "run at least 2 replicas and add a PodDisruptionBudget that keeps one available"
 _ADD_ROOM: Final = "keep room for its pods on the nodes that they may use"
 
-_OUTRANK: Final = "give it a PriorityClass at least as high as that of the other pods, or add capacity"
+_OUTRANK: Final = "give it a PriorityClass at least as high as that of the other pods"
 
 _OUTAGE_CAUSES: Final = {
     "expiry": Cause("its nodes expired, and expiry ignores NodePool disruption budgets", _PROTECT),
@@ -55,7 +55,7 @@ _OUTAGE_CAUSES: Final = {
         "the node of its last ready pod failed",
         "run at least 2 replicas and spread them over nodes and zones with topologySpreadConstraints",
     ),
-    "preemption": Cause("its last ready pod was preempted", "give it a higher PriorityClass, or add capacity"),
+    "preemption": Cause("its last ready pod was preempted", "give it a higher PriorityClass"),
     "node-pressure": Cause(
         "the kubelet evicted its last ready pod under memory pressure", "raise its memory request to what it uses"
     ),
@@ -69,7 +69,7 @@ _OUTAGE_CAUSES: Final = {
         "use a RollingUpdate with maxUnavailable: 0, a readiness probe and at least 2 replicas",
     ),
     "unschedulable": Cause("its pods were Pending{detail: (%)}", _ADD_ROOM),
-    "not-created": Cause("no pod could be created{detail: (%)}", "raise the ResourceQuota, or lower the requests"),
+    "not-created": Cause("no pod could be created{detail: (%)}", "raise the ResourceQuota"),
     "not-started": Cause(
         "its pods did not finish starting{detail: (%)}", "check the image, the init containers and the start-up time"
     ),
@@ -89,11 +89,11 @@ _KEPT_CAUSES: Final = {
     ),
     "do-not-disrupt": Cause(
         "of the annotation karpenter.sh/do-not-disrupt on {objects}",
-        "remove the annotation, or give such pods a node pool of their own",
+        "remove the annotation",
     ),
     "safe-to-evict": Cause(
         f"the annotation {_SAFE_TO_EVICT} forbids evicting {{objects}}",
-        "remove the annotation, or give such pods a node pool of their own",
+        "remove the annotation",
     ),
     "scale-down-disabled": Cause(
         "of the annotation cluster-autoscaler.kubernetes.io/scale-down-disabled on {objects}", "remove the annotation"
@@ -105,7 +105,7 @@ _KEPT_CAUSES: Final = {
     ),
     "kube-system-pod": Cause(
         "of kube-system pods without a PDB: {objects}",
-        "add a PodDisruptionBudget for them, or set --skip-nodes-with-system-pods=false",
+        "add a PodDisruptionBudget for them",
     ),
     "no-controller": Cause(
         "no built-in controller would recreate {objects}",
@@ -122,10 +122,8 @@ _KEPT_CAUSES: Final = {
         "of the required pod anti-affinity or affinity of {objects}",
         "run fewer replicas, allow smaller instance types, or replace the rule with a topology spread constraint",
     ),
-    "required-spread": Cause(
-        "of the DoNotSchedule topology spread constraint of {objects}", "raise maxSkew, or allow smaller instance types"
-    ),
-    "host-port": Cause("of the hostPort of {objects}", "use a Service instead of the hostPort, or run fewer replicas"),
+    "required-spread": Cause("of the DoNotSchedule topology spread constraint of {objects}", "raise maxSkew"),
+    "host-port": Cause("of the hostPort of {objects}", "use a Service instead of the hostPort"),
     "pod-limit": Cause(
         "of the limit{detail: of %} pods per node in {objects}",
         "raise maxPods (on EKS, with prefix delegation)",
@@ -146,7 +144,7 @@ _KEPT_CAUSES: Final = {
     ),
     "min-values": Cause(
         "fewer cheaper instance types fit than minValues of {objects} asks for",
-        "lower minValues, or allow more instance types",
+        "lower minValues",
     ),
     "static-pool": Cause("{objects} is a static pool{detail: of % nodes}", "lower the pool's replicas"),
     "when-empty": Cause(
@@ -154,7 +152,7 @@ _KEPT_CAUSES: Final = {
     ),
     "consolidate-after": Cause(
         "consolidateAfter{detail: (%)} of {objects} has not passed since the last pod came or went",
-        "lower consolidateAfter, or move short-lived pods to a node pool of their own",
+        "lower consolidateAfter",
     ),
     "scale-down-off": Cause("scale-down is disabled for {objects}", "set --scale-down-enabled=true"),
     "pool-minimum": Cause("of the minimum size{detail: (%)} of {objects}", "lower the pool's minimum"),
@@ -173,9 +171,9 @@ _KEPT_CAUSES: Final = {
 
 _SHORTAGE_CAUSES: Final = {
     "preempted": Cause("the pods were preempted{detail: by %}", _OUTRANK),
-    "no-room": Cause("no node has room{detail: (%)}", "add nodes, or lower the requests"),
+    "no-room": Cause("no node has room{detail: (%)}", "add nodes"),
     "no-node": Cause("no node takes the pods{detail: (%)}", "let them run on nodes of other zones or pools"),
-    "max-pods": Cause("the nodes have no pod slots or IPs left", "raise maxPods, or add nodes"),
+    "max-pods": Cause("the nodes have no pod slots or IPs left", "raise maxPods"),
     "constraints": Cause(
         "topology spread constraints or pod affinity rule out the nodes that are left{detail: (%)}",
         "set nodeTaintsPolicy: Honor or ScheduleAnyway, or make the anti-affinity preferred",
@@ -200,9 +198,9 @@ _SHORTAGE_CAUSES: Final = {
         "run 2 replicas of the scheduler in different zones, and let kube-scheduler place them",
     ),
     "pod-ips": Cause("no pod IPs are left", "add a subnet or a pod CIDR"),
-    "node-start-up": Cause("node start-up is too slow", "raise minReplicas, or keep spare nodes with placeholder pods"),
-    "pod-start-up": Cause("pod start-up is too slow", "raise minReplicas, or lower the HPA's target"),
-    "hpa-lag": Cause("the HPA adds replicas too slowly", "raise minReplicas, or lower the HPA's target"),
+    "node-start-up": Cause("node start-up is too slow", "keep spare nodes with placeholder pods"),
+    "pod-start-up": Cause("pod start-up is too slow", "raise minReplicas"),
+    "hpa-lag": Cause("the HPA adds replicas too slowly", "raise minReplicas"),
     "max-replicas": Cause("the HPA is at maxReplicas{detail: (%)}", "raise maxReplicas"),
     "fixed-replicas": Cause(
         "there is no HPA, and the pods get no more CPU", "add replicas or an HPA, or raise the CPU request and limit"
@@ -233,7 +231,7 @@ _DRAIN_CAUSES: Final = {
     "pdb": Cause("{objects} allows no eviction", "set maxUnavailable: 1, or run more replicas than minAvailable"),
     "pdb-waits": Cause(
         "{objects} allows the next eviction only when a replacement is ready",
-        "raise maxUnavailable, or have the replacement pods become ready sooner",
+        "raise maxUnavailable",
     ),
     "pdb-unhealthy": Cause(
         "{objects} has too few healthy pods, because some are broken already",
@@ -265,11 +263,13 @@ _LATE_DRAIN_CAUSES: Final = {
 }
 
 _NO_REPLICAS: Final = "remove spec.replicas from the manifest, or have your GitOps tool ignore that field"
-_SCALE_EARLIER: Final = "keep spare replicas with a higher minReplicas or a lower target"
 
 _CONSTRAINTS: Final = {
     "selector-value": Cause(
         "no node has the label {said} of its nodeSelector, only {present}", "change the nodeSelector to {label}={meant}"
+    ),
+    "selector-unmet": Cause(
+        "no node has the label {said} of its nodeSelector, only {present}", "add a node with the label {said}"
     ),
     "selector-key": Cause(
         "no node has the label {said} of its nodeSelector", "change the key in the nodeSelector to {meant}"
@@ -319,7 +319,7 @@ _CONSTRAINTS: Final = {
     ),
     "no-room": Cause(
         "a pod requests {asked} {resource}, and the nearest node that it could use has {room} free",
-        "add a node with {asked} {resource} free",
+        "add nodes that have {asked} {resource} free for each Pending pod",
     ),
     "too-large": Cause(
         "a pod requests {asked} {resource}, and the largest node that it could use has {room}",
@@ -352,12 +352,12 @@ REASONS: Final[Mapping[str, Cause]] = {
     ),
     "image-pull": Cause(
         "new pods spent {delay:duration} pulling their image",
-        f"make the image smaller or preload it on the nodes, or {_SCALE_EARLIER}",
+        "preload the image on the nodes",
     ),
-    "node-launch": Cause(
-        "new pods waited {delay:duration} for a node", f"keep spare nodes with placeholder pods, or {_SCALE_EARLIER}"
+    "node-launch": Cause("new pods waited {delay:duration} for a node", "keep spare nodes with placeholder pods"),
+    "slow-start": Cause(
+        "new pods took {delay:duration} to become ready", "keep spare replicas for that time, with a higher minReplicas"
     ),
-    "slow-start": Cause("new pods took {delay:duration} to become ready", f"shorten the start-up, or {_SCALE_EARLIER}"),
     "min-values": Cause(
         "Karpenter launches no node, because fewer instance types fit the pods than minValues asks for",
         "lower minValues, allow more instance types that are large enough, or set minValuesPolicy to BestEffort",
@@ -390,13 +390,13 @@ REASONS: Final[Mapping[str, Cause]] = {
     ),
     "grace-period": Cause(
         "their pods were deleted when the terminationGracePeriod of {by} ran out",
-        "raise terminationGracePeriod above the run time of the Jobs, or remove it",
+        "raise terminationGracePeriod above the run time of the Jobs",
     ),
     "pods-evicted": Cause(
         "their pods were evicted ({said})",
-        "add a podFailurePolicy that ignores the condition DisruptionTarget, or protect the pods from eviction",
+        "add a podFailurePolicy that ignores the condition DisruptionTarget",
     ),
-    "deadline": Cause("activeDeadlineSeconds had passed", "raise activeDeadlineSeconds, or let the pods start sooner"),
+    "deadline": Cause("activeDeadlineSeconds had passed", "raise activeDeadlineSeconds"),
     "next-run": Cause(
         "the next run was due, and concurrencyPolicy is Replace", "run less often, or set concurrencyPolicy to Forbid"
     ),
@@ -438,7 +438,7 @@ CODES: Final[Mapping[str, Code]] = {
         when="A PodGroup had Pending pods and fewer than minMember bound ones for five minutes or more at a stretch.",
         message="{object} waited up to {longest:duration} for its minMember pods: {cause}",
         causes={
-            "no-room": Cause("they were not all there, or did not all fit", "add capacity, or lower minMember"),
+            "no-room": Cause("they were not all there, or did not all fit", "add capacity"),
             "partial": Cause(
                 "some of them held nodes meanwhile",
                 "enable the Coscheduling plugin in their profile; if it is on, add capacity",
@@ -455,7 +455,7 @@ CODES: Final[Mapping[str, Code]] = {
         when="A Deployment was past its progressDeadlineSeconds, and still had pods of an earlier template.",
         message="the rollout of {object} was past its progress deadline for {seconds:duration}, and old pods kept "
         "running{detail: (%)}",
-        fix="make room for its new pods, or roll the template back",
+        fix="make room for its new pods",
     ),
     "replicas-not-ready": Code(
         when="Replicas were not ready for ten minutes or more at a stretch, and no other finding says why.",
@@ -466,7 +466,7 @@ CODES: Final[Mapping[str, Code]] = {
         when="The new pods of a workload spent two minutes or more on average on pulling images, and no other finding "
         "says so.",
         message="new pods of {object} spent {delay:duration} on average pulling their image",
-        fix="make the image smaller, or preload it on the nodes",
+        fix="preload the image on the nodes",
     ),
     "oom-killed": Code(
         when="Containers were OOM-killed.",
@@ -508,8 +508,8 @@ CODES: Final[Mapping[str, Code]] = {
                 f'annotate the pods with karpenter.sh/do-not-disrupt: "true" or {_SAFE_TO_EVICT}: "false", or remove '
                 "only empty nodes",
             ),
-            "preemption": Cause("got preempted", "give them a higher PriorityClass, or add capacity"),
-            "node-lost": Cause("went down with a failed or reclaimed node", "use on-demand nodes, or allow retries"),
+            "preemption": Cause("got preempted", "give them a higher PriorityClass"),
+            "node-lost": Cause("went down with a failed or reclaimed node", "use on-demand nodes"),
             "node-pressure": Cause("got evicted under memory pressure", "raise their memory request to what they use"),
             "oom": Cause("got OOM-killed", "raise their memory limit and request"),
             "deletion": Cause(
@@ -546,7 +546,7 @@ CODES: Final[Mapping[str, Code]] = {
         "terminationGracePeriod of their node was running out.",
         message="Karpenter deleted {pods:protected pod} of {objects} when the terminationGracePeriod of {by} ran out, "
         "during {said}",
-        fix="raise terminationGracePeriod above the time that the pods need, or remove it",
+        fix="raise terminationGracePeriod above the time that the pods need",
         is_collective=True,
     ),
     "requests-failed": Code(
@@ -632,9 +632,7 @@ CODES: Final[Mapping[str, Code]] = {
         "two minutes or more.",
         message="{object} failed in {failed} of {syncs:sync}: {cause}",
         causes={
-            "missing-request": Cause(
-                "{error}", "give every container that request, or scale on a ContainerResource metric"
-            ),
+            "missing-request": Cause("{error}", "give every container that request"),
             "selector": Cause("{error}", "let only one HPA select these pods"),
             "target": Cause("{error}", "correct scaleTargetRef"),
             "no-metric": Cause(
@@ -657,7 +655,7 @@ CODES: Final[Mapping[str, Code]] = {
             ),
             "metric": Cause(
                 "{metric} swings more slowly than the stabilization window of {window:duration}",
-                "raise behavior.scaleDown.stabilizationWindowSeconds above the period of the swings, or minReplicas",
+                "raise behavior.scaleDown.stabilizationWindowSeconds above the period of the swings",
             ),
         },
     ),
@@ -739,12 +737,12 @@ CODES: Final[Mapping[str, Code]] = {
         when="At the end, nodes use 90% of their pod slots with less than 60% of their CPU and memory requested.",
         message="the pod limit of {limit} fills {nodes:node}{object: of %}, with at most {share:percent} of CPU or "
         "memory requested",
-        fix="raise maxPods (on EKS, with prefix delegation), or use an instance type that takes more pods",
+        fix="raise maxPods (on EKS, with prefix delegation)",
     ),
     "daemon-share": Code(
         when="At the end, DaemonSets request a quarter or more of the CPU or memory of a pool of three or more nodes.",
         message="DaemonSets request {share:percent} of the {resource} of {nodes:node}{object: of %}: {largest}",
-        fix="use fewer, larger nodes, or lower the DaemonSets' requests",
+        fix="use fewer, larger nodes",
     ),
     "cluster-shrinks": Code(
         when="Without a history, the unchanged cluster settles on nodes that cost at least 1% less than its real ones.",
@@ -868,7 +866,7 @@ CODES: Final[Mapping[str, Code]] = {
         "nodes nor on nodes that a node autoscaler may launch.",
         message="losing {cause} would leave {pods:pod} or more Pending, of {objects}",
         causes={
-            "node": Cause("the largest node{place: (%)}", "add a spare node, or use more and smaller nodes"),
+            "node": Cause("the largest node{place: (%)}", "add a spare node"),
             "zone": Cause(
                 "zone {place}", "add capacity or raise pool limits in the other zones; replicate data on zonal volumes"
             ),
@@ -912,6 +910,8 @@ CODES: Final[Mapping[str, Code]] = {
             "unready-pods": Cause(f"{_READING}, but pods that were not ready or had no metric damped the result", ""),
             "max": Cause(f"{_ASKED}, but {{maximum}} is {{replicas}}", "raise {maximum}"),
             "min": Cause(f"{_ASKED}, but {{minimum}} is {{replicas}}", "lower {minimum}"),
+            "at-max": Cause(f"{_READING}, and {{maximum}} allows no more", ""),
+            "at-min": Cause(f"{_READING}, and {{minimum}} allows no fewer", ""),
             "cooldown": Cause(
                 f"{_READING}, and KEDA keeps the last replica until no trigger has been active for the cooldownPeriod "
                 "of {cooldown:duration}",

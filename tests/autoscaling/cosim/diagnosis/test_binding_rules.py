@@ -9,6 +9,7 @@ from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.edits.setters import set_key
 
 HOST = "kubernetes.io/hostname"
+ARCH = "kubernetes.io/arch"
 WEB = {"matchLabels": {"app": "web"}}
 CONTROL_PLANE = {"key": "node-role.kubernetes.io/control-plane", "effect": "NoSchedule"}
 GPU = {"key": "dedicated", "value": "gpu", "effect": "NoSchedule"}
@@ -36,7 +37,7 @@ def requesting(**requests):
 
 def on_nodes(workload, **worker):
     """Two workers with the label disk=ssd, and a control plane that always has room."""
-    workers = [node(name, {HOST: name, "disk": "ssd"}) | {"spec": worker} for name in ("a", "b")]
+    workers = [node(name, {HOST: name, ARCH: "amd64", "disk": "ssd"}) | {"spec": worker} for name in ("a", "b")]
     control = node("control", {HOST: "control"}) | {"spec": {"taints": [CONTROL_PLANE]}}
     simulation = scene(workload, duration="11m")
     simulation["spec"]["cluster"] = {"objects": [*workers, control]}
@@ -60,6 +61,12 @@ def with_reason(played):
 
 PENDING = {
     "selector-value": (on_nodes(web(nodeSelector={"disk": "sdd"})), "change the nodeSelector to disk=ssd", True),
+    "selector-unmet": (on_nodes(web(nodeSelector={"disk": "nvme"})), "add a node with the label disk=nvme", False),
+    "selector-unmet, of an architecture": (
+        on_nodes(web(nodeSelector={ARCH: "arm64"})),
+        f"only amd64. add a node with the label {ARCH}=arm64",
+        False,
+    ),
     "selector-key": (on_nodes(web(nodeSelector={"disks": "ssd"})), "change the key in the nodeSelector to disk", False),
     "node-selector": (on_nodes(web(nodeSelector={"team": "a"})), "no node has the label team=a", True),
     "node-affinity": (on_nodes(web(affinity=ON_MARS)), "(zone In mars)", False),
@@ -106,9 +113,10 @@ def test_a_pending_pod_gets_its_constraint_and_the_smallest_change(tmp_path, cas
         assert with_reason(play(tmp_path / "after", with_edits(simulation, found))) == []
 
 
-def scaled(replicas, load, *, most=10, behavior=None, limit=None, duration="8m"):
+def scaled(replicas, load, *, least=1, most=10, behavior=None, limit=None, duration="8m"):
     """Each request a second takes 1% of a pod's CPU request, and the target is 50%."""
     autoscaler = hpa(most=most)
+    autoscaler["spec"]["minReplicas"] = least
     if behavior:
         autoscaler["spec"]["behavior"] = behavior
     resources = {"requests": {"cpu": "1"}} | ({"limits": {"cpu": limit}} if limit else {})
@@ -121,6 +129,8 @@ HELD = {
     "rounding": (scaled(3, steps(("0s", 120))), "cpu read 40% against a target of 50%, and the count is rounded up"),
     "tolerance": (scaled(4, steps(("0s", 212))), "acts only beyond 55%"),
     "max": (scaled(2, steps(("0s", 160)), most=2), "asked for 4, but maxReplicas is 2"),
+    "at-min": (scaled(3, steps(("0s", 120)), least=3), "of 50%, and minReplicas allows no fewer"),
+    "at-max": (scaled(4, steps(("0s", 212)), most=4), "of 50%, and maxReplicas allows no more"),
     "down-window": (scaled(4, steps(("0s", 200), ("5m", 90))), "keeps the highest count of 5 min"),
     "down-policy": (scaled(8, steps(("0s", 90)), behavior={"scaleDown": SLOWLY}), "policy allows no larger step"),
     "down-disabled": (
