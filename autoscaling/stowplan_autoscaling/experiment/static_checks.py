@@ -41,7 +41,7 @@ from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import applies
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, node_of
-from stowplan_scheduler.objects import Affinity, PersistentVolume, claim_keys
+from stowplan_scheduler.objects import Affinity, PersistentVolume, Toleration, claim_keys
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 from stowplan_scheduler.resources import pod_requests
 from stowplan_scheduler.selectors import node_selector_term_matches, required_node_affinity_matches
@@ -172,7 +172,7 @@ class _Checks:
             and any(may_run(was, node) for node in self._nodes)
             and not any(self._nodes_for(self._pods[name]))
         ):
-            fix = f'correct those, or annotate it with {MIN_READY}: "0" if this is meant'
+            fix = f'make them match a node again; if this is meant, annotate it with {MIN_READY}: "0"'
             yield _Failure("fit", "runs on no node: none matches its node selector, affinity and tolerations", fix)
 
     def _replicas(self, workload: Manifest) -> int:
@@ -287,7 +287,7 @@ class _Checks:
             return
         shortages: list[_Shortage] = []
         is_crowded_out = False
-        unmet = "node selector, affinity and tolerations"
+        unmet = ""
         for node in self._nodes_for(pod):
             if workload.kind == "CronJob" and (rules := self._unmet_rules(pod, node)):
                 unmet = rules
@@ -303,10 +303,29 @@ class _Checks:
             shortages.append(short)
         if shortages:
             clause = f"fits no node or pool: {max(shortages, key=lambda each: each.room / each.wanted)}"
-            yield _Failure("fit", clause, "lower its requests, or add a node with room", is_crowded_out=is_crowded_out)
-        else:
+            fix = "add a node with room for it" if is_crowded_out else "lower that request to what a node has"
+            yield _Failure("fit", clause, fix, is_crowded_out=is_crowded_out)
+        elif unmet:
             clause = f"fits no node or pool: none matches its {unmet}"
-            yield _Failure("fit", clause, "correct those, or provide a node pool that matches")
+            yield _Failure("fit", clause, f"add a node that matches its {unmet}")
+        else:
+            cause, fix = self._mismatch(pod)
+            yield _Failure("fit", f"fits no node or pool: {cause}", fix)
+
+    def _mismatch(self, pod: ClusterPod) -> tuple[str, str]:
+        """Return the taint or the label that keeps a pod off every node and pool, and the fix."""
+        tolerant = replace(pod.spec, tolerations=(Toleration(operator="Exists"),))
+        for node in self._nodes_for(replace(pod, spec=tolerant)):
+            lasting = [taint for taint in node.spec.taints if not taint.key.startswith(_PASSING_TAINTS)]
+            taint = find_untolerated_taint(lasting, pod.spec.tolerations)
+            if taint is not None and not taint.key.startswith("node-role.kubernetes.io/"):
+                said = f"{taint.key}={taint.value}:{taint.effect}" if taint.value else f"{taint.key}:{taint.effect}"
+                return f"it does not tolerate the taint {said} of the nodes that it could use", f"tolerate {said}"
+        for key, value in (pod.spec.node_selector or {}).items():
+            only_this = replace(tolerant, node_selector={key: value}, affinity=None, node_name="")
+            if not any(self._nodes_for(replace(pod, spec=only_this))):
+                return f"none has the label {key}={value} of its node selector", "select a label that a node has"
+        return "none matches its node selector, affinity and tolerations", "make them match a node"
 
     def _unmet_rules(self, pod: ClusterPod, node: Node) -> str:
         """Return the rules about volumes and other pods that keep a pod off a node, or "" if none does."""

@@ -58,6 +58,7 @@ LIMITS = manifest("v1", "LimitRange", limits=[{"type": "Container", "min": {"cpu
 LARGE = {"key": "node.kubernetes.io/instance-type", "operator": "In", "values": ["m5.8xlarge"]}
 NODE_CLASS = {"group": "karpenter.k8s.aws", "kind": "EC2NodeClass", "name": "default"}
 POOL = manifest("karpenter.sh/v1", "NodePool", template={"spec": {"requirements": [LARGE], "nodeClassRef": NODE_CLASS}})
+TAINTED_POOL = put(POOL, ("spec", "template", "spec", "taints"), [{"key": "gpu", "effect": "NoSchedule"}])
 CLAIM = manifest(
     "v1", "PersistentVolumeClaim", accessModes=["ReadWriteOnce"], resources={"requests": {"storage": "1Gi"}}
 )
@@ -93,7 +94,8 @@ def enforcing(level):
         ([], [monthly()], [monthly("8")], None, ""),
         ([AGENT], [monthly()], [monthly("8")], "fit", "requests 8 of cpu, and there is room for 7"),
         ([], [monthly("9")], [monthly("10")], None, ""),
-        ([], [], [monthly(nodeSelector={"disk": "ssd"})], "fit", "node selector"),
+        ([], [], [monthly(nodeSelector={"disk": "ssd"})], "fit", "label disk=ssd of its node selector"),
+        ([TAINTED_POOL], [], [monthly(nodeSelector={"karpenter.sh/nodepool": "one"})], "fit", "taint gpu:NoSchedule"),
         ([], [AGENT], [workload("agent", "DaemonSet", cpu="9")], "fit", "node n0"),
         ([RUNNING], [monthly()], [monthly("3")], "fit", "room for 2"),
         ([RUNNING], [monthly("3")], [monthly("9")], "fit", "room for 8"),
