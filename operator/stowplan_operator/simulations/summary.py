@@ -11,11 +11,11 @@ from stowplan_autoscaling.answers.blocks import Paragraph
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding
 from stowplan_autoscaling.experiment.wording import money, sentence
-from stowplan_autoscaling.experiment.wording.answer import _causes, _new_findings, answer_of
+from stowplan_autoscaling.experiment.wording.answer import answer_of, causes_of
 from stowplan_autoscaling.experiment.wording.changes import change_blocks
+from stowplan_autoscaling.experiment.wording.cluster_answer import cluster_findings
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY
 from stowplan_autoscaling.one_line import one_line
-from stowplan_autoscaling.results.findings import rank
 from stowplan_autoscaling.results.findings.edits import set_argument
 from stowplan_operator.planning.gate import HARM, NOT_EVALUATED, statuses_of, tripped
 from stowplan_operator.planning.predictions import prediction_of
@@ -41,7 +41,7 @@ def summary_of(answer: Answer, *, has_change: bool) -> dict[str, Any]:
     if others:
         findings = [finding for candidate in others for finding in _objections(report, candidate)]
     else:
-        findings = [_finding(finding) for finding in sorted(report.candidates[0].findings, key=rank)]
+        findings = [_finding(finding) for finding in cluster_findings(report)]
     summary: dict[str, Any] = {"findingCount": len(findings), "findings": findings[:MAX_ITEMS]}
     if report.currency:
         summary["currency"] = report.currency
@@ -97,7 +97,7 @@ def _objections(report: ComparisonReport, candidate: CandidateReport) -> Iterato
     for check in report.review.findings if report.review else ():
         if check.candidate == candidate.name:
             yield _entry(check.check, check.workload, sentence(check.message), check.fix)
-    yield from map(_finding, _causes(report, candidate, _new_findings(report.candidates[0], candidate)))
+    yield from map(_finding, causes_of(report, candidate))
     for ruling in report.rulings_of(candidate.name):
         if ruling.blocks and (ruling.metric or not ruling.check):
             yield _entry(ruling.kind, ruling.workload, sentence(ruling.text), "")

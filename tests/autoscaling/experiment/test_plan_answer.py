@@ -1,6 +1,7 @@
 """The answer to a change of a recorded cluster: a row per workload, alternatives, --only and --details."""
 
 from io import StringIO
+from types import SimpleNamespace
 
 import pytest
 from msgspec.structs import replace
@@ -20,6 +21,7 @@ from stowplan_autoscaling.results.report import FindingCost
 from stowplan_autoscaling.results.review import FieldChange, ObjectChange, Review
 from stowplan_operator.cli.output.answer import print_answer
 from stowplan_operator.cli.output.compare_tables import print_comparison
+from stowplan_operator.simulations.summary import summary_of
 from support.simulations import write
 
 WEB, API = "Deployment shop/web", "Deployment shop/api"
@@ -230,3 +232,14 @@ def test_shortened_names_still_differ():
     ]
     alike = [f"a/{'x' * 30}{digit}{'y' * 30}" for digit in "12"]
     assert shortened_apart(alike, 24) == alike
+
+
+def test_the_status_of_a_cluster_has_what_is_broken_before_what_costs_money(planned):
+    report = planned()
+    findings = (
+        Finding(text="kept", seeds=(1,), code="node-kept", cause="pdb", cost=FindingCost(monthly=300)),
+        Finding(text="failing", seeds=(1,), code="hpa-failing", cause="target"),
+    )
+    report = replace(report, candidates=(replace(report.candidates[0], findings=findings),))
+    summary = summary_of(SimpleNamespace(report=report), has_change=False)
+    assert [finding["code"] for finding in summary["findings"]] == ["hpa-failing", "node-kept"]

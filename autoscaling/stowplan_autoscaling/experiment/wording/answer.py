@@ -39,12 +39,12 @@ _WITHOUT_COST: Final = frozenset({"hpa-failing", "jobs-failed", "hpa-at-max"})
 """These findings explain harm even if they have no figure for it."""
 _RECORDED_HARM: Final = frozenset({"recorded-oom-kills", "recorded-throttling", "recorded-evictions"})
 _USUAL_FIXES: Final = {
-    **dict.fromkeys(("throttledShare", "throttleDelay"), "Raise or remove the CPU limit."),
+    **dict.fromkeys(("throttledShare", "throttleDelay"), "Raise the CPU limit."),
     **dict.fromkeys(
-        ("unserved", "latency", "slo", "sloMisses"), "Keep more replicas or CPU, or lower the HPA's target."
+        ("unserved", "latency", "slo", "sloMisses"), "Give the workload back the CPU and replicas that it has today."
     ),
-    "messageWait": "Lower the target or allow more replicas, or accept the wait with stowplan.io/max-wait.",
-    "capacityWait": "Keep more spare room on the nodes, or scale earlier.",
+    "messageWait": "Keep as many workers as today. If the longer wait is acceptable, state it in stowplan.io/max-wait.",
+    "capacityWait": "Let the workload get its pods as soon as it does today.",
 }
 """A fix by outcome, for harm that no finding explains."""
 
@@ -65,7 +65,7 @@ def answer_of(
     if report.review is not None and (doubt := parts.poor_replay(report.backtest)):
         verdict = replace(verdict, text=f"{verdict.text} {doubt}")
     subjects = [Subject(report, candidate) for candidate in others]
-    causes = {one.name: _causes(report, one, _new_findings(current, one)) for one in others}
+    causes = {one.name: causes_of(report, one) for one in others}
     figures = _figures(report, current, others, details=details)
     leading: list[Block] = []
     following: list[Block] = []
@@ -260,8 +260,10 @@ def _new_findings(current: CandidateReport, proposed: CandidateReport) -> list[F
     return sorted(found, key=rank)
 
 
-def _causes(report: ComparisonReport, proposed: CandidateReport, new: Sequence[Finding]) -> list[Finding]:
+def causes_of(report: ComparisonReport, proposed: CandidateReport) -> list[Finding]:
     """Return the findings that explain harm: the new ones about harmed workloads, or else the others about them."""
+    current = next(candidate for candidate in report.candidates if candidate.is_baseline)
+    new = _new_findings(current, proposed)
     harms = [ruling for ruling in report.rulings_of(proposed.name) if ruling.blocks and ruling.metric]
     # An HPA's finding names the HPA, which usually has the name of its workload.
     harmed = {Key.parse(each.workload).path for each in harms}

@@ -47,7 +47,7 @@ def is_about_cluster(report: ComparisonReport) -> bool:
 
 def cluster_answer(report: ComparisonReport, options: Sequence[str] = (), *, with_costs: bool = True) -> Answer:
     """Return the answer. `options` name the cluster and its history, and each suggested command repeats them."""
-    findings = _findings(report)
+    findings = cluster_findings(report)
     costs = [replace(table, digest="") for table in cost_tables.blocks_of(report)]
     sentences = _headline(report), selection_sentence(report), parts.poor_replay(report.backtest)
     problems = Listing(
@@ -134,8 +134,8 @@ def _coverage(report: ComparisonReport) -> list[str]:
 # ---- findings --------------------------------------------------------------------------------------------------------
 
 
-def _findings(report: ComparisonReport) -> list[Finding]:
-    """Return the findings: what is broken, and then those worth most."""
+def cluster_findings(report: ComparisonReport) -> list[Finding]:
+    """Return the findings in the order of the first screen: what is broken, and then those worth most."""
     findings = list(report.candidates[0].findings)
     monthly = report.candidates[0].metrics.get(parts.MONTHLY)
     least = _MINOR * monthly.median if monthly else 0.0
