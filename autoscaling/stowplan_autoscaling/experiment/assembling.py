@@ -33,6 +33,7 @@ from .allocation import allocation_of
 from .assumptions import assumptions_of, premises_of
 from .cell import Cell
 from .change_assumptions import change_assumptions
+from .changed_curves import changed_curves
 from .comparison import (
     SCHEMA,
     Band,
@@ -48,14 +49,14 @@ from .comparison import (
 )
 from .coverage import changes_of, coverage_of
 from .findings import explanations_of, findings_of
-from .judging.case import case_of
+from .judging.case import case_of, rescaled
 from .judging.judge import Decision, judge
 from .judging.outcomes import BILLS, COSTS, FOOTPRINT, with_workloads
 from .judging.ranking import Differences, goal_report
 from .judging.redundancy import with_comparable_risks
 from .judging.statistics import BOOTSTRAP_SEED, RESAMPLES, band, paired, quantile
 from .judging.workloads import has_fewer_replicas, workload_effects
-from .measuring import Measures
+from .measuring import Measures, RunCurve
 from .monthly.seeds import median_transition, shrinkage, transition_gaps, with_settled_nodes
 from .placeholders import placeholders_of
 from .plan import Plan
@@ -90,6 +91,7 @@ def report_of(
     names = [candidate.name for candidate in plan.candidates]
     whole = plan.whole
     changed = changes_of(whole)
+    scaled = {workload for own in changed.values() for workload in rescaled(own)}
     if plan.small_run is not None:
         found = plan.small_run.in_cluster(found)
     found = _aligned(plan, _without_stopped(plan, changed, found))
@@ -173,7 +175,7 @@ def report_of(
         metrics=metrics,
         candidates=tuple(
             replace(
-                _candidate(plan, index, bands[name], settings, found, stopped or {}),
+                _candidate(plan, index, bands[name], settings, found, stopped or {}, scaled),
                 allocation=allocations.get(name, first),
                 workloads=workloads.get(name, ()),
                 priced_by="requests" if name in priced else "nodes",
@@ -420,6 +422,7 @@ def _candidate(
     settings: Mapping[str, Settings],
     found: Found,
     stopped: Mapping[Cell, str],
+    scaled: Collection[str],
 ) -> CandidateReport:
     candidate = plan.candidates[index]
     cells = [cell for cell in plan.cells if cell.candidate == candidate.name]
@@ -445,7 +448,7 @@ def _candidate(
             for cell in cells
         ),
         metrics=bands,
-        curves=tuple(_curves(list(runs.values()))),
+        curves=tuple(_curves([(*run.curves, *changed_curves(run, scaled)) for run in runs.values()])),
         # A placeholder is meant to be preempted and to wait; only the nodes that it holds are worth a finding.
         findings=tuple(each for each in findings if each.cost.monthly or not _is_about(each, placeholders)),
         warnings=plan.loaded[candidate.name].warnings,
@@ -459,12 +462,12 @@ def _is_about(finding: Finding, workloads: Collection[str]) -> bool:
     return bool(finding.objects) and all(name in workloads for name in finding.objects)
 
 
-def _curves(runs: Sequence[Measures]) -> Iterator[CurveReport]:
+def _curves(runs: Sequence[Sequence[RunCurve]]) -> Iterator[CurveReport]:
     """Yield each curve with its median and range over the seeds, point by point."""
     if not runs:
         return
-    for first in runs[0].curves:
-        lines = [curve.values for measures in runs for curve in measures.curves if curve.name == first.name]
+    for first in runs[0]:
+        lines = [curve.values for curves in runs for curve in curves if curve.name == first.name]
         points = [band(list(values)) for values in zip(*lines, strict=True)]
         yield CurveReport(
             name=first.name,

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from array import array
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -54,13 +54,16 @@ class Footprint(ReportPart, frozen=True, kw_only=True):
     gpus_requested: float = 0.0
     ready: tuple[float, ...] = ()
     """The mean ready pods in each sixtieth of the run, if the workload has an autoscaler."""
+    utilization: tuple[float, ...] = ()
+    """The share of its requested CPU that such a workload used, in each sixtieth of the run."""
 
 
 def footprints(
     folder: str, report: RunReport, loaded: LoadedSimulation, scaled: Collection[str] = ()
 ) -> dict[str, Footprint]:
     """Return the footprints by workload. A namespace's pods without a workload count as one, as in "Pod shop/*"."""
-    means = _means(folder, report, is_sparse=bool(loaded.spec.sampling.full_period))
+    series = _tables(folder, "series/workloads.csv", "workload", _AMOUNTS)
+    means = _means(series, report, is_sparse=bool(loaded.spec.sampling.full_period))
     costs = _costs(folder, report, loaded, means)
     means = _bare_pods(folder, report.reached, loaded) | means
     reports = {each.workload: each for each in report.workloads}
@@ -78,6 +81,7 @@ def footprints(
             peak_replicas=int(reports[name].replicas.maximum) if name in reports else 0,
             gpus_requested=rounded(gpus.get(name, 0.0)),
             ready=reports[name].curve if name in reports and name in scaled else (),
+            utilization=_utilization(series[name], report.duration) if name in series and name in scaled else (),
         )
         for name in sorted({*means, *costs, *gpus})
     }
@@ -91,18 +95,24 @@ def _tables(folder: str, table: str, key: str, columns: tuple[str, ...]) -> dict
     return {name: np.frombuffer(each).reshape(-1, len(columns) + 1).T for name, each in cells.items()}
 
 
-def _means(folder: str, report: RunReport, *, is_sparse: bool) -> dict[str, Floats]:
+def _means(series: Mapping[str, Floats], report: RunReport, *, is_sparse: bool) -> dict[str, Floats]:
     """Return the means of `_AMOUNTS` over the whole run, by workload."""
     # Sparse rows miss bursts of CPU use. The report has the mean of all samples since the workload's first row.
     used = {each.workload: each.cpu_used.mean for each in report.workloads} if is_sparse else {}
     end = report.reached
     means: dict[str, Floats] = {}
-    for name, rows in _tables(folder, "series/workloads.csv", "workload", _AMOUNTS).items():
+    for name, rows in series.items():
         lengths = np.diff(np.clip(rows[0], 0, end), append=end)
         means[name] = rows[1:] @ lengths / (end or 1)
         if name in used:
             means[name][_AMOUNTS.index("cpu_used")] = used[name] * lengths.sum() / (end or 1)
     return means
+
+
+def _utilization(rows: Floats, duration: float) -> tuple[float, ...]:
+    seconds, _, cpu_requested, _, cpu_used, _ = rows
+    requested, used = (Held(seconds, cores).curve(duration) for cores in (cpu_requested, cpu_used))
+    return tuple(rounded(part / whole) if whole else 0.0 for part, whole in zip(used, requested, strict=True))
 
 
 def _bare_pods(folder: str, end: float, loaded: LoadedSimulation) -> dict[str, Floats]:

@@ -8,6 +8,7 @@ from typing import Final
 import numpy as np
 from bokeh.plotting import figure
 
+from stowplan_autoscaling.experiment.changed_curves import READY, UTILIZATION
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, CurveReport
 from stowplan_autoscaling.experiment.judging.outcomes import NOT_RUNNING
 from stowplan_autoscaling.experiment.run_tables import Floats
@@ -70,7 +71,7 @@ def overview(comparison: ComparisonReport, services: Sequence[str], documents: D
 
 
 def before_and_after(comparison: ComparisonReport, documents: Documents) -> Child:
-    """Return one chart of the baseline and the best candidate: harm, or else what the change governs, or the cost."""
+    """Return a chart of the baseline and the best candidate: harm, or else what the change governs, or the cost."""
     subject = Subject(comparison, shown_candidate(comparison))
     best = subject.candidate.name
     names = list(dict.fromkeys((comparison.baseline, best)))
@@ -81,7 +82,8 @@ def before_and_after(comparison: ComparisonReport, documents: Documents) -> Chil
             wanted.append(f"served.{member}")
         elif family in {NOT_RUNNING, "capacityWait"}:
             wanted.append("pending")
-        wanted.append("ready")
+        wanted += [READY, "ready"] if subject.changes_autoscalers and subject.is_about(ruling) else ["ready"]
+    wanted.append(READY)
     if subject.changes_autoscalers:
         wanted += ["replicas", "ready"]
     elif subject.has_moved("podsWaited"):
@@ -91,8 +93,18 @@ def before_and_after(comparison: ComparisonReport, documents: Documents) -> Chil
     if not pairs:
         return None
     curves = next((each for each in pairs if _differ(each[comparison.baseline], each[best])), pairs[0])
-    first, colours = curves[best], palette.of_candidates(comparison)
-    title, words = _TITLES.get(first.name) or first.title.capitalize(), _overlay_words(curves)
+    charts = [curves]
+    utilization = _curves(comparison, UTILIZATION)
+    if curves[best].name == READY and all(name in utilization for name in names):
+        charts.append({name: utilization[name] for name in names})
+    return [_chart(comparison, chart, documents) for chart in charts]
+
+
+def _chart(comparison: ComparisonReport, curves: _Curves, documents: Documents) -> Child:
+    """Return the panel of one curve. The baseline comes first in `curves`."""
+    names, colours = list(curves), palette.of_candidates(comparison)
+    first = curves[names[-1]]
+    title, words = _TITLES.get(first.name) or first.title[0].upper() + first.title[1:], _overlay_words(curves)
     if len(names) > 1 and curves[comparison.baseline].median == first.median:
         words += " The two lines coincide."
     made = _overlay(comparison, TimeAxis(comparison.start, comparison.duration), [(curves, {})], "")

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from autoscaling.cosim.scenes import deployment
+from autoscaling.cosim.scenes import deployment, hpa, scene, steps, visits
 from autoscaling.cosim.test_accounts import job
 from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.experiment import LocalExecutor, compare, plan_of, read_comparison
@@ -76,3 +76,23 @@ def test_the_command_that_makes_it_again_has_seeds_and_duration(tmp_path: Path) 
     """They may have come from the command line, and not from the file."""
     _, page = reported(tmp_path, pooled(deployment(), duration="2m", seed=7))
     assert "--seed 7 --seeds 1 --duration 2m " in page
+
+
+@pytest.mark.slow
+def test_the_report_of_a_changed_hpa_opens_on_the_replicas_and_utilization_of_its_workload(tmp_path: Path) -> None:
+    """Two cores of load on pods of one core, beside another scaled workload."""
+    web = deployment(replicas=4, resources={"requests": {"cpu": "1"}})
+    other, other_hpa = deployment("api", replicas=3), hpa()
+    other_hpa["metadata"]["name"] = other_hpa["spec"]["scaleTargetRef"]["name"] = "api"
+    other_hpa["spec"]["minReplicas"] = 3
+    load = visits(steps(("0s", 200)), idleCPU="0")
+    document = scene(web, hpa(), other, other_hpa, demand=[load], settle="2m", duration="20m")
+    more = hpa()
+    more["spec"]["minReplicas"] = 5
+    report, page = reported(tmp_path, document, {"name": "more", "objects": [more]})
+    ends = [{curve.name: curve.median[-1] for curve in candidate.curves} for candidate in report.candidates]
+    assert [end["changedReady"] for end in ends] == [4, 5]
+    assert [end["changedUtilization"] for end in ends] == pytest.approx([0.5, 0.4], abs=0.03)
+    assert (
+        page.index("Ready replicas of shop/web") < page.index("CPU utilization of shop/web") < page.index('id="time"')
+    )
