@@ -34,7 +34,7 @@ def snapshot_cost(objects: Sequence[Object], prices: History | None, settings: S
     monthly = HOURS_A_MONTH * sum(offer.price for offer in offers.values())
     if not monthly:
         return ""
-    parts = [f"the snapshot costs {money(monthly, loaded.prices.currency)} a month for {counted(len(offers), 'node')}"]
+    parts = [f"{money(monthly, loaded.prices.currency)} a month at today's {counted(len(offers), 'node')}"]
     estimates = {(capacity_type, price) for _, capacity_type, price in loaded.estimated_prices}
     if estimated := sum((offer.capacity_type, offer.price) in estimates for offer in offers.values()):
         parts.append(f"{estimated:,} of them at an estimated price")
@@ -42,4 +42,4 @@ def snapshot_cost(objects: Sequence[Object], prices: History | None, settings: S
         parts.append(f"plus {counted(unpriced, 'node')} without a price")
     if loaded.prices.commitments:
         parts.append("before commitments")
-    return ", ".join(parts)
+    return f"{', '.join(parts)}; the answer averages the nodes over a run"
