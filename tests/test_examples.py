@@ -20,7 +20,8 @@ class TestAnswers:
         result = terminal.run("plan --example")
         assert "generated recording" in result.stderr
         assert result.stdout.startswith("Saves ")
-        assert len(result.stdout.splitlines()) <= 28
+        assert len(result.stdout.splitlines()) <= 37
+        assert "Cost a month" in "".join(result.stdout.splitlines()[:20])
         assert not [word for word in ("warning", "days old") if word in result.output]
         comparison = json.loads(terminal.read("plan --example", "stowplan-plan/comparison.json"))
         assert comparison["verdict"]["recommended"] == "proposed"
@@ -34,7 +35,8 @@ class TestAnswers:
     @pytest.mark.parametrize("part", ["hpa.yaml", "profile.yaml"])
     def test_the_pages_give_the_saving_of_each_part(self, terminal, repository, part):
         example = repository / "examples/bookshop"
-        verb, amount, *_ = terminal.run(f"plan --example --no-report -f '{example / 'change' / part}'").stdout.split()
+        answer = terminal.run(f"plan --example --no-report -f '{example / 'change' / part}'").stdout
+        verb, amount, *_ = answer.replace("Saves about", "Saves").split()
         assert verb == "Saves"
         assert f"| `{part}` | {amount} |" in (example / "README.md").read_text(encoding="utf-8")
         assert f"saves {amount}" in (repository / "README.md").read_text(encoding="utf-8")
