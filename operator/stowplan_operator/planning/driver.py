@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from stowplan_autoscaling.edits.folders import PATCHES_FOLDER
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Scope
 from stowplan_autoscaling.experiment.directory import claimed
 from stowplan_autoscaling.experiment.reviewing import with_figures
@@ -42,6 +41,7 @@ def plan(
     *,
     seeds: int | None = None,
     executor: Executor | None = None,
+    quick: bool = False,
 ) -> ComparisonReport:
     """Do what `stowplan plan --no-report` does, and return the comparison. Raises as `prepared` and `compare` do."""
     from stowplan_scheduler.plugins.registry import load_third_party
@@ -52,6 +52,7 @@ def plan(
         third_party=load_third_party(),
         proposal=proposal or Proposal(),
         seeds=seeds,
+        quick=quick,
         executor=None if executor is None else lambda: executor,
     )
     with answered(question) as answer:
@@ -130,6 +131,8 @@ class _Driver:
 
     def _of_narrow(self, prepared: Prepared) -> ComparisonReport | None:
         """Return the answer of the small run of a Simulation in which only some namespaces have a load, or None."""
+        from stowplan_autoscaling.edits.folders import PATCHES_FOLDER
+
         try:
             loaded = self._loaded(prepared.source)
         except InputError:
