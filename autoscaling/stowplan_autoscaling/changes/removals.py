@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 from typing import Final
 
 from stowplan_autoscaling.edits.edit import Identity, ObjectEdit
 from stowplan_autoscaling.inputs.leaves import Object
 from stowplan_autoscaling.loading.managers import APPLICATION, HELM, HELM_RELEASE, managers_of
-from stowplan_autoscaling.loading.owners import at, dig, is_claim_of, template_in
+from stowplan_autoscaling.loading.owners import at, dig, image_names, is_claim_of, template_in
 
 from .inference import Inferred
 from .packaged import is_controller
@@ -18,6 +19,8 @@ _ARGO_FINALIZER: Final = "resources-finalizer.argocd.argoproj.io"
 _CLAIM: Final = "PersistentVolumeClaim"
 _NOT_RENDERED: Final = frozenset({"Pod", "PersistentVolume", "Node"})
 """Objects of these kinds may have a release's labels without being part of it."""
+_SERVES_PODS: Final = re.compile(r"coredns|k8s-dns|cilium|calico|flannel|kube-proxy|\bcsi\b|provisioner|longhorn|rook/")
+"""These images give other pods their DNS, network or volumes. Their charts often set no system PriorityClass."""
 
 
 def why_it_stays(release: Object) -> str:
@@ -25,7 +28,8 @@ def why_it_stays(release: Object) -> str:
     kind, annotations = Identity.of(release)[:2], at(release, "metadata", "annotations")
     if kind not in {HELM_RELEASE, APPLICATION, _HELM_CHART}:
         return ""
-    is_not_pruned = annotations.get("kustomize.toolkit.fluxcd.io/prune") == "disabled"
+    marks = {**at(release, "metadata", "labels"), **annotations}
+    is_not_pruned = marks.get("kustomize.toolkit.fluxcd.io/prune") == "disabled"
     if is_not_pruned or "Prune=false" in str(annotations.get("argocd.argoproj.io/sync-options")):
         return "it is exempt from pruning"
     if kind == HELM_RELEASE and dig(release, "spec", "suspend") is True:
@@ -80,6 +84,8 @@ class Removals:
             for manager in managers_of(value)
             if (manager.group, manager.kind, manager.name) == (group, kind, name)
         ]
+        if (group, kind) == APPLICATION:
+            found = [(its_namespace, value) for its_namespace, value in found if not _only_shares_name(value, release)]
         if namespace:
             return [value for its_namespace, value in found if its_namespace in {namespace, ""}]
         # Kustomize adds the namespace later.
@@ -93,7 +99,18 @@ class Removals:
 
 def _is_critical(value: Object) -> bool:
     """Return whether other pods probably depend on a workload, as they do on a network plugin or on DNS."""
-    return str(at(template_in(value), "spec").get("priorityClassName")).startswith("system-")
+    template = template_in(value)
+    is_system = str(at(template, "spec").get("priorityClassName")).startswith("system-")
+    return is_system or any(map(_SERVES_PODS.search, image_names(template)))
+
+
+def _only_shares_name(value: Object, application: Object) -> bool:
+    """Return whether an object's instance label, which most charts set, comes from another installation."""
+    labels, annotations = at(value, "metadata", "labels"), at(value, "metadata", "annotations")
+    if "argocd.argoproj.io/tracking-id" in annotations or "argocd.argoproj.io/instance" in labels:
+        return False
+    own, destination = dig(value, "metadata", "namespace"), dig(application, "spec", "destination", "namespace")
+    return "meta.helm.sh/release-name" in annotations or bool(own and destination and own != destination)
 
 
 def _is_kept(value: Object) -> bool:

@@ -87,11 +87,28 @@ def test_a_deleted_release_takes_what_it_installed_but_not_what_is_kept():
             "helm template",
         ),
         ([workload("other")], CHART, "helm template"),
+        ([SERVER], put(CHART, ("metadata", "labels"), {"kustomize.toolkit.fluxcd.io/prune": "disabled"}), "pruning"),
+        ([workload("dns", image="coredns/coredns:1.11.3", labels=FLUX)], CHART, "helm template"),
+        ([workload("disks", image="openebs/provisioner-localpv:4.1.1", labels=FLUX)], CHART, "helm template"),
     ],
 )
 def test_a_deletion_that_may_not_cascade_or_that_others_depend_on_is_not_evaluated(cluster, deleted, remedy):
     inferred, said = outcome(cluster, [deleted])
     assert (inferred, remedy in said) == ([], True)
+
+
+def test_a_deleted_application_leaves_others_of_its_name():
+    def instance(name, namespace, **annotations):
+        value = workload(name, labels={"app.kubernetes.io/instance": "db"})
+        return put(put(value, ("metadata", "namespace"), namespace), ("metadata", "annotations"), annotations)
+
+    cluster = [
+        instance("own", "shop"),
+        instance("tracked", "jobs", **{"argocd.argoproj.io/tracking-id": "db:apps/Deployment:jobs/tracked"}),
+        instance("elsewhere", "billing"),
+        instance("of-helm", "shop", **{"meta.helm.sh/release-name": "db"}),
+    ]
+    assert outcome(cluster, [put(CASCADING, ("spec", "destination", "namespace"), "shop")]) == (["own", "tracked"], "")
 
 
 def comment(*more):
