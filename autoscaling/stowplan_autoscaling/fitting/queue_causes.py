@@ -121,6 +121,11 @@ def missing_series(metric: ScalerMetric, broker: Broker, facts: Collection[str])
         if Sign.SENT_WITHOUT_SUM in facts:
             problem = "Prometheus has NumberOfMessagesSent only with a statistic that does not count messages"
         return Cause(problem, _NO_ARRIVALS[broker])
+    if broker is Broker.RABBITMQ and "waiting" in facts:
+        return Cause(
+            "Prometheus has only its ready messages",
+            "keep its series *_messages or *_messages_unacked in the scrape too, and *_messages_published_total",
+        )
     if cause := unsupported_setting(metric, broker):
         return cause
     if Sign.SEARCHED not in facts:

@@ -54,6 +54,10 @@ def rabbitmq_without_total(add):
     add("rabbitmq_queue_messages_published_total", PUBLISHED, queue="mail", queue_vhost="/", channel="a")
 
 
+def rabbitmq_only_ready(add):
+    add("rabbitmq_queue_messages_ready", READY, **MAIL)
+
+
 def kafka_exporter(add):
     for topic in ("mail.out", "sms"):
         for partition in "0123":
@@ -83,7 +87,7 @@ def cloudwatch_example(add):
 
 EXPORTERS = (
     rabbitmq_default, rabbitmq_operator, rabbitmq_detailed, rabbitmq_without_total, kafka_exporter, kminion,
-    yace_example, cloudwatch_example,
+    yace_example, cloudwatch_example, rabbitmq_only_ready,
 )  # fmt: skip
 
 
@@ -138,6 +142,7 @@ def test_what_can_be_read_gives_the_true_speed(client, exporter, trigger, speed,
         (rabbitmq_operator, RABBITMQ, "not the messages that arrived", "family queue_exchange_metrics"),
         (rabbitmq_detailed, ("rabbitmq", {"queueName": "sms"}), "only for other queues", "the queue's name"),
         (rabbitmq_detailed, ("rabbitmq", {"queueName": "m.*", "useRegex": "true"}), "useRegex", "each queue a trigger"),
+        (rabbitmq_only_ready, RABBITMQ, "only its ready messages", "messages_unacked"),
         (kminion, RABBITMQ, "lack the labels of --cluster-label", "add those labels"),
         (kminion, KAFKA, "kminion", "annotate"),
         (kafka_exporter, ("kafka", {"consumerGroup": "billing"}), "only for other queues", "--group.filter"),
