@@ -124,6 +124,9 @@ def adopted(pod: ClusterPod, manifest: dict[str, Any]) -> ClusterPod:
     )
     created = _time(manifest["metadata"].get("creationTimestamp"))
     started = _time(pod.status.start_time)
+    if started is None and pod.status.phase == RUNNING:
+        # A dump may be trimmed, and an HPA ignores the CPU of a pod that has not started.
+        started = created
     return replace(
         pod,
         created=created or 0,

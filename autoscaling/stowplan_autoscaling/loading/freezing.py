@@ -52,6 +52,10 @@ KEPT: Final = "stowplan.io/frozen"
 _STAYS: Final = {"karpenter.sh/do-not-disrupt": "true", "cluster-autoscaler.kubernetes.io/safe-to-evict": "false"}
 _INSTANCE_TYPE: Final = "node.kubernetes.io/instance-type"
 _JOB_TRACKING: Final = "batch.kubernetes.io/job-tracking"
+_ADD_HPA: Final = (
+    "add the HPA that KEDA made for it to the snapshot (`kubectl get hpa -A -o yaml`), "
+    "or plan with Prometheus history that has its usage"
+)
 
 
 class Freezer:
@@ -143,6 +147,8 @@ class Freezer:
         advice = ""
         try:
             problem = self._problem(scaler)
+            if name not in self._frozen and self._lacks_its_hpa(scaler):
+                advice = _ADD_HPA
         except InputError as error:
             if is_real_cluster and isinstance(error, MissingMetricError) and scaler.kind == "ScaledJob":
                 problem = "a plan does not simulate a ScaledJob's queue, and can only replay its Jobs as they ran"
@@ -190,6 +196,13 @@ class Freezer:
         return (
             f"the snapshot does not show how much {' and '.join(sorted(resources))} {name} uses: add it to spec.demand"
         )
+
+    def _lacks_its_hpa(self, scaler: Manifest) -> bool:
+        """Return whether a ScaledObject was dumped without the HPA whose status would show its target's usage."""
+        if scaler.kind != "ScaledObject" or not scaler.dumped:
+            return False
+        hpas = (hpa for hpa in self._live.objects.values() if hpa.kind == "HorizontalPodAutoscaler")
+        return target_of(scaler) not in map(target_of, hpas)
 
     def _working_scaler(self, workload: str) -> Manifest | None:
         """Return the autoscaler that scales a workload in the run of the unchanged cluster, if any."""

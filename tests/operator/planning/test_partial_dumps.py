@@ -1,7 +1,10 @@
 """Dumps of kubectl: what they lack, and the controller manager that they show."""
 
+import msgspec
 import pytest
 
+from stowplan_autoscaling.cluster.pods import ClusterPod
+from stowplan_autoscaling.cosim.initial import adopted
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.fitting import Settings, fit
 from stowplan_autoscaling.inputs import InputError
@@ -53,3 +56,21 @@ def test_an_autoscaler_that_is_left_out_gets_a_remedy_that_can_work(write):
         remedies = {frozen.object: frozen.remedy for frozen in plan_of(written.source).first.frozen.workloads}
     assert "write a Simulation" in remedies["ScaledJob shop/convert"]
     assert "correct the autoscaler" in remedies["ScaledObject default/web"]
+
+
+@pytest.mark.parametrize("older", [False, True])
+def test_a_scaled_object_without_its_hpa_gets_the_command_that_adds_the_usage(write, older):
+    metadata = {"value": "60"}
+    trigger = {"metadata": metadata | {"type": "Utilization"}} if older else {"metricType": "Utilization"}
+    scaler = scaled_object("web", {"type": "cpu", "metadata": metadata, **trigger}, minReplicaCount=1)
+    inputs, results, _ = write([workload(cpu="1"), put(scaler, ("metadata", "namespace"), "default")], [], [])
+    with prepared(inputs, results) as written:
+        (frozen,) = plan_of(written.source).first.frozen.workloads
+    assert "kubectl get hpa" in frozen.remedy
+
+
+@pytest.mark.parametrize(("phase", "started"), [("Running", 60 * 10**9), ("Pending", None)])
+def test_a_running_pod_has_started_although_its_start_time_was_trimmed(phase, started):
+    metadata = {"name": "web", "creationTimestamp": "1970-01-01T00:01:00Z"}
+    value = {"metadata": metadata, "spec": {"nodeName": "a", "containers": []}, "status": {"phase": phase}}
+    assert adopted(msgspec.convert(value, ClusterPod), value).started == started
