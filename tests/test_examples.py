@@ -1,6 +1,7 @@
 """The bundled examples give the answers that the README and the manual show, and the text around them holds."""
 
 import json
+import re
 
 import pytest
 
@@ -38,8 +39,10 @@ class TestAnswers:
         answer = terminal.run(f"plan --example --no-report -f '{example / 'change' / part}'").stdout
         verb, amount, *_ = answer.replace("Saves about", "Saves").split()
         assert verb == "Saves"
-        assert f"| `{part}` | {amount} |" in (example / "README.md").read_text(encoding="utf-8")
-        assert f"saves {amount}" in (repository / "README.md").read_text(encoding="utf-8")
+        (written,) = re.findall(rf"\| `{part}` \| (\d+) \|", (example / "README.md").read_text(encoding="utf-8"))
+        # The headline rounds to tens where the seeds differ.
+        assert (round(int(written), -1) if answer.startswith("Saves about") else int(written)) == int(amount)
+        assert f"saves {written}" in (repository / "README.md").read_text(encoding="utf-8")
 
     def test_a_capped_hpa_is_named_with_its_utilization(self, terminal):
         assert "% against a target of 50%)" in terminal.run("plan --example --set hpa/storefront:max=8").stdout

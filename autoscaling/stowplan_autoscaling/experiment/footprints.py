@@ -55,7 +55,7 @@ class Footprint(ReportPart, frozen=True, kw_only=True):
     ready: tuple[float, ...] = ()
     """The mean ready pods in each sixtieth of the run, if the workload has an autoscaler."""
     utilization: tuple[float, ...] = ()
-    """The share of its requested CPU that such a workload used, in each sixtieth of the run."""
+    """The share of its requested CPU that such a workload used, in equal parts of the run."""
 
 
 def footprints(
