@@ -28,10 +28,10 @@ from stowplan_autoscaling.spec.run import OF_OPERATOR
 from stowplan_autoscaling.spec.simulation import API_VERSION, KIND
 from stowplan_autoscaling.tuning.document import relocated
 from stowplan_operator.resources.documents import configuration_of
+from stowplan_operator.snapshot.redaction import redact
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.framework.handle import PluginFactory
 
-from .change import storable
 from .scheduler_baseline import read_scheduler_config
 from .sources import Cluster, Report, Sources, silent
 
@@ -127,7 +127,7 @@ class WrittenSources(SimulationSources):
                 value["metadata"]["namespace"] = manifest.namespace
             objects.append(value)
         # A change's objects are redacted, so those that they are compared with must be too. A gate changes none.
-        return objects if self.gated else storable(objects)
+        return objects if self.gated else [redact(value, is_baseline=True) for value in objects]
 
     def read_cluster(self, report: Report = silent) -> Cluster:
         """Check the Simulation, and return its objects. Raises InputError."""

@@ -39,8 +39,11 @@ Object = dict[str, Any]
 _NAME_ONLY = {OTHERS: Keep.NOTHING, **fields("apiVersion kind", metadata=fields("name namespace uid"))}
 
 
-def redact(value: Object) -> Object:
-    """Redact an object in place, and return it. An object of a kind that is not simulated keeps only its name."""
+def redact(value: Object, *, is_baseline: bool = False) -> Object:
+    """Redact an object in place, and return it. An object of a kind that is not simulated keeps only its name.
+
+    What a run needs of the withheld values goes into the status, if the object is from a cluster or `is_baseline`.
+    """
     meta = found if isinstance(found := value.get("metadata"), dict) else {}
     row = kind_of(value["kind"], str(value.get("apiVersion") or ""))
     if row is not None and row.name:
@@ -49,8 +52,9 @@ def redact(value: Object) -> Object:
         )
     if row is not None and row.name and meta.get("name") == AUTOSCALER_STATUS:
         value["data"] = {"status": status_with(group_limits(str(at(value, "data").get("status") or "")))}
-    derived = {HEAPS: heaps_of(value), READS: reads_of(value)} if row is not None and meta.get("uid") else {}
-    if row is not None and meta.get("uid"):
+    derived: Object = {}
+    if row is not None and (is_baseline or meta.get("uid")):
+        derived = {HEAPS: heaps_of(value), READS: reads_of(value)}
         derived[ARRIVAL_METRICS] = [metric.index for metric in scaler_metrics(value) if metric.is_arrival_rate]
     needs = _needs_of(value) if row is not None else None
     earlier = value.pop(WITHHELD, None)
