@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Final
 
 from stowplan_autoscaling.spec.simulation import API_VERSION
 from stowplan_operator.resources import compile_profile, read_profile
 from stowplan_operator.resources.scheduler_profile import KIND
 from stowplan_scheduler.framework.handle import PluginFactory
 
+_NAME: Final = "stowplan-gated-profile"
+"""A namespace whose label had this name would be routed to the new version alone, so it is an unlikely one."""
+
 
 def manifest_of(spec: Mapping[str, Any]) -> dict[str, Any]:
     """Return a SchedulerProfile with this spec."""
-    return {"apiVersion": API_VERSION, "kind": KIND, "metadata": {"name": "profile"}, "spec": spec}
+    return {"apiVersion": API_VERSION, "kind": KIND, "metadata": {"name": _NAME}, "spec": spec}
 
 
 def compiled(spec: Mapping[str, Any], third_party: Mapping[str, PluginFactory]) -> dict[str, Any]:
