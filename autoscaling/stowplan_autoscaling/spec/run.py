@@ -11,7 +11,7 @@ from .node_pools import checked_schedule
 from .values import Bytes, PositiveDuration
 
 OF_OPERATOR: Final = ("run", "ttlSecondsAfterFinished")
-"""The fields of spec that only the operator reads."""
+"""The fields of spec that say how to run it. Of these, `stowplan compare` reads only the drills of a change."""
 
 Drill = Literal["zone", "node", "spot", "upgrade", "traffic"]
 DRILLS: Final[tuple[Drill, ...]] = get_args(Drill)

@@ -27,6 +27,7 @@ from .output.progress import FASTER_READING, FASTER_REPLAY, FASTER_SIMULATION, D
 from .stopping import Stop, stop_on_signals
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.drills import DrillReport
     from stowplan_autoscaling.experiment import ComparisonReport, Executor, Plan
     from stowplan_autoscaling.experiment.runner import Progress
     from stowplan_operator.planning import Prepared
@@ -93,6 +94,8 @@ def ask(question: Question, showing: Showing) -> int:
         page = (showing.report or str(Path(root, _PAGE))) if showing.with_report else ""
         with reader_may_leave():
             _show(report, showing, root, page)
+            if answer.drills is not None:
+                _show_drills(answer.drills, showing)
         if page:
             _write_report(report, showing, root, page)
         _warn_of_old_page(showing, root)
@@ -182,6 +185,15 @@ class _Terminal(Listener):
                 self._display.seeds = range(plan.seeds[0], plan.seeds[0] + plan.most_seeds)
             yield self._display
 
+    @contextmanager
+    def drilling(self) -> Iterator[Progress]:
+        with (
+            _run_errors(self.showing, self._results or "the results"),
+            progress(quiet=self.showing.quiet) as self._display,
+            stop_on_signals() as self.stop,
+        ):
+            yield self._display
+
 
 @contextmanager
 def _run_errors(showing: Showing, root: str) -> Iterator[None]:
@@ -193,7 +205,7 @@ def _run_errors(showing: Showing, root: str) -> Iterator[None]:
     try:
         yield
     except StoppedError:
-        raise Failure("interrupted during the drills of the migration; the same command resumes") from None
+        raise Failure("interrupted during the drills; the same command resumes") from None
     except RunFailedError as error:
         raise Failure(str(error)) from None
     except Failures as failures:
@@ -325,3 +337,18 @@ def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> N
         click.echo(markdown(answer_of(report)).encode(), nl=False)
     else:
         print_document(report, showing.output)
+
+
+def _show_drills(report: DrillReport, showing: Showing) -> None:
+    """Print the drills below the answer, or on standard error if the output is a document for programs."""
+    from stowplan_autoscaling.answers.markdown import markdown
+    from stowplan_autoscaling.drills.answer import answer_of
+
+    from .output.answer import print_answer
+
+    if showing.output == "markdown":
+        click.echo(f"\n{markdown(answer_of(report))}".encode(), nl=False)
+    else:
+        stream = sys.stdout if showing.output == "table" else sys.stderr
+        stream.write("\n")
+        print_answer(answer_of(report), stream, {}, details=showing.details)

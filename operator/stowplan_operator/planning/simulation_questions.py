@@ -75,13 +75,17 @@ def asked_by_file(question: Question, source: str) -> Question:
     document = read_document(source, Files(source)) if Path(source).is_file() else None
     if at(document, "spec").get("change") is None:
         return question
+    from stowplan_autoscaling.drills import Settings as DrillSettings
+
     from .simulation_sources import WrittenSources
 
     try:
         simulation = parse_simulation(document)
     except FieldError as error:
         raise InputError.of(source, "", error) from None
-    name = simulation.metadata.name
+    name, run = simulation.metadata.name, simulation.spec.run
+    if run is not None and run.drills:
+        question = replace(question, drills=DrillSettings(kinds=run.drills, tries_fixes=False))
     results = question.results or f"{name}-comparison"
     spec = {field: value for field, value in at(document, "spec").items() if field != "change"}
     sources = WrittenSources(

@@ -178,13 +178,64 @@ def test_no_hidden_value_reaches_the_status_or_the_report(run):
     assert "hunter2" not in json.dumps(result_of(outcome)) + gzip.decompress(outcome.report).decode()
 
 
-@pytest.mark.slow
-def test_drills_run_on_the_change(run):
+def test_a_pool_that_the_spec_replaces_is_not_evaluated(run):
+    pool = {"apiVersion": "karpenter.sh/v1", "kind": "NodePool", "metadata": {"name": "general"}}
+    pool["spec"] = {"limits": {"cpu": 2}, "template": {"spec": {"requirements": []}}}
+    summary = run(example(change={"manifests": json.dumps(pool)})).summary
+    assert (summary["outcome"], summary["failedOn"]) == ("NotEvaluated", ["not-evaluated"])
+    assert "spec.nodePools" in summary["findings"][0]["fix"]
+
+
+def test_an_inline_workload_keeps_the_size_of_its_heap(run):
+    spec = example()
+    heap = {"name": "JAVA_OPTS", "value": "-Xmx512m"}
+    web = spec["workloads"]["objects"][0]
+    container = web["spec"]["template"]["spec"]["containers"][0]
+    container["env"] = [heap, {"name": "LOG_LEVEL", "value": "debug"}]
+    spec["change"] = {"manifests": json.dumps(web)}
+    container["env"] = [heap]
+    assert run(spec).summary["outcome"] == "NoHarm"
+
+
+def test_a_gate_does_not_route_the_namespace_of_another_profile(run):
+    spec = yaml.safe_load((ROOT / "examples/gate/scenario.yaml").read_text())["spec"]
+    packs = yaml.safe_load((ROOT / "examples/gate/profile.yaml").read_text())["spec"]
+    del spec["workloads"]["objects"][0]["spec"]["template"]["spec"]["schedulerName"]
+    metadata = {"name": "default", "labels": {"stowplan.io/profile": "profile"}}
+    spec["cluster"] = {"objects": [{"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}]}
+    spreads = {"schedulerName": "packer"}
+    trial = Trial(current=packs, proposed=spreads, require="NoWorse", max_backtest_error_percent=25)
+    assert run(spec, trial=trial).verdict == "Failed"
+
+
+def one_replica_with_drills():
     change = {"set": ["hpa/web:min=1", "hpa/web:max=1", "deploy/web:replicas=1"]}
     spec = example(change=change, run={"drills": ["node"]})
     spec["demand"][0]["series"]["constant"]["value"] = "0.1"
     spec["workloads"]["objects"][1]["spec"]["minReplicas"] = 6
-    outcome = run(spec)
+    return spec
+
+
+def compare(spec, folder):
+    (folder / "a.json").write_text(json.dumps({**yaml.safe_load(EXAMPLE.read_text()), "spec": spec}))
+    options = [f"-f{folder}/a.json", f"--results={folder}/out", "--no-report", "-q", "-j1"]
+    return CliRunner().invoke(cli, ["compare", *options])
+
+
+@pytest.mark.slow
+def test_compare_runs_the_drills_of_a_change(tmp_path):
+    done = compare(one_replica_with_drills(), tmp_path)
+    assert (done.exit_code, "degraded" in done.stdout) == (3, True)
+
+
+def test_compare_refuses_a_change_of_the_live_cluster(tmp_path):
+    done = compare(example(run={"live": {}}), tmp_path)
+    assert (done.exit_code, "spec.run.live: only the operator" in done.stderr) == (2, True)
+
+
+@pytest.mark.slow
+def test_drills_run_on_the_change(run):
+    outcome = run(one_replica_with_drills())
     worst = outcome.drills[0]
     assert (worst["candidate"], worst["before"], worst["status"]) == ("proposed", "passed", "degraded")
     assert (outcome.summary["outcome"], outcome.summary["failedOn"]) == ("Harm", ["harm"])
@@ -225,11 +276,7 @@ def test_a_candidate_that_no_run_can_judge_is_not_evaluated(run, edit):
     ("setting", "code", "headline"), [("hpa/web:max=14", 0, "No harm"), ("deploy/web:cpu=20", 3, "harms")]
 )
 def test_compare_asks_the_change_of_a_file(tmp_path, setting, code, headline):
-    document = {**yaml.safe_load(EXAMPLE.read_text()), "spec": example(change={"set": [setting]})}
-    (tmp_path / "a.json").write_text(json.dumps(document))
-    done = CliRunner().invoke(
-        cli, ["compare", f"-f{tmp_path}/a.json", f"--results={tmp_path}/out", "--no-report", "-q"]
-    )
+    done = compare(example(change={"set": [setting]}), tmp_path)
     assert (done.exit_code, headline in done.stdout.splitlines()[0]) == (code, True)
 
 
