@@ -11,7 +11,7 @@ from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
 from stowplan_autoscaling.experiment.wording import sentence
 from stowplan_autoscaling.one_line import one_line
-from stowplan_operator.planning.gate import NOT_EVALUATED, tripped
+from stowplan_operator.planning.gate import HARM, NOT_EVALUATED, tripped
 from stowplan_operator.resources.run_status import MAX_DRILLS
 
 from .messages import FAILED, PASSED, Outcome
@@ -24,7 +24,8 @@ def with_drills(outcome: Outcome, report: DrillReport | None, *, is_gate: bool, 
     report = RealNames(report.rollouts).view(report)
     drills = sorted(report.drills, key=lambda each: -SEVERITY[each.status])
     outcome = msgspec.structs.replace(outcome, drills=[_status_of(each) for each in drills[:MAX_DRILLS]])
-    if has_change:
+    # A drill that gets worse is the answer, whatever the run without a fault has found.
+    if has_change and not tripped(report.statuses(), [HARM]):
         return msgspec.structs.replace(outcome, message=f"{outcome.message} {wording.heading(report)}")
     if not is_gate:
         return msgspec.structs.replace(outcome, message=f"{wording.heading(report)} {outcome.message}")
