@@ -4847,7 +4847,7 @@ spec:
                           type: string
                         maxProperties: 16
                   drills:
-                    description: Drills to run on the baseline after the comparison, as `stowplan drill` does.
+                    description: Drills to run on the baseline, and on spec.change, as `stowplan drill` does.
                     type: array
                     items:
                       type: string

@@ -48,7 +48,7 @@ class RunSpec(Part):
     )
     live: LiveSpec | None = option(None, "Run on this cluster and its history. Absent: on the objects in spec.")
     drills: Annotated[tuple[Drill, ...], FromList] = parts(
-        "Drills to run on the baseline after the comparison, as `stowplan drill` does.", max_length=len(DRILLS)
+        "Drills to run on the baseline, and on spec.change, as `stowplan drill` does.", max_length=len(DRILLS)
     )
     schedule: str = option(
         "", "Cron schedule (UTC) on which it runs again. Empty: once for each generation.", max_length=128

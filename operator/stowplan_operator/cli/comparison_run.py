@@ -93,9 +93,9 @@ def ask(question: Question, showing: Showing) -> int:
             _write_parquet(report, root)
         page = (showing.report or str(Path(root, _PAGE))) if showing.with_report else ""
         with reader_may_leave():
-            _show(report, showing, root, page)
             if answer.drills is not None:
                 _show_drills(answer.drills, showing)
+            _show(report, showing, root, page)
         if page:
             _write_report(report, showing, root, page)
         _warn_of_old_page(showing, root)
@@ -340,15 +340,15 @@ def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> N
 
 
 def _show_drills(report: DrillReport, showing: Showing) -> None:
-    """Print the drills below the answer, or on standard error if the output is a document for programs."""
+    """Print the drills above the answer, or on standard error if the output is a document for programs."""
     from stowplan_autoscaling.answers.markdown import markdown
     from stowplan_autoscaling.drills.answer import answer_of
 
     from .output.answer import print_answer
 
     if showing.output == "markdown":
-        click.echo(f"\n{markdown(answer_of(report))}".encode(), nl=False)
+        click.echo(markdown(answer_of(report)).encode())
     else:
         stream = sys.stdout if showing.output == "table" else sys.stderr
-        stream.write("\n")
         print_answer(answer_of(report), stream, {}, details=showing.details)
+        stream.write("\n")

@@ -225,7 +225,7 @@ def compare(spec, folder):
 @pytest.mark.slow
 def test_compare_runs_the_drills_of_a_change(tmp_path):
     done = compare(one_replica_with_drills(), tmp_path)
-    assert (done.exit_code, "degraded" in done.stdout) == (3, True)
+    assert (done.exit_code, "1 drill worse" in done.stdout.splitlines()[0]) == (3, True)
 
 
 def test_compare_refuses_a_change_of_the_live_cluster(tmp_path):
