@@ -97,7 +97,7 @@ def before_and_after(comparison: ComparisonReport, documents: Documents) -> Chil
     utilization = _curves(comparison, UTILIZATION)
     if curves[best].name == READY and all(name in utilization for name in names):
         charts.append({name: utilization[name] for name in names})
-    return [_chart(comparison, chart, documents) for chart in charts]
+    return tag("div", *(_chart(comparison, chart, documents) for chart in charts))
 
 
 def _chart(comparison: ComparisonReport, curves: _Curves, documents: Documents) -> Child:
