@@ -63,6 +63,12 @@ def test_a_slight_saving_does_not_turn_harm_into_a_trade_off(tmp_path):
     assert -0.01 * monthly(tmp_path)[0] < added(tmp_path) < 0
 
 
+def test_one_more_replica_of_a_large_workload_has_a_price(tmp_path):
+    cluster = grouped([("main", 10, 1, 20)], flags=None).deployment("many", 120, cpu="250m")
+    plan(tmp_path, cluster, "--set=deploy/many:replicas=121", "--max-cost-increase=5", code=3)
+    assert added(tmp_path) == pytest.approx(10 * NODE / 121, rel=0.01)
+
+
 @pytest.mark.parametrize("replicas", [2, 6])
 def test_a_group_at_its_minimum_neither_saves_nor_costs(tmp_path, replicas):
     cluster = filled(grouped([("main", 10, 10, 20)], flags=None))

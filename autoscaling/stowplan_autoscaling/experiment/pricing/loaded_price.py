@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from statistics import fmean
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -54,13 +54,24 @@ def moves_other_pods(changes: Changes) -> bool:
     return bool(placed.intersection(changes.constrained).difference(changes.started, changes.ended))
 
 
-def price_of(workloads: Sequence[str], before: Placement, after: Placement, old: Measures, new: Measures) -> Price:
-    """Return the price of what some workloads request in the run `new`, less what they request in `old`."""
+def price_of(
+    workloads: Sequence[str],
+    before: Placement,
+    after: Placement,
+    old: Measures,
+    new: Measures,
+    scaled_by_hand: Collection[str] = (),
+) -> Price:
+    """Return the price of what some workloads request in the run `new`, less what they request in `old`.
+
+    For the workloads in `scaled_by_hand`, even the smallest difference counts.
+    """
     hourly = 0.0
     moved: dict[tuple[str, str], Floats] = defaultdict(lambda: np.zeros(3))
     for name in workloads:
         was, now = _requests(old, name), _requests(new, name)
-        growth = np.where(np.abs(now - was) > _SAME_REQUESTS * was, now - was, 0.0)
+        jitter = 0.0 if name in scaled_by_hand else _SAME_REQUESTS
+        growth = np.where(np.abs(now - was) > jitter * was, now - was, 0.0)
         grows = bool(growth[2] > 0 if growth[2] else growth[:2] @ RATES > 0)
         # The larger of the two clusters shows whether the requests need nodes of their own.
         placement, run = (after, new) if grows else (before, old)
@@ -75,6 +86,11 @@ def price_of(workloads: Sequence[str], before: Placement, after: Placement, old:
         for use in uses:
             moved[use.pool, use.capacity_type] += growth / np.maximum(requested, np.abs(growth)).clip(min=1e-9)
     return Price(hourly, max((float(np.abs(shares).max()) for shares in moved.values()), default=0.0))
+
+
+def _scaled_by_hand(changes: Changes) -> set[str]:
+    """Return the workloads whose `spec.replicas` a change sets."""
+    return {name for record in changes.records if record.leaf.path == "spec.replicas" for name in record.workloads}
 
 
 def _requests(run: Measures, workload: str) -> Floats:
@@ -106,8 +122,9 @@ class SmallChanges:
             if moves_other_pods(changes):
                 continue
             after = Placement(plan.loaded[name])
+            by_hand = _scaled_by_hand(changes)
             prices = {
-                cell: price_of(changes.workloads, before, after, self._baseline[cell.seed], run)
+                cell: price_of(changes.workloads, before, after, self._baseline[cell.seed], run, by_hand)
                 for cell, run in found.items()
                 if cell.candidate == name and cell.seed in self._baseline
             }
