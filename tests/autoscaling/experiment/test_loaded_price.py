@@ -1,5 +1,7 @@
 """A change that is too small for the node count to show is priced by its requests. Nodes have four cores."""
 
+import json
+
 import pytest
 
 from stowplan_autoscaling.experiment import plan_of
@@ -61,6 +63,17 @@ def test_a_slight_saving_does_not_turn_harm_into_a_trade_off(tmp_path):
     lower = "--set=deploy/small:cpu=450m", "--set=deploy/small:cpuLimit=450m"
     plan(tmp_path, cluster, *lower, "--fail-on=worse", code=3)
     assert -0.01 * monthly(tmp_path)[0] < added(tmp_path) < 0
+
+
+@pytest.mark.parametrize(("nodes", "status"), [(10, "recommended"), (40, "no difference")])
+def test_a_trivial_saving_does_not_outweigh_a_side_effect(tmp_path, nodes, status):
+    cluster = filled(Cluster(nodes, karpenter=["on-demand"], disruption=CONSOLIDATING), nodes)
+    cluster.deployment("tiny", 2, cpu="20m").hpa("tiny", 2, "2m", 2)
+    cluster.of("HorizontalPodAutoscaler")[0]["spec"]["minReplicas"] = 2
+    text = plan(tmp_path, cluster, "--set=hpa/tiny:min=1", "--fail-on=worse", "--fail-on=harm")
+    ranking = json.loads((tmp_path / "out/comparison.json").read_text())["verdict"]["ranking"]
+    assert "Saves " in text
+    assert {rank["candidate"]: rank["status"] for rank in ranking}["proposed"] == status
 
 
 def test_one_more_replica_of_a_large_workload_has_a_price(tmp_path):

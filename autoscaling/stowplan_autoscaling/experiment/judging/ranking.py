@@ -36,6 +36,8 @@ _ORDER: Final[tuple[Status, ...]] = get_args(Status)
 _NO_HARM: Final = frozenset({"better", "no difference", "inconclusive"})
 """A gap can hide harm, so a candidate with a gap that bears on its change gets none of these."""
 _MORE_REQUESTS: Final = 0.01
+_TRIVIAL_SAVING: Final = 0.001
+"""A saving of up to this share of the cluster's cost is not worth a side effect."""
 _OWN_GUARDS: Final = frozenset({NOT_RUNNING, "stuck", "unavailable", "neverScheduled"})
 """With a goal on one of these, the user has said how many pods may be missing."""
 
@@ -233,8 +235,12 @@ def _on_outcomes(name: str, evidence: Evidence) -> Judgement:
     # Money is no harm, but only a repair is worth more of it.
     against = decision.harms if repairs else decision.harms | set(COSTS)
     price = [goal for goal in losses if goal.metric not in against]
+    has_side_effects = any(goal.metric != FOOTPRINT for goal in price)
     if price != losses or decision.failed_checks:
         gains = [goal for goal in gains if not _is_slight_saving(name, goal, evidence)]
+    elif has_side_effects and any(_is_trivial_saving(name, goal, evidence) for goal in gains):
+        # Fewer replicas are worth only what they save.
+        gains = [goal for goal in gains if goal.metric not in {*COSTS, FOOTPRINT}]
     if price != losses or _outweighs_redundancy(name, losses, evidence):
         gains = [goal for goal in gains if family_of(goal.metric) not in LOSS_RISKS]
     return Judgement(name, "unknown", gains, [goal for goal in losses if goal not in price], price, repairs)
@@ -244,6 +250,12 @@ def _is_slight_saving(name: str, goal: GoalReport, evidence: Evidence) -> bool:
     """Return whether a gain is a priced saving within the tolerance, which makes no harm a trade-off."""
     saving = evidence.against_baseline(name, goal.metric)
     return goal.metric in COSTS and saving is not None and abs(saving.median) <= saving.tolerance
+
+
+def _is_trivial_saving(name: str, goal: GoalReport, evidence: Evidence) -> bool:
+    """Return whether a gain is a priced saving that is too small to be worth a side effect."""
+    saving = evidence.against_baseline(name, goal.metric)
+    return goal.metric in COSTS and saving is not None and 0 < -(saving.share or 0.0) <= _TRIVIAL_SAVING
 
 
 def _outweighs_redundancy(name: str, losses: Sequence[GoalReport], evidence: Evidence) -> bool:
