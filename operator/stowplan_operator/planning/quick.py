@@ -13,7 +13,7 @@ from stowplan_autoscaling.experiment.runner import InProcess
 from stowplan_autoscaling.experiment.small_run.running import MOST_OF_CLUSTER, RestMattersError, small_run
 from stowplan_autoscaling.kernel import MINUTE
 
-from .gate import HARM, cost_objections, statuses_of, tripped
+from .gate import HARM, NO_BACKTEST, cost_objections, statuses_of, tripped
 from .question import Question
 
 _PRICE_ERROR: Final = 0.4
@@ -44,7 +44,9 @@ class Gate:
         return all(report.rulings_of(name, "harm") for name in names) and (not self.fail_on or self.fails(report))
 
     def doubt(self, report: ComparisonReport) -> str:
-        """Return why the whole cluster might fail the gate although a small run passes it, or "" if it cannot."""
+        """Return why the whole cluster might decide the gate otherwise than a small run, or "" if it cannot."""
+        if tripped(statuses_of(report), self.fail_on) == [NO_BACKTEST]:
+            return "the gate asks for a backtest, and the history has nothing about the changed workloads"
         if self.fails(report):
             return ""
         if named := [condition for condition in self.fail_on if condition in _OF_CLUSTER]:
@@ -91,6 +93,6 @@ def small_answer(
         )  # fmt: skip
     except Failures:
         raise RestMattersError("a small run could not be finished") from None
-    if question.quick and report.is_complete and (doubt := gate.doubt(report)):
+    if report.is_complete and (doubt := gate.doubt(report)):
         raise RestMattersError(doubt)
     return report

@@ -17,7 +17,7 @@ from stowplan_operator.recording import Contents, write_recording
 from stowplan_operator.snapshot.writing import SnapshotResult
 from support.commands import invoke
 from support.drill_clusters import Cluster
-from support.eks_dump import stored
+from support.eks_dump import stored, workload
 from support.small_run_trial import PER_CLUSTER, SITUATIONS, ask, cluster_of
 from support.sweeps import sampled
 
@@ -90,6 +90,12 @@ def test_both_scopes_fail_a_cost_gate_and_the_whole_run_shows_the_small_one_firs
 
 
 @pytest.mark.slow
+def test_no_hint_promises_that_quick_would_stop_where_it_would_go_on(plan):
+    result, _ = plan(f"--set=deploy/{SERVICE}:replicas=5", "--fail-on=inconclusive", "--no-report", "--seeds=1")
+    assert "--quick would stop" not in result.stderr
+
+
+@pytest.mark.slow
 def test_harm_ends_the_question(plan):
     lower = f"--set=deploy/{SERVICE}:memory@app=10Mi", f"--set=deploy/{SERVICE}:memoryLimit@app=10Mi"
     _, comparison = plan("--quick", *lower, "--fail-on=harm", "--no-report", "--details", code=3)
@@ -113,6 +119,15 @@ def test_the_whole_cluster_runs_where_it_matters_and_the_answer_says_why(plan, o
     assert reason in comparison["scope"]["reason"]
     assert f"The whole cluster ran, because {comparison['scope']['reason']}." in on_one_line(result.stdout)
     assert "nodeHours" in comparison["candidates"][1]["metrics"]
+
+
+@pytest.mark.slow
+def test_a_new_workload_does_not_fail_the_gate_for_the_lack_of_a_backtest(plan, tmp_path):
+    new = stored("Deployment", "new", workload("Deployment", "new", 3)["spec"], namespace="team-00")
+    new["spec"]["template"]["spec"]["containers"][0]["resources"] = {"requests": {"cpu": "50m", "memory": "64Mi"}}
+    (tmp_path / "new.json").write_text(json.dumps(new))
+    _, comparison = plan("--quick", "-f", tmp_path / "new.json", "--fail-on=no-backtest", "--no-report", "--seeds=1")
+    assert "asks for a backtest" in comparison["scope"]["reason"]
 
 
 @pytest.mark.slow
@@ -153,7 +168,7 @@ def test_the_reach_follows_budgets_and_hard_placement_rules_in_both_directions(t
 
     def reach(of, name):
         side = Placement(plan_of(of.write(tmp_path, candidates=[{"name": "today"}])).first)
-        return {workload.removeprefix("Deployment shop/") for workload in reach_of([f"Deployment shop/{name}"], [side])}
+        return {found.removeprefix("Deployment shop/") for found in reach_of([f"Deployment shop/{name}"], [side])}
 
     assert reach(cluster, "web") == reach(cluster, "shy") == {"web", "api", "shy"}
     assert reach(cluster, "other") == {"other"}
