@@ -54,7 +54,7 @@ def records_between(before: LoadedSimulation, after: LoadedSimulation) -> list[C
             # A run ignores this object. The driver turns the profile of a change into a scheduler configuration.
             remedy = "ask about it with `stowplan plan -f`, or in spec.change.manifests"
             records.append(replace(whole, use=Use.UNKNOWN, bearing="unknown", remedy=remedy))
-        elif latest.kind == "NodePool" and any(pool.name == latest.name for pool in after.spec.node_pools):
+        elif latest.kind == "NodePool" and latest.name in after.written_pools:
             remedy = "the pool of that name in spec.nodePools replaces it: change that one, in spec.candidates"
             records.append(replace(whole, use=Use.UNKNOWN, bearing="unknown", remedy=remedy))
         elif row is None or row.key not in RULES:

@@ -101,6 +101,8 @@ class LoadedSimulation:
     pools: tuple[Pool, ...] = ()
     pool_objects: tuple[Manifest, ...] = ()
     """NodePools, NodeClaims and node classes; `spec` and `pools` hold what was made of them."""
+    written_pools: frozenset[str] = frozenset()
+    """The names in spec.nodePools as it was written. Each replaces a NodePool object of that name."""
     storage: tuple[StorageObject, ...] = ()
     """The storage objects that a run begins with, given and assumed; none if no pod has a claim."""
     node_offers: Mapping[str, Offer] = field(default_factory=dict)
@@ -442,6 +444,7 @@ def _loaded(
         timeline=timeline,
         pools=pools,
         pool_objects=manifests.pool_objects.all,
+        written_pools=frozenset(pool.name for pool in ready.spec.node_pools),
         storage=storage.objects,
         node_offers=supply.node_offers,
         estimated_prices=supply.estimates,
