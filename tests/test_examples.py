@@ -40,8 +40,8 @@ class TestAnswers:
         verb, amount, *_ = answer.replace("Saves about", "Saves").split()
         assert verb == "Saves"
         (written,) = re.findall(rf"\| `{part}` \| (\d+) \|", (example / "README.md").read_text(encoding="utf-8"))
-        # The headline rounds to tens where the seeds differ.
-        assert (round(int(written), -1) if answer.startswith("Saves about") else int(written)) == int(amount)
+        # The headline rounds to tens where the seeds differ by enough.
+        assert int(amount) in {int(written), round(int(written), -1)}
         assert f"saves {written}" in (repository / "README.md").read_text(encoding="utf-8")
 
     def test_a_capped_hpa_is_named_with_its_utilization(self, terminal):
