@@ -75,7 +75,7 @@ def test_a_gate_passes_a_good_profile_and_keeps_it_running_when_it_refuses_the_n
             assert refused["lastGood"]["generation"] == 1
             assert [each["generation"] for each in refused["workers"]] == [1]
             described = bench.kubectl("describe", "sprof", "packer")
-            assert "generation 2 failed Simulation packing: proposed: cost +" in described
+            assert "generation 2 failed Simulation packing: Keep current: proposed costs" in described
             assert "proposed" in operator.get(refused["gate"]["report"]).text
             assert fetch_report(bench.plane.kubeconfig, "sprof/packer").stdout == operator.get(link).text
             assert (refused["running"]["strategy"], operator.status()["holder"]) == ("MostAllocated", identity)
