@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 _MOST_EXPLAINED: Final = 5
 _MOST_EXAMINED: Final = 10
-"""Only this many of the dearest nodes are tried on smaller types."""
+"""Only this many of the most expensive nodes are tried on smaller types."""
 _MOST_TYPES: Final = 3
 _WORTH_SPLITTING: Final = 0.7
 """Smaller nodes are a finding if they cost at most this share of the large one."""
@@ -68,8 +68,8 @@ class NodeChoices:
 
     def explanations(self) -> Iterator[Finding]:
         """Yield an explanation for each of the choices that cost most."""
-        dearest = sorted(self._purchases.items(), key=lambda item: (-item[1].hourly, item[0]))
-        for (pool, instance_type, rule), purchases in dearest[:_MOST_EXPLAINED]:
+        by_price = sorted(self._purchases.items(), key=lambda item: (-item[1].hourly, item[0]))
+        for (pool, instance_type, rule), purchases in by_price[:_MOST_EXPLAINED]:
             workloads = [name for name, _ in purchases.pods.most_common()]
             yield finding(
                 "node-chosen",

@@ -29,7 +29,7 @@ _OF_NODES: Final = (
     "evictions", "preempted", "pending.", "neverScheduled", "interrupted", "flapping.nodes", "nodes",
     "waiting.node", "waiting.supply",
 )  # fmt: skip
-"""How the other metrics begin that depend on the nodes that come and go."""
+"""The prefixes of the other metrics that depend on nodes being added and removed."""
 _CURVES_OF_CLUSTER: Final = ("nodes", "cost", "cpuRequested", "cpuUsed")
 
 
