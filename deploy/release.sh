@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the files of a release into DIRECTORY: the wheel, the chart with IMAGE as its default repository, and crds.yaml.
 #
-#   deploy/release.sh TAG IMAGE DIRECTORY      as in: deploy/release.sh v0.5.0 registry.example.com/stowplan dist
+#   deploy/release.sh TAG IMAGE DIRECTORY      as in: deploy/release.sh v0.6.0 registry.example.com/stowplan dist
 #
 # Needs helm and `make venv`. It publishes nothing: .github/workflows/release.yaml does.
 set -euo pipefail

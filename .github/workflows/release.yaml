@@ -1,4 +1,4 @@
-# A tag such as v0.5.0 publishes the image and the chart to an OCI registry, and the wheel with a GitHub release.
+# A tag such as v0.6.0 publishes the image and the chart to an OCI registry, and the wheel with a GitHub release.
 # The environment "release" needs the variable REGISTRY (host and path, as in registry.example.com/team) and the secrets
 # REGISTRY_USER and REGISTRY_PASSWORD.
 name: release

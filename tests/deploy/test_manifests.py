@@ -21,7 +21,7 @@ OPERATOR_ACCOUNT, WORKER_ACCOUNT = "stowplan-operator", "stowplan-worker"
 
 WORKER_OBJECTS = objects_of(
     GroupPlan(name="default", runtime="Deployment", replicas=2, text="{}"),
-    DeploymentSettings(namespace=OWN_NAMESPACE, image="stowplan:0.5.0"),
+    DeploymentSettings(namespace=OWN_NAMESPACE, image="stowplan:0.6.0"),
 )
 """What the operator writes for a group of workers that is a Deployment."""
 

@@ -141,7 +141,7 @@ def test_the_admission_policy_needs_a_cluster_that_serves_it():
     [
         ("operator: {replica: 1}", "replica"),
         ("workers: {runtime: Child}", "/workers/runtime"),
-        ("image: {repository: 'example.com/stowplan:0.5.0'}", "/image/repository"),
+        ("image: {repository: 'example.com/stowplan:0.6.0'}", "/image/repository"),
         ("image: {tag: 1.10}", "/image/tag"),
         ("crds: {keep: 'false'}", "/crds/keep"),
         ("networkPolicy: {apiServer: {cidrs: [10.0.0.1]}}", "/networkPolicy/apiServer/cidrs"),

@@ -28,7 +28,7 @@ from integration.scheduling_load import create_all, pod, pods_of, unbound
 from stowplan_operator.handlers.names import GROUP_LABEL
 from stowplan_operator.resources.definitions import KINDS
 
-IMAGE: Final = "stowplan:0.5.0"
+IMAGE: Final = "stowplan:0.6.0"
 """That of the shipped manifests."""
 
 

@@ -226,6 +226,6 @@ def test_the_server_sees_who_is_calling(rig: Path, tmp_path: Path) -> None:
 
         async def test(client: ApiClient) -> None:
             (await client.call(MYSELF)).sure()
-            await until(lambda: '"userAgent":"stowplan/0.5.0"' in log.read_text(encoding="utf-8"))
+            await until(lambda: '"userAgent":"stowplan/0.6.0"' in log.read_text(encoding="utf-8"))
 
         run(plane, test)

@@ -156,7 +156,7 @@ def test_the_overlay_of_the_documentation_sets_the_image_everywhere(
     kubectl: Kubectl, repository: Path, tmp_path: Path
 ) -> None:
     container = operator_of_overlay("overlay", kubectl, repository, tmp_path)
-    assert container["image"] == worker_image(container) == "registry.example.com/stowplan:0.5.0"
+    assert container["image"] == worker_image(container) == "registry.example.com/stowplan:0.6.0"
 
 
 def test_the_overlay_of_the_documentation_adds_flags_about_urls_that_the_operator_knows(

@@ -198,7 +198,7 @@ def test_an_operator_uses_every_right_of_its_roles_and_asks_for_no_other(
     """Objects of each kind come and go, a profile is refused twice, workers are Deployments with and without budget."""
     granted = grants(roles, OPERATOR_ACCOUNT)
     kubeconfig = kubeconfig_of(plane, OPERATOR_ACCOUNT, OWN_NAMESPACE, tmp_path)
-    options = ("--runtime", "deployment", "--worker-image", "stowplan:0.5.0")
+    options = ("--runtime", "deployment", "--worker-image", "stowplan:0.6.0")
     with (
         closing(plane.api) as api,
         OperatorProcess(plane, tmp_path, kubeconfig=kubeconfig, options=options) as operator,

@@ -284,7 +284,7 @@ def test_the_api_server_is_reached_through_a_proxy_under_another_name(bench, bet
 def deploying_operator(bench, folder, settings):
     until(lambda: own_pods(bench, "stowplan-operator"), "the quota admits the operator's pods")
     name = own_pods(bench, "stowplan-operator")[0]["metadata"]["name"]
-    options = ["--runtime=deployment", "--worker-image=stowplan:0.5.0", "--no-leader-election"]
+    options = ["--runtime=deployment", "--worker-image=stowplan:0.6.0", "--no-leader-election"]
     return bench.operator(folder, options=[*options, f"--pod-name={name}", f"--worker-pod={settings}"])
 
 

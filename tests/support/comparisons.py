@@ -165,7 +165,7 @@ def write_comparison(
             if one.metric == metric and changes.get(one.candidate)
         ),
         origin=OriginReport(
-            version="0.5.0",
+            version="0.6.0",
             kubernetes="v1.37.2",
             digests={name: "5e" * 32 for name in plans},
             resamples=RESAMPLES,

@@ -120,7 +120,7 @@ class _Run:
                 digest="5e" * 32,
                 seed=seed,
                 start="2026-03-02T00:00:00Z",
-                version="0.5.0",
+                version="0.6.0",
                 kubernetes="v1.37.2",
             ),
             duration=plan.duration,

@@ -20,7 +20,7 @@ from stowplan_operator.handlers.groups import GroupPlan
 from stowplan_operator.handlers.observed import Health
 
 PLAN: Final = GroupPlan(name="batch", text="{}", replicas=2, runtime="Deployment")
-SETTINGS: Final = DeploymentSettings(namespace="stowplan-system", image="stowplan:0.5.0")
+SETTINGS: Final = DeploymentSettings(namespace="stowplan-system", image="stowplan:0.6.0")
 
 
 def test_another_configuration_is_another_config_map_and_nothing_else() -> None:
