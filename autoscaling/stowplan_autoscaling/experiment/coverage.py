@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.changes.effects import Changes, changes_between
+from stowplan_autoscaling.changes.headroom import without_unused_headroom
 from stowplan_autoscaling.loading.changed_fields import is_running
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage, GapReport, LoadCoverage
@@ -59,7 +60,8 @@ def coverage_of(
     common = common_gaps(plan.first)
     blocked: dict[Gap, list[str]] = {gap: [] for gap in common}
     fit: dict[str, BacktestFigure] = {}
-    for name, change in changes.items():
+    for name in changes:
+        change = without_unused_headroom(changes[name], plan.first)
         loaded, figures = plan.loaded[name], _backtest_of(change, backtest)
         nodes = node_figures(backtest) if name in saving and not change.is_cluster_wide else []
         fit |= {each.name: each for each in (*figures, *nodes)}

@@ -258,9 +258,32 @@ def test_a_verdict_about_nodes_needs_most_of_the_recorded_requests(tmp_path, per
     assert list(blocking(replace(plan, loaded={**plan.loaded, plan.baseline: partial}))) == gaps
 
 
-def test_a_frozen_workload_is_not_evaluated(tmp_path):
-    change = [edited("HorizontalPodAutoscaler", "web-000", {"spec.maxReplicas": 200})]
-    assert WEB in blocking(planned(tmp_path, change, has_history=False))["workload-frozen"]
+@pytest.mark.parametrize("has_history", [False, True])
+@pytest.mark.parametrize(
+    ("maximum", "edits", "is_evaluated"),
+    [
+        (100, {"spec.maxReplicas": 200}, True),
+        (100, {"spec.maxReplicas": 50}, False),
+        (100, {"spec.maxReplicas": 200, "spec.minReplicas": 1}, False),
+        (2, {"spec.maxReplicas": 200}, False),
+    ],
+)
+def test_a_frozen_workload_is_evaluated_only_for_raising_a_maximum_that_it_never_reached(
+    tmp_path, has_history, maximum, edits, is_evaluated
+):
+    live = copy.deepcopy(cluster().objects)
+    hpa = next(
+        value for value in live if (value["kind"], value["metadata"]["name"]) == ("HorizontalPodAutoscaler", "web-000")
+    )
+    target = {"type": "AverageValue", "averageValue": "5"}
+    unrecorded = {"type": "External", "external": {"metric": {"name": "sessions"}, "target": target}}
+    hpa["spec"] |= {"minReplicas": 2, "maxReplicas": maximum, "metrics": [unrecorded]}
+    change = [edited("HorizontalPodAutoscaler", "web-000", edits, of=live)]
+    gaps = blocking(planned(tmp_path, change, objects=live, has_history=has_history))
+    if is_evaluated:
+        assert gaps == {}
+    else:
+        assert WEB in gaps["workload-frozen"]
 
 
 @pytest.mark.slow
