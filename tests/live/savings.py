@@ -23,6 +23,8 @@ from live.twins import UNCHANGED, record, settle
 
 TRIALS = {"loops": ThreeLoops, "consolidation": Consolidation, "jobs": Jobs, "node-groups": NodeGroups}
 ALLOWED_POINTS = 5
+SEEDS = 8
+"""The median of two seeds can be four points from that of eight."""
 
 
 def check(trial, folder):
@@ -35,7 +37,7 @@ def check(trial, folder):
     noise = percent(min(costs), max(costs))
     outcomes = []
     for arm in trial.changes:
-        options = [*trial.price_options(folder), "-f", folder / f"{arm}.yaml"]
+        options = [*trial.price_options(folder), "-f", folder / f"{arm}.yaml", "--seeds", str(SEEDS)]
         answer = plan(folder / "current.stowplan", folder / "plans" / arm, *options)
         status = status_of(answer)
         for metric in trial.metrics:
