@@ -144,7 +144,7 @@ def rarely(*values):
         rarely("pool", {"set": ["nodepool/default:consolidationPolicy=WhenEmptyOrUnderutilized"]}, "NoHarm", None),
         rarely("profile", {"manifests": PROFILE}, "NoHarm", None),
         rarely("maximum", {"set": ["hpa/shop/web:max=4"]}, "Harm", "maxReplicas"),
-        ("limit", {"set": ["deploy/checkout:memoryLimit=256Mi"]}, "Harm", "limit"),
+        ("memory", {"set": ["deploy/checkout:memoryLimit=256Mi"]}, "Harm", "limit"),
         rarely("selector", {"set": ["Service/checkout:spec.selector.app=chekout"]}, "Harm", "selector"),
         rarely("nowhere", {"set": ["deploy/search:spec.template.spec.nodeSelector.disk=ssd"]}, "Harm", "node"),
         ("heap", {"patches": HEAP}, "NotEvaluated", "heap"),
@@ -167,6 +167,41 @@ def test_a_change_gets_the_answer_of_plan(site, tmp_path, name, change, outcome,
     else:
         assert fix in last["findings"][0]["fix"]
         site.operator.until(lambda: outcome in warnings_about(site.api, name), "there is a Warning")
+
+
+def shown_below(command, page):
+    """Return the output that a page shows for a command."""
+    (output,) = re.findall(rf"^\$ {re.escape(command)}\n(.*?)^(?:\$ |```)", page, re.DOTALL | re.MULTILINE)
+    return output
+
+
+def test_the_readme_and_the_manual_show_the_real_answer(site, repository, tmp_path):
+    readme = (repository / "README.md").read_text(encoding="utf-8")
+    manual = (repository / "docs/ask-the-operator.md").read_text(encoding="utf-8")
+    (manifest,) = re.findall(r"^```yaml\n(.*?)^```", readme, re.DOTALL | re.MULTILINE)
+    question = yaml.safe_load(manifest)
+    site.bench.kubectl("apply", "--filename=-", stdin=manifest)
+    status = settled(site.api, site.operator, "limit")
+
+    (setting,) = question["spec"]["change"]["set"]
+    printed = planned(site, {"set": [setting]}, tmp_path)[1]
+    for part in shown_below(f"stowplan plan --history 20m --set {setting}", readme).split("[...]"):
+        assert words_of(part) in printed
+    table = site.bench.kubectl("get", "sim", "limit")
+    assert without_ages(shown_below("kubectl get sim limit", readme)) == without_ages(table)
+
+    excerpt = yaml.safe_load(shown_below("kubectl get sim limit -o yaml", manual).replace("  ...\n", ""))
+    (finding,) = excerpt["lastResult"]["findings"]
+    for field, value in finding.items():
+        assert words_of(str(value)) == words_of(str(status["lastResult"]["findings"][0][field]))
+
+    site.bench.kubectl("wait", "--for=condition=Succeeded", "sim/limit", "--timeout=10s")
+    waited = site.bench.plane.kubectl("wait", "--for=condition=Harmless", "sim/limit", "--timeout=0")
+    assert waited.returncode == 1
+
+
+def without_ages(table):
+    return words_of(re.sub(r"\b(\d+[ms])+\b", "", table))
 
 
 def test_without_a_change_it_reviews_the_cluster_as_plan_does(site, tmp_path):

@@ -44,7 +44,7 @@ def test_the_commands_of_the_readme_work(rig, repository, tmp_path):
         path = os.pathsep.join([*map(str, folders), os.environ["PATH"]])
         variables = {**os.environ, "PATH": path, "KUBECONFIG": str(cluster.plane.kubeconfig), "IMAGE": "stowplan"}
         for written in commands:
-            command = written.replace("deploy/web:", "deploy/stowplan-operator:")
+            command = written.replace("deploy/checkout:", "deploy/stowplan-operator:")
             done = subprocess.run(
                 ["bash", "-ec", command], cwd=tmp_path, env=variables, capture_output=True, text=True, check=False
             )
