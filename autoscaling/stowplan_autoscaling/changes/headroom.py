@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.loading.fields import Use
 from stowplan_autoscaling.loading.rebuilding import replicas_of
+from stowplan_autoscaling.loading.schedules import schedules_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -29,13 +30,18 @@ def without_unused_headroom(change: Changes, baseline: LoadedSimulation) -> Chan
         if peak is None:
             continue
         edits = [record for record in change.records if workload in record.workloads]
+        if baseline.recording is None and any(map(_has_schedule, edits)):
+            # A snapshot does not show what a cron trigger asks for at another time of day.
+            continue
         if all(edit.use is Use.NO_BEARING or _raises_maximum_above(peak, edit) for edit in edits):
             del affected[workload]
     return replace(change, affected=affected)
 
 
 def _peak_replicas(workload: str, baseline: LoadedSimulation) -> float | None:
-    """Return the most replicas in the snapshot and its history, or None if either lacks the workload."""
+    """Return the most replicas in the snapshot and its history, or None if they do not show the run's load."""
+    if baseline.spec.recording is None or baseline.spec.load_factors.get(workload, 1) > 1:
+        return None
     target = next((manifest for manifest in baseline.objects if manifest.described == workload), None)
     if target is None:
         return None
@@ -45,6 +51,10 @@ def _peak_replicas(workload: str, baseline: LoadedSimulation) -> float | None:
     if recorded is None:
         return None
     return max(replicas_of(target), float(recorded.max()))
+
+
+def _has_schedule(edit: ChangeRecord) -> bool:
+    return any(any(schedules_of(version.value)) for version in edit.versions)
 
 
 def _raises_maximum_above(peak: float, edit: ChangeRecord) -> bool:

@@ -258,6 +258,18 @@ def test_a_verdict_about_nodes_needs_most_of_the_recorded_requests(tmp_path, per
     assert list(blocking(replace(plan, loaded={**plan.loaded, plan.baseline: partial}))) == gaps
 
 
+def with_unrecorded_metric(maximum):
+    """Return the cluster's objects, with an HPA that freezes WEB."""
+    live = copy.deepcopy(cluster().objects)
+    hpa = next(
+        value for value in live if (value["kind"], value["metadata"]["name"]) == ("HorizontalPodAutoscaler", "web-000")
+    )
+    target = {"type": "AverageValue", "averageValue": "5"}
+    unrecorded = {"type": "External", "external": {"metric": {"name": "sessions"}, "target": target}}
+    hpa["spec"] |= {"minReplicas": 2, "maxReplicas": maximum, "metrics": [unrecorded]}
+    return live
+
+
 @pytest.mark.parametrize("has_history", [False, True])
 @pytest.mark.parametrize(
     ("maximum", "edits", "is_evaluated"),
@@ -271,19 +283,41 @@ def test_a_verdict_about_nodes_needs_most_of_the_recorded_requests(tmp_path, per
 def test_a_frozen_workload_is_evaluated_only_for_raising_a_maximum_that_it_never_reached(
     tmp_path, has_history, maximum, edits, is_evaluated
 ):
-    live = copy.deepcopy(cluster().objects)
-    hpa = next(
-        value for value in live if (value["kind"], value["metadata"]["name"]) == ("HorizontalPodAutoscaler", "web-000")
-    )
-    target = {"type": "AverageValue", "averageValue": "5"}
-    unrecorded = {"type": "External", "external": {"metric": {"name": "sessions"}, "target": target}}
-    hpa["spec"] |= {"minReplicas": 2, "maxReplicas": maximum, "metrics": [unrecorded]}
+    live = with_unrecorded_metric(maximum)
     change = [edited("HorizontalPodAutoscaler", "web-000", edits, of=live)]
     gaps = blocking(planned(tmp_path, change, objects=live, has_history=has_history))
     if is_evaluated:
         assert gaps == {}
     else:
         assert WEB in gaps["workload-frozen"]
+
+
+@pytest.mark.parametrize("written", [{"recording": None}, {"load_factors": {WEB: 50.0}}])
+def test_past_replicas_do_not_bound_a_frozen_workload_under_a_written_load(tmp_path, written):
+    live = with_unrecorded_metric(100)
+    change = [edited("HorizontalPodAutoscaler", "web-000", {"spec.maxReplicas": 200}, of=live)]
+    plan = planned(tmp_path, change, objects=live, has_history=False)
+    simulation = plan.first.simulation.model_copy(update={"spec": plan.first.spec.model_copy(update=written)})
+    plan_with_load = replace(plan, loaded={**plan.loaded, plan.baseline: replace(plan.first, simulation=simulation)})
+    gaps = coverage_of(plan_with_load, changes_of(plan), None).gaps_of("proposed")
+    assert "workload-frozen" in [gap.code for gap in gaps]
+
+
+@pytest.mark.parametrize("has_schedule", [False, True])
+def test_a_snapshot_does_not_bound_a_frozen_workload_that_scales_on_a_schedule(tmp_path, has_schedule):
+    hourly = {"timezone": "UTC", "start": "10 * * * *", "end": "20 * * * *", "desiredReplicas": "150"}
+    query = {"serverAddress": "http://prometheus", "query": "sessions", "threshold": "5"}
+    triggers = [{"type": "prometheus", "metadata": query}]
+    if has_schedule:
+        triggers.append({"type": "cron", "metadata": hourly})
+    scaled = stub("keda.sh/v1alpha1", "ScaledObject")
+    scaled["metadata"]["uid"] = "1"
+    scaled["spec"] = {"scaleTargetRef": {"name": "web-000"}, "maxReplicaCount": 100, "triggers": triggers}
+    hpa = ("HorizontalPodAutoscaler", "web-000")
+    live = [scaled, *(value for value in cluster().objects if (value["kind"], value["metadata"]["name"]) != hpa)]
+    change = [edited("ScaledObject", "web", {"spec.maxReplicaCount": 200}, of=live)]
+    gaps = blocking(planned(tmp_path, change, objects=live, has_history=False))
+    assert ("workload-frozen" in gaps) == has_schedule
 
 
 @pytest.mark.slow
