@@ -62,6 +62,8 @@ class Listing:
     commands: Sequence[str] = ()
     """A shell command, or "", for each item. It is printed so that it can be copied."""
     is_folded: bool = False
+    is_optional: bool = False
+    """If the terminal has room for none of the items, it leaves out the title too."""
 
     def first(self, count: int | None) -> list[tuple[str, str]]:
         """Return the first items, each with its command."""

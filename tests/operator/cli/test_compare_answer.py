@@ -1,14 +1,17 @@
 """The answer fits one screen, and users' text stays text in the terminal and in a pull-request comment."""
 
 from io import StringIO
+from types import SimpleNamespace
 
 import pytest
 from markdown_it import MarkdownIt
 from msgspec.structs import replace
 
+from stowplan_autoscaling.answers.blocks import Answer, Paragraph
 from stowplan_autoscaling.answers.markdown import escaped, markdown
 from stowplan_autoscaling.experiment.comparison import Finding, Rank, SettingReport, VerdictReport
 from stowplan_autoscaling.experiment.wording.answer import answer_of
+from stowplan_autoscaling.experiment.wording.explanations import change_explanations
 from stowplan_autoscaling.experiment.wording.parts import ranking_table
 from stowplan_operator.cli.output.answer import print_answer
 from stowplan_operator.cli.output.compare_tables import print_comparison
@@ -78,6 +81,16 @@ def test_what_is_left_out_is_counted_and_estimates_are_labelled():
     text = shown(crowd("short"))
     for words in ("and 12 more", "Findings (3 of 20; --details shows all)", "Costs are estimates.", "12,345 +50.0%!"):
         assert words in text
+
+
+@pytest.mark.parametrize(("other_lines", "has_room"), [(1, True), (40, False)])
+def test_the_explanations_of_a_change_have_no_title_without_room_for_one(other_lines, has_room):
+    held = SimpleNamespace(code="replicas-held", cause="min", objects=("web", "hpa"), message="at its minimum")
+    why = change_explanations(SimpleNamespace(explanations=[held]), {"hpa"})
+    screen = StringIO()
+    print_answer(Answer("plan", [*[Paragraph("a line")] * other_lines, why]), screen, {})
+    assert (why.title in screen.getvalue()) == has_room
+    assert (held.message in screen.getvalue()) == has_room
 
 
 def test_a_finding_of_all_candidates_is_shown_once():

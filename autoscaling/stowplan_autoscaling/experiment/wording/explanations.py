@@ -25,7 +25,7 @@ def change_explanations(candidate: CandidateReport, changed: Collection[str]) ->
     """Return what holds the replicas of the workloads whose autoscalers a candidate changes."""
     held = [found for found in candidate.explanations if found.code == "replicas-held" and found.cause != "target"]
     lines = [found.message for found in held if any(name in changed for name in found.objects[1:])]
-    return Listing("Why, with the change", lines, most=1, least=0)
+    return Listing("Why, with the change", lines, most=1, least=0, is_optional=True)
 
 
 def _fixed_sizes(report: ComparisonReport, candidate: CandidateReport) -> list[str]:

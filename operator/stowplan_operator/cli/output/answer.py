@@ -83,6 +83,8 @@ class _Layout:
             lines = self._wrapped(block.text, _ROLES[block.role])
             return [Text(), *lines] if block.is_apart else lines
         if isinstance(block, Listing):
+            if most == 0 and block.is_optional:
+                return []
             body = []
             for item, command in block.first(most):
                 body += self._wrapped(f"- {item}", indent=2)
