@@ -14,6 +14,8 @@ from stowplan_operator.api.pool_rights import KWOK_POOLS, POOL_DRAINS, scale_rig
 from stowplan_operator.cli.operator import operator
 from stowplan_operator.handlers.simulations.rights import SIMULATION_JOBS, SIMULATION_LIVE, SNAPSHOT
 
+pytestmark = pytest.mark.slow
+
 ON = {"enabled": True}
 SMALL = {"crds": {"enabled": False}, "workers": {"runtime": "deployment"}}
 

@@ -17,7 +17,7 @@ from support.commands import invoke
 
 REPOSITORY = Path(__file__).parents[2]
 PAGES = ("README.md", "docs/tutorial.md", "docs/tune.md", "docs/drill.md")
-"""These pages share their commands, which are the smoke tests of the command line."""
+"""These pages share their commands."""
 _TASKS = "plan undo pull-requests costs why simulate queues jobs node-groups karpenter growth ci large-clusters compare"
 TASK_PAGES = tuple(f"docs/{name}.md" for name in _TASKS.split())
 _SKIPPED = "[...]"

@@ -14,6 +14,8 @@ from stowplan_autoscaling.results.report import Recovery, WorkloadHarm
 from support.drill_clusters import ZONE, Cluster
 from support.eks_dump import autoscaler, stored, workload
 
+pytestmark = pytest.mark.slow
+
 WEB = {"kind": "Deployment", "namespace": "shop", "name": "web"}
 
 
@@ -95,7 +97,6 @@ def test_pods_that_were_pending_before_the_fault_are_no_harm(rehearse):
     assert ({each.status for each in report.drills}, "shop/huge" in report.notes[0]) == ({"passed"}, True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("least", "advice"), [(2, "add a PodDisruptionBudget"), (1, "run at least 2 replicas")])
 def test_a_manifest_without_replicas_has_those_that_its_hpa_keeps(rehearse, least, advice):
     cluster = Cluster(karpenter=["spot"]).deployment("web", 2).hpa("web", 2, "350m", 2)
@@ -195,7 +196,6 @@ def with_quota(cluster):
     return cluster
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("cluster", "spec", "pods", "cause"),
     [
@@ -231,7 +231,6 @@ def test_a_timeline_sets_the_replicas_and_its_later_changes_are_no_harm(rehearse
     assert {(each.harms[0].replicas, each.harms[0].missing) for each in drills} == {(6, 2)}
 
 
-@pytest.mark.slow
 def test_a_given_factor_beyond_the_headroom_fails(rehearse):
     (drill,) = rehearse(busy(most=5), "traffic", factor=3).drills
     assert (drill.status, 1.6 <= drill.headroom <= 1.8, confirmed(drill)) == ("failed", True, ["double maxReplicas"])
@@ -338,7 +337,6 @@ def test_a_bare_pod_does_not_come_back_once_it_is_deleted(rehearse, kind):
     assert (drill.status, causes(drill)) == ("failed", [("drill-not-recovered", "no-controller")])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("label", "ready_after", "status"),
     [

@@ -19,6 +19,8 @@ from support.commands import invoke
 from support.drill_clusters import ZONE, Cluster
 from support.eks_dump import stored, template, workload
 
+pytestmark = pytest.mark.slow
+
 DB, WEB = "StatefulSet shop/db", "Deployment shop/web"
 
 
@@ -140,7 +142,6 @@ def test_a_lost_majority_without_a_budget_is_a_gap_that_the_annotation_closes(dr
     assert drills(cluster, "zone")[0].status == status
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("zones", "owners", "spare", "status"),
     [
@@ -238,7 +239,6 @@ def test_preemption_after_a_fault_is_named(drills):
     assert (first.cause, first.objects, first.evidence["detail"]) == ("preempted", (WEB,), "Deployment shop/vip")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("cpu", "worse"), [("100m", {(WEB,)}), ("2500m", set())])
 def test_smaller_requests_are_drilled_after_consolidation(tmp_path, cpu, worse):
     disruption = {"consolidationPolicy": "WhenEmptyOrUnderutilized", "consolidateAfter": "0s"}
@@ -312,7 +312,6 @@ def test_a_budget_for_a_role_is_a_gap_until_a_copy_allows_the_eviction(drills):
     assert (found.before.status, found.status) == ("not evaluated", "passed")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("has_karpenter", [True, False])
 def test_an_upgrade_begins_with_the_nodes_that_a_change_leaves(drills, has_karpenter):
     cluster, spec = Cluster(3, ["on-demand"]), {}

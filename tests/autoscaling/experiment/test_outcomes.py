@@ -17,6 +17,8 @@ from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.inputs import InputError
 from support.simulations import write
 
+pytestmark = pytest.mark.slow
+
 Document = dict[str, Any]
 
 
@@ -133,7 +135,6 @@ def test_evictions_veto_where_they_are_a_goal(tmp_path):
     assert re.fullmatch(r"Keep today: x .*raises evictions of shop/web from 0 to 1.", report.verdict.summary)
 
 
-@pytest.mark.slow
 def test_a_tuned_hpa_on_fixed_nodes_saves_replica_hours(tmp_path):
     """Three cores of load: six replicas at 50%, five at 60%."""
     document = scene(deployment(replicas=6), hpa(), demand=[visits(steps(("0s", 300)))], duration="30m")

@@ -31,6 +31,8 @@ from stowplan_autoscaling.results import read_summary
 from support.experiments import WEB, Heard, contents, endless, written
 from support.simulations import write
 
+pytestmark = pytest.mark.slow
+
 
 class InProcess:
     """An executor without processes; counts what it runs. `before` is called with each cell before it runs."""
@@ -134,7 +136,6 @@ def test_without_goals_it_is_about_outcomes(tmp_path: Path) -> None:
     assert [goal.metric for goal in plan.goals] == ["cost", *always, "latency.visits", "capacityWait", "replicaHours"]
 
 
-@pytest.mark.slow
 def test_a_comparison_has_bands_differences_and_a_verdict(finished: tuple[Plan, Path]) -> None:
     """Three nodes have half as many node-hours more than two: 2 nodes x 10 min are a third of an hour."""
     _, folder = finished
@@ -152,7 +153,6 @@ def test_a_comparison_has_bands_differences_and_a_verdict(finished: tuple[Plan, 
     assert report.goals[1].limit == 300
 
 
-@pytest.mark.slow
 def test_candidates_meet_the_same_luck(finished: tuple[Plan, Path]) -> None:
     """A third node changes nothing for the visitors: the same noise, the same requests."""
     _, folder = finished
@@ -162,7 +162,6 @@ def test_candidates_meet_the_same_luck(finished: tuple[Plan, Path]) -> None:
     assert other.services[0].offered != runs["today"].services[0].offered
 
 
-@pytest.mark.slow
 @pytest.mark.processes
 def test_the_bytes_are_the_same_with_any_number_of_processes(finished: tuple[Plan, Path], tmp_path: Path) -> None:
     """With two, with three, and without any; to the last file."""
@@ -186,7 +185,6 @@ def test_what_is_finished_is_not_run_again(finished: tuple[Plan, Path]) -> None:
     assert contents(folder) == before
 
 
-@pytest.mark.slow
 def test_only_what_has_changed_is_run_again(tmp_path: Path) -> None:
     """Another candidate, another seed, a candidate with other settings."""
     root = str(tmp_path / "out")
@@ -202,7 +200,6 @@ def test_only_what_has_changed_is_run_again(tmp_path: Path) -> None:
     assert executor.ran == ["more (seed 0)"]
 
 
-@pytest.mark.slow
 def test_an_interrupted_comparison_goes_on_where_it_was(tmp_path: Path, finished: tuple[Plan, Path]) -> None:
     """What is there is readable and says that it is not all; the rest comes to the same bytes."""
     plan, folder = finished
@@ -252,7 +249,6 @@ def test_the_table_has_a_line_for_each_number(finished: tuple[Plan, Path]) -> No
     assert "more,1,nodeHours,h,0.5" in lines
 
 
-@pytest.mark.slow
 def test_prices_of_the_book_and_its_commitments_count(tmp_path: Path) -> None:
     """Two machines at 0.6 for ten minutes are 0.2; three committed ones at 0.3, of which one is idle, are 0.15."""
     (tmp_path / "list.csv").write_text("type,price,currency\nm,0.6,EUR\n")
@@ -322,7 +318,6 @@ class KillAtFirstProgress(Heard):
             os.kill(child.pid or 0, signal.SIGKILL)
 
 
-@pytest.mark.slow
 @pytest.mark.processes
 def test_a_process_that_dies_is_named_and_what_is_finished_is_kept(tmp_path: Path) -> None:
     """With the signal, and what was running."""
@@ -337,7 +332,6 @@ def test_a_process_that_dies_is_named_and_what_is_finished_is_kept(tmp_path: Pat
     assert report.candidates[0].runs[0].stopped == "has not run"
 
 
-@pytest.mark.slow
 @pytest.mark.processes
 def test_processes_stop_soon_when_they_are_asked(tmp_path: Path) -> None:
     """The run that is under way leaves what it has, and says that it is not complete."""

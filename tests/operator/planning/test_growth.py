@@ -8,6 +8,8 @@ from click.testing import CliRunner
 from stowplan_operator.cli import cli
 from support.pull_requests import HPA, workload
 
+pytestmark = pytest.mark.slow
+
 
 def answer(write, argument, *others):
     """Plan for two replicas that are exactly at their HPA's target of 80%, which allows nine."""
@@ -54,7 +56,6 @@ def test_the_headline_names_each_harmful_alternative(write):
     assert "No harm found at 600m." in text.partition("Change")[0]
 
 
-@pytest.mark.slow
 def test_the_first_limit_is_one_that_does_harm(tmp_path):
     """The example's worker is at its maximum for longer than the storefront, and its messages are still in time."""
     options = "plan --example --set deploy/*/*:load=2x --seeds 1 -j1 --no-report -q --results"

@@ -18,6 +18,8 @@ from support.four_ways import manifests, options_by_way, outcomes, write_cluster
 from support.pull_requests import NODE
 from support.sweeps import sampled
 
+pytestmark = pytest.mark.slow
+
 PASSES, HARMS, UNKNOWN = (0, "no difference"), (3, "worse"), (3, "not evaluated")
 
 
@@ -26,7 +28,6 @@ def judged(old, new, folder):
     return outcomes(options_by_way(old, new, folder), [f"--snapshot={folder}/cluster.json", "--no-prometheus"], folder)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("number", range(sampled(2 * len(EDITS))))
 def test_a_random_edit_gets_one_verdict(tmp_path, number):
     old = {key(value): value for value in manifests()}

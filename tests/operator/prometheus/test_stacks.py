@@ -21,6 +21,8 @@ from stowplan_operator.prometheus.queries import Queries
 from support.prometheus import PROMETHEUS, VICTORIA, serving
 from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster, container, hpa
 
+pytestmark = pytest.mark.slow
+
 LENGTH = 900
 HPA = "kube_horizontalpodautoscaler"
 

@@ -25,6 +25,8 @@ from stowplan_operator.simulations.files import OwnFiles
 from stowplan_operator.simulations.messages import Live, Request, RunError, Trial
 from stowplan_operator.simulations.progress import Tracker
 
+pytestmark = pytest.mark.slow
+
 PACK = {
     "schedulerName": "packer",
     "scoringStrategy": {"type": "MostAllocated"},
@@ -219,7 +221,6 @@ def test_the_command_line_ignores_how_the_operator_runs_it_but_not_a_live_source
 HUGE = {"cluster": {"nodeGroups": [{"name": "g", "count": 99_000, "capacity": {"cpu": "4", "memory": "8Gi"}}]}}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "seconds", "disk", "text"),
     [
@@ -255,7 +256,6 @@ def test_the_directories_of_a_killed_operator_are_removed_and_those_of_a_running
     assert (tmp_path / "mine/results").exists()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("proposed", "decided_at", "seeds", "verdict"),
     [(DEFAULT, 2, 2, "Failed"), (DEFAULT, 9, 3, "Failed"), (PACK, 9, 1, "Passed")],
@@ -280,7 +280,6 @@ def test_an_error_names_the_place_in_the_resource_and_no_file(run, scenario):
     assert run(scenario).message.startswith("spec.workloads.objects[0]: Deployment ")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("live", "is_old", "expected"),
     [
