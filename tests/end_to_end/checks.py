@@ -12,6 +12,7 @@ from datetime import datetime
 from pathlib import Path
 
 import pytest
+import yaml
 from kubernetes.utils import parse_quantity
 from prometheus_client.parser import text_string_to_metric_families
 
@@ -20,7 +21,7 @@ from integration.kube_api import sure
 from integration.kubectl import Kubectl
 from integration.operator_process import NAMESPACE as SYSTEM
 from integration.operator_process import Profiles
-from integration.simulation_bench import TINY, conditions, simulation, status_of
+from integration.simulation_bench import conditions, simulation, status_of
 from stowplan_scheduler import __version__
 from support.processes import CLI, environment
 
@@ -182,20 +183,34 @@ def test_the_kernel_confines_the_operator(cluster):
     assert int(limit) == parse_quantity(pod["containers"][0]["resources"]["limits"]["memory"])
 
 
+@contextmanager
+def answer_to(cluster, spec):
+    """Apply a Simulation, and yield its status once it has completed. Afterwards it is deleted."""
+    manifest = simulation(NAME, spec)
+    cluster.kubectl("apply", "-f", "-", stdin=yaml.safe_dump(manifest))
+
+    def status():
+        with closing(cluster.plane.api) as api:
+            return status_of(api, NAME)
+
+    try:
+        running = {None, "False Queued", "True Running"}
+        until(lambda: conditions(status()).get("Ready") not in running, "the Simulation has ended")
+        assert conditions(status())["Succeeded"] == "True Completed", status()
+        yield status()
+    finally:
+        cluster.kubectl("delete", f"sim/{NAME}")
+
+
 @pytest.mark.parametrize("executor", ["Child", "Job"])
-def test_a_simulation_runs_in_a_container(cluster, executor, tmp_path):
-    manifest = simulation(NAME, {**TINY, "run": {"executor": executor}})
-    with closing(cluster.plane.api) as api:
-        sure(api.create(manifest))
-        try:
-            running = {None, "False Queued", "True Running"}
-            until(lambda: conditions(status_of(api, NAME)).get("Ready") not in running, "the Simulation has ended")
-            status = status_of(api, NAME)
-            assert conditions(status)["Succeeded"] == "True Completed", status
-            cluster.stowplan("report", NAME, "--output", tmp_path / "report.html")
-            assert "<html" in (tmp_path / "report.html").read_text()
-        finally:
-            api.delete(manifest)
+def test_a_question_is_answered_in_a_container(cluster, executor, repository, tmp_path):
+    question = yaml.safe_load((repository / "examples/question/simulation.yaml").read_text())
+    with answer_to(cluster, {**question["spec"], "run": {"executor": executor}}) as status:
+        cluster.kubectl("wait", "--for=condition=Harmless", f"sim/{NAME}", "--timeout=0")
+        assert status["lastResult"]["outcome"] == "NoHarm"
+        assert status["lastResult"]["message"].startswith("Saves about ")
+        cluster.stowplan("report", NAME, "--output", tmp_path / "report.html")
+        assert "<html" in (tmp_path / "report.html").read_text()
 
 
 @pytest.mark.timeout(900)
@@ -274,3 +289,16 @@ def test_a_service_scales_and_loses_no_pod_in_a_crash_or_an_upgrade(cluster, nod
     answers = cluster.bindings() - bindings
     assert answers["201"] >= len(web) + len(tasks)
     assert answers["409"] == 0, "a pod was bound twice"
+
+
+@pytest.mark.parametrize(
+    ("executor", "limit", "outcome"), [("Child", "16Mi", "Harm"), ("Job", "16Mi", "Harm"), ("Child", "2Gi", "NoHarm")]
+)
+def test_a_live_question_reads_prometheus(cluster, executor, limit, outcome):
+    """The run needs cluster DNS and the chart's egress rule. Only the recorded usage shows that 16Mi is too little."""
+    change = {"set": [f"deploy/stowplan-monitoring/prometheus:memoryLimit={limit}"]}
+    with answer_to(cluster, {"duration": "5m", "run": {"executor": executor, "live": {}}, "change": change}) as status:
+        print(cluster.kubectl("get", "sim", NAME, "-o", "yaml"))
+        assert status["lastResult"]["outcome"] == outcome
+        if outcome == "Harm":
+            assert "raise its memory limit" in status["lastResult"]["findings"][0]["fix"]
