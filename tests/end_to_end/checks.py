@@ -292,11 +292,12 @@ def test_a_service_scales_and_loses_no_pod_in_a_crash_or_an_upgrade(cluster, nod
 
 
 @pytest.mark.parametrize(
-    ("executor", "limit", "outcome"), [("Child", "16Mi", "Harm"), ("Job", "16Mi", "Harm"), ("Child", "2Gi", "NoHarm")]
+    ("executor", "setting", "outcome"),
+    [("Child", "memoryLimit=16Mi", "Harm"), ("Job", "memoryLimit=16Mi", "Harm"), ("Child", "replicas=2", "NoHarm")],
 )
-def test_a_live_question_reads_prometheus(cluster, executor, limit, outcome):
+def test_a_live_question_reads_prometheus(cluster, executor, setting, outcome):
     """The run needs cluster DNS and the chart's egress rule. Only the recorded usage shows that 16Mi is too little."""
-    change = {"set": [f"deploy/stowplan-monitoring/prometheus:memoryLimit={limit}"]}
+    change = {"set": [f"deploy/stowplan-monitoring/prometheus:{setting}"]}
     with answer_to(cluster, {"duration": "5m", "run": {"executor": executor, "live": {}}, "change": change}) as status:
         print(cluster.kubectl("get", "sim", NAME, "-o", "yaml"))
         assert status["lastResult"]["outcome"] == outcome
