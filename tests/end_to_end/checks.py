@@ -291,12 +291,21 @@ def test_a_service_scales_and_loses_no_pod_in_a_crash_or_an_upgrade(cluster, nod
     assert answers["409"] == 0, "a pod was bound twice"
 
 
+def wait_for_history(cluster):
+    """Wait until Prometheus has the five minutes that a live run needs. Its first scrapes come late."""
+    (pod,) = cluster.kubectl.get("pods", "-n", "stowplan-monitoring", "-l", "app=prometheus")["items"]
+    started = datetime.fromisoformat(pod["status"]["containerStatuses"][0]["state"]["running"]["startedAt"])
+    time.sleep(max(0, started.timestamp() + 420 - time.time()))
+
+
+@pytest.mark.timeout(900)
 @pytest.mark.parametrize(
     ("executor", "setting", "outcome"),
     [("Child", "memoryLimit=16Mi", "Harm"), ("Job", "memoryLimit=16Mi", "Harm"), ("Child", "replicas=2", "NoHarm")],
 )
 def test_a_live_question_reads_prometheus(cluster, executor, setting, outcome):
     """The run needs cluster DNS and the chart's egress rule. Only the recorded usage shows that 16Mi is too little."""
+    wait_for_history(cluster)
     change = {"set": [f"deploy/stowplan-monitoring/prometheus:{setting}"]}
     with answer_to(cluster, {"duration": "5m", "run": {"executor": executor, "live": {}}, "change": change}) as status:
         print(cluster.kubectl("get", "sim", NAME, "-o", "yaml"))
