@@ -34,7 +34,7 @@ class Preemption(NamedTuple):
 class MemoryKill(NamedTuple):
     """The kernel or the kubelet ended a pod on a `node`, for the memory of a pod of the workload `by`.
 
-    That pod `used` more bytes than were `allowed`: by its limit if `is_over_limit`, and otherwise by its request.
+    With `is_over_limit`, a container `used` more bytes than its limit `allowed`. Otherwise the pod passed its request.
     """
 
     node: str
@@ -42,6 +42,8 @@ class MemoryKill(NamedTuple):
     used: int
     allowed: int
     is_over_limit: bool = False
+    sidecar: str = ""
+    """The container that passed its limit, unless that is the main one."""
 
 
 class Clues:

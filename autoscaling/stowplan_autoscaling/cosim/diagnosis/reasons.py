@@ -219,13 +219,16 @@ class Reasons:
         if kill is None or kill.used <= kill.allowed:
             return {}
         enough = kill.used * _MORE_MEMORY if kill.is_over_limit else kill.used
-        return {
+        evidence: Evidence = {
             "reason": "over-limit" if kill.is_over_limit else "over-request",
             "by": kill.by,
             "used": _mebibytes(kill.used),
             "allowed": _mebibytes(kill.allowed),
             "enough": f"{ceil(enough / _MIB)}Mi",
         }
+        if kill.sidecar:
+            return {**evidence, "reason": "sidecar-over-limit", "said": kill.sidecar}
+        return evidence
 
     def _why_not_ready(self, name: str) -> Evidence:
         """Return the kubelet's last warning about a pod of the workload that is not ready."""

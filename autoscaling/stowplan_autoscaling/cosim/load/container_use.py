@@ -42,6 +42,8 @@ class Split(NamedTuple):
     killed: str
     page_cache: int = 0
     """The kernel reclaims this many bytes of the pod's working set before it kills."""
+    killed_need: Portion = Portion(1.0)
+    """The part of the pod's memory that the container `killed` needs, without its page cache."""
 
 
 class ContainerUse:
@@ -88,6 +90,7 @@ class ContainerUse:
             memory_limit=UNLIMITED if killed is None else max(round(killed[0]), 1),
             killed=main if killed is None else killed[1],
             page_cache=sum(caches.values()),
+            killed_need=Portion(1.0) if killed is None else needed[killed[1]],
         )
 
     def _of_task(self, pod: ClusterPod, workload: str) -> tuple[str, dict[str, Portion], dict[str, Portion]]:

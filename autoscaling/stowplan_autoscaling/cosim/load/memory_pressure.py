@@ -24,6 +24,7 @@ from stowplan_autoscaling.contention import (
     over_limit,
     under_pressure,
 )
+from stowplan_autoscaling.contention.containers import container_limit
 from stowplan_autoscaling.contention.memory import (
     CLEANUP_TIMEOUT,
     EVICTED,
@@ -153,8 +154,15 @@ class MemoryWatch:
         split = self._loads.split_of(pod)
         name = "" if life.workload is None else life.workload.name
         if by_limit:
-            used, limit = int(roster.memory[row]), int(roster.memory_limit[row])
-            kill = MemoryKill(life.node, name, used, limit, is_over_limit=True)
+            used, threshold = int(roster.memory[row]), int(roster.memory_limit[row])
+            if threshold == split.memory_limit:
+                needed = round(split.killed_need.share * used + split.killed_need.offset)
+                limit = round(container_limit(pod, split.killed, "memory"))
+                sidecar = "" if split.killed == split.main else split.killed
+            else:
+                # The limit of the whole pod was passed first.
+                needed, limit, sidecar = used - split.page_cache, threshold - split.page_cache, ""
+            kill = MemoryKill(life.node, name, needed, limit, is_over_limit=True, sidecar=sidecar)
         else:
             kill = self._overuse(int(roster.node[row]))
         self._world.kernel.disturb()

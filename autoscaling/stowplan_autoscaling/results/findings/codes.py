@@ -370,6 +370,10 @@ REASONS: Final[Mapping[str, Cause]] = {
     "over-limit": Cause(
         "a pod needed {used} of memory, against a limit of {allowed}", "raise its memory limit to at least {enough}"
     ),
+    "sidecar-over-limit": Cause(
+        "the container {said} needed {used} of memory, against a limit of {allowed}",
+        "raise the memory limit of the container {said} to at least {enough}",
+    ),
     "over-request": Cause(
         "a node ran out of memory, because pods of {by} used up to {used} each and requested {allowed}",
         "raise the memory request of {by} to {enough}",

@@ -200,6 +200,35 @@ def test_a_pod_that_lacks_memory_names_whose_usage_was_above_what(tmp_path, reas
     assert (after.oom_kills, after.evictions) == (0, 0)
 
 
+def limited_to(memory):
+    return {"resources": {"limits": {"memory": memory}}}
+
+
+def test_an_oom_kill_names_the_real_limit_beside_a_page_cache(tmp_path):
+    simulation = using("1Gi", web(1, limited_to("800Mi")))
+    (demand,) = simulation["spec"]["demand"]
+    del demand["web"]
+    worst = {"containers": [{"name": "main", "peakMemory": "1Gi", "pageCache": "100Mi"}]}
+    demand["usage"] = {"memory": "1Gi", "worstPod": worst}
+    assert "needed 924Mi of memory, against a limit of 800Mi" in with_reason(play(tmp_path, simulation))[0].message
+
+
+@pytest.mark.parametrize(
+    ("main", "proxy", "text", "edits"),
+    [
+        ("800Mi", "1Gi", "needed 824Mi of memory, against a limit of 800Mi", ["1030Mi"]),
+        ("1Gi", "100Mi", "container proxy needed 200Mi of memory, against a limit of 100Mi", []),
+    ],
+)
+def test_an_oom_kill_names_the_limit_of_the_killed_container(tmp_path, main, proxy, text, edits):
+    sidecar = {"name": "proxy", "image": "proxy:1", "restartPolicy": "Always", **limited_to(proxy)}
+    simulation = using("1Gi", web(1, limited_to(main), initContainers=[sidecar]))
+    simulation["spec"]["demand"][0]["web"]["sidecars"] = [{"name": "proxy", "memory": "200Mi"}]
+    found = with_reason(play(tmp_path, simulation))[0]
+    assert text in found.message
+    assert [edit.value for edit in found.edits] == edits
+
+
 def keda(**spec):
     trigger = {"type": "cpu", "metricType": "Utilization", "metadata": {"value": "50"}}
     spec = {"scaleTargetRef": {"name": "web"}, "minReplicaCount": 1, "triggers": [trigger], **spec}
