@@ -39,7 +39,6 @@ from stowplan_autoscaling.loading.pod_security import ENFORCE, violations
 from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.spec.gaps import applies
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, node_of
 from stowplan_scheduler.objects import Affinity, PersistentVolume, Toleration, claim_keys
 from stowplan_scheduler.quantity import NANOS, parse_quantity
@@ -59,7 +58,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.supply.pools import Pool
     from stowplan_scheduler.objects import Node, NodeSelectorTerm, Pod, PodAffinity, PodAffinityTerm
 
-_UNKNOWN_POOLS: Final = ("autopilot", "compute-class", "pool-not-simulated")
+_UNKNOWN_POOLS: Final = ("autopilot", "compute-class", "pool-not-simulated", "nodes-on-demand")
 """With these gaps, the cluster may launch nodes that no simulated pool has."""
 _PASSING_TAINTS: Final = ("node.kubernetes.io/", "karpenter.sh/disrupted", "ToBeDeletedByClusterAutoscaler")
 
@@ -104,7 +103,7 @@ def static_findings(before: LoadedSimulation, after: LoadedSimulation) -> list[S
 def may_get_unknown_nodes(loaded: LoadedSimulation, workload: str) -> bool:
     """Return whether the real cluster may launch nodes for a workload that no simulated pool has."""
     gaps = (gap for gap in loaded.gaps if gap.code in _UNKNOWN_POOLS)
-    return any(applies(gap, {workload: ("Any", "Nodes")}) for gap in gaps)
+    return any(not gap.workloads or workload in gap.workloads for gap in gaps)
 
 
 def _by_namespace(objects: Iterable[Manifest]) -> defaultdict[str, list[Manifest]]:

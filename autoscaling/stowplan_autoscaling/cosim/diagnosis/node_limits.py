@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.cosim.observers.node_pools import pool_name
 from stowplan_autoscaling.cosim.observers.pods import PENDING
+from stowplan_autoscaling.ecosystem.clouds import is_serverless
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.supply.pools import node_of
@@ -32,7 +33,8 @@ def node_overheads(what_if: WhatIf) -> Iterator[Finding]:
     """Yield a finding for each pool whose nodes are filled by their pod limit, or by DaemonSets."""
     pools: dict[str, list[NodeInfo]] = defaultdict(list)
     for name, node in what_if.nodes.items():
-        pools[pool_name(node.metadata.labels)].append(what_if.info(name))
+        if not is_serverless(node.metadata.labels):
+            pools[pool_name(node.metadata.labels)].append(what_if.info(name))
     for pool, nodes in sorted(pools.items()):
         objects = [f"NodePool {pool}"] if pool else []
         yield from _pod_limit(objects, nodes)

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.cosim.observers.node_pools import pool_name
+from stowplan_autoscaling.ecosystem.clouds import is_serverless
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.loading.checks.pool_use import problem_of
 from stowplan_autoscaling.results.findings import finding
@@ -50,6 +51,8 @@ def concentrations(what_if: WhatIf, real: Collection[str]) -> Iterator[Finding]:
     found: dict[str, dict[str, str]] = {"node": {}, "zone": {}}
     for owner, names in sorted(nodes.items()):
         if len(names) == 1 or len(what_if.nodes) == 1:
+            continue
+        if is_serverless(what_if.nodes[names[0]].metadata.labels):
             continue
         if len(set(names)) == 1:
             found["node"][owner] = names[0]
@@ -91,15 +94,15 @@ def broken_spreads(what_if: WhatIf) -> Iterator[Finding]:
 
 def losses(what_if: WhatIf, pools: Sequence[Pool], sizes: Sizes, real: Collection[str]) -> Iterator[Finding]:
     """Yield findings if losing the largest node or the worst zone leaves pods Pending. `pools` can grow."""
-    if len(what_if.nodes) < 2:
+    infos = [what_if.info(name) for name, node in what_if.nodes.items() if not is_serverless(node.metadata.labels)]
+    if len(infos) < 2:
         return
-    infos = [what_if.info(name) for name in what_if.nodes]
     largest = max(
         infos, key=lambda info: (info.allocatable.milli_cpu, info.allocatable.memory, info.requested.milli_cpu)
     )
     zones: dict[str, list[str]] = defaultdict(list)
     for name, zone in _zones(what_if).items():
-        if zone:
+        if zone and not is_serverless(what_if.nodes[name].metadata.labels):
             zones[zone].append(name)
     places = {"node": {largest.name: [largest.name]}, "zone": zones if len(zones) > 1 else {}}
     for cause, options in places.items():
