@@ -198,6 +198,10 @@ crds: venv ## regenerate crds/ from the models in operator/ and autoscaling/, th
 reference: venv ## regenerate docs/reference from the code
 	@$(BIN)/python docs/generate.py
 
+.PHONY: version
+version: ## set the version of the package, the chart and the image: make version VERSION=1.2.3
+	@deploy/set-version.sh "$(VERSION)"
+
 .PHONY: answers
 answers: venv ## run the commands of the README and the manual, and rewrite the answers that they show
 	@PYTHONPATH=tests $(BIN)/python -m support.shown_answers

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Builds the files of a release into DIRECTORY: the wheel, the chart with IMAGE as its default repository, and crds.yaml.
+# Builds the files of a release into DIRECTORY: the wheel, the chart with IMAGE as its default repository, crds.yaml,
+# and the version's section of the changelog as notes.md.
 #
-#   deploy/release.sh TAG IMAGE DIRECTORY      as in: deploy/release.sh v0.6.0 registry.example.com/stowplan dist
+#   deploy/release.sh TAG IMAGE DIRECTORY      as in: deploy/release.sh v1.2.3 registry.example.com/stowplan dist
 #
 # Needs helm and `make venv`. It publishes nothing: .github/workflows/release.yaml does.
 set -euo pipefail
@@ -29,4 +30,5 @@ sed -e '/# No image is published/d' -e "s|^  repository: stowplan\$|  repository
     "$root/deploy/helm/stowplan/values.yaml" >"$scratch/stowplan/values.yaml"
 helm package "$scratch/stowplan" --destination "$out"
 for file in "$root"/crds/*.stowplan.io.yaml; do echo --- && cat "$file"; done >"$out/crds.yaml"
+awk -v version="$version" '/^## / {inside = $2 == version; next} inside' "$root/CHANGELOG.md" >"$out/notes.md"
 "${PYTHON:-$root/.venv/bin/python}" -m pip wheel --quiet --no-deps --no-build-isolation --no-index --wheel-dir "$out" "$root"

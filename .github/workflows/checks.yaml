@@ -1,4 +1,4 @@
-# Lint, the quick tests, and one plan on macOS and Windows. The tests against real Kubernetes programs are in .ci/run.
+# Lint, the quick tests, and one plan on macOS and Windows. The tests against real Kubernetes programs are in ci.yaml.
 name: checks
 on:
   pull_request:

@@ -1,4 +1,4 @@
-# A tag such as v0.6.0 publishes the image and the chart to an OCI registry, and the wheel with a GitHub release.
+# A tag such as v1.2.3 publishes the image and the chart to an OCI registry, and the wheel with a GitHub release.
 # The environment "release" needs the variable REGISTRY (host and path, as in registry.example.com/team) and the secrets
 # REGISTRY_USER and REGISTRY_PASSWORD.
 name: release
@@ -8,8 +8,11 @@ on:
 permissions:
   contents: read
 jobs:
-  # Each architecture is built on its own hardware. The version's tag appears only after the tests below.
+  ci:
+    uses: ./.github/workflows/ci.yaml
+  # Each architecture is built on its own hardware.
   image:
+    needs: ci
     strategy:
       matrix:
         include:
@@ -50,8 +53,8 @@ jobs:
     - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
       with:
         python-version: "3.13"
-    - name: Test
-      run: make test-quick
+    - name: Environment
+      run: make venv
     - name: Build
       run: deploy/release.sh "$GITHUB_REF_NAME" "$REGISTRY/stowplan" dist
     - name: Publish the image and the chart
@@ -67,4 +70,4 @@ jobs:
     - name: Publish the release
       env:
         GH_TOKEN: ${{ github.token }}
-      run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --notes "See CHANGELOG.md."
+      run: gh release create "$GITHUB_REF_NAME" dist/*.whl dist/*.tgz dist/crds.yaml --verify-tag --notes-file dist/notes.md

@@ -1,4 +1,4 @@
-# The image of Stowplan: docker build -f deploy/image/Dockerfile -t stowplan:0.6.0 .
+# The image of Stowplan: docker build -f deploy/image/Dockerfile -t stowplan:VERSION .
 #
 # The packages are those of the lock files beside this one, checked by hash; `make lock` writes them. Nothing is compiled:
 # the base needs no tools, and what is built in the first stage runs in the second, which has the same base.

@@ -16,12 +16,13 @@ from stowplan_operator.api.rights import OPERATOR, WORKER, Right, Scope
 from stowplan_operator.handlers.deployments import DeploymentSettings, objects_of
 from stowplan_operator.handlers.groups import GroupPlan
 from stowplan_operator.handlers.simulations.rights import SIMULATION_TTL
+from stowplan_scheduler import __version__
 
 OPERATOR_ACCOUNT, WORKER_ACCOUNT = "stowplan-operator", "stowplan-worker"
 
 WORKER_OBJECTS = objects_of(
     GroupPlan(name="default", runtime="Deployment", replicas=2, text="{}"),
-    DeploymentSettings(namespace=OWN_NAMESPACE, image="stowplan:0.6.0"),
+    DeploymentSettings(namespace=OWN_NAMESPACE, image=f"stowplan:{__version__}"),
 )
 """What the operator writes for a group of workers that is a Deployment."""
 

@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 import zipfile
@@ -39,12 +40,54 @@ def test_the_published_tag_joins_an_image_for_each_architecture():
     assert built == re.findall(r"\$GITHUB_SHA-(\w+)", script) == ["amd64", "arm64"]
 
 
+def test_nothing_is_published_before_all_of_ci_has_passed():
+    (workflow,) = read(REPOSITORY / ".github/workflows/release.yaml")
+    needs = {name: job.get("needs") for name, job in workflow["jobs"].items()}
+    assert needs == {"ci": None, "image": "ci", "release": "image"}
+    (called,) = read(REPOSITORY / workflow["jobs"]["ci"]["uses"])
+    assert called["jobs"]["ci"]["steps"][-1]["run"] == "bash .ci/run"
+
+
+@pytest.fixture
+def checkout(tmp_path):
+    shutil.copytree(DEPLOY, tmp_path / "deploy", symlinks=True)
+    for name in ("README.md", "docs/deploy.md", "scheduler/stowplan_scheduler/__init__.py"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(REPOSITORY / name, tmp_path / name)
+    return tmp_path
+
+
+def files_with(folder, version):
+    pattern = re.compile(rf'(: ?|"){re.escape(version)}\b'.encode())
+    return {path.name for path in folder.rglob("*") if path.is_file() and pattern.search(path.read_bytes())}
+
+
+def test_the_version_is_set_in_one_step(checkout):
+    (checkout / "CHANGELOG.md").write_text("## Unreleased\n")
+    subprocess.run([checkout / "deploy/set-version.sh", "41.2.3"], check=True)
+    assert files_with(checkout, __version__) == set()
+    assert files_with(checkout, "41.2.3") >= {"__init__.py", "Chart.yaml", "kustomization.yaml"}
+    assert (checkout / "CHANGELOG.md").read_text().startswith("## 41.2.3 (")
+
+
+@pytest.mark.parametrize(("version", "said"), [("v41.2.3", "is not a version"), ("41.2.3", "## Unreleased")])
+def test_a_wrong_version_or_one_without_a_changelog_changes_nothing(checkout, version, said):
+    (checkout / "CHANGELOG.md").write_text("## 0.1.0 (2026-01-01)\n")
+    done = subprocess.run([checkout / "deploy/set-version.sh", version], capture_output=True, text=True, check=False)
+    assert done.returncode == 2
+    assert said in done.stderr
+    assert files_with(checkout, version) == set()
+
+
 @pytest.mark.slow
 def test_a_release_has_the_wheel_the_crds_and_a_chart_that_names_the_published_image(tmp_path):
     done = release(f"v{__version__}", IMAGE, tmp_path)
     assert done.returncode == 0, done.stderr
     with zipfile.ZipFile(tmp_path / f"stowplan-{__version__}-py3-none-any.whl") as wheel:
         assert "stowplan_operator/__main__.py" in wheel.namelist()
+    sections = re.split(r"^## ", (REPOSITORY / "CHANGELOG.md").read_text(), flags=re.MULTILINE)
+    (section,) = [section for section in sections if section.startswith(f"{__version__} ")]
+    assert (tmp_path / "notes.md").read_text() == section.partition("\n")[2]
     assert read(tmp_path / "crds.yaml") == documents(REPOSITORY / "crds")
     assert rendered(chart=tmp_path / f"stowplan-{__version__}.tgz") == rendered({"image": {"repository": IMAGE}})
 

@@ -1,6 +1,6 @@
 """Kubelets for a real control plane on this machine: pods of its nodes run, and say of themselves how they are.
 
-    with Kubelet(plane, folder, Processes(...), images={"stowplan:0.6.0"}) as kubelet:
+    with Kubelet(plane, folder, Processes(...), images={IMAGE}) as kubelet:
         ...
 
 It makes nodes and keeps them ready. A pod that is bound to one of them gets an address, its volumes, and its container;

@@ -27,8 +27,9 @@ from integration.operator_process import NAMESPACE, PATIENCE, Profiles
 from integration.scheduling_load import create_all, pod, pods_of, unbound
 from stowplan_operator.handlers.names import GROUP_LABEL
 from stowplan_operator.resources.definitions import KINDS
+from stowplan_scheduler import __version__
 
-IMAGE: Final = "stowplan:0.6.0"
+IMAGE: Final = f"stowplan:{__version__}"
 """That of the shipped manifests."""
 
 

@@ -18,6 +18,7 @@ from stowplan_operator.api.call import Call
 from stowplan_operator.api.client import ApiClient, Stream
 from stowplan_operator.api.connection import load_connection
 from stowplan_operator.api.errors import ApiError, UnauthorizedError, UnreachableError
+from stowplan_scheduler import __version__
 
 pytestmark = pytest.mark.rig
 
@@ -226,6 +227,6 @@ def test_the_server_sees_who_is_calling(rig: Path, tmp_path: Path) -> None:
 
         async def test(client: ApiClient) -> None:
             (await client.call(MYSELF)).sure()
-            await until(lambda: '"userAgent":"stowplan/0.6.0"' in log.read_text(encoding="utf-8"))
+            await until(lambda: f'"userAgent":"stowplan/{__version__}"' in log.read_text(encoding="utf-8"))
 
         run(plane, test)

@@ -19,6 +19,7 @@ from integration.accounts import api_of
 from integration.control_plane import CONTROLLER_MANAGER, ControlPlane
 from integration.kubectl import Kubectl
 from stowplan_operator.cli import cli
+from stowplan_scheduler import __version__
 
 pytestmark = pytest.mark.rig
 
@@ -156,7 +157,7 @@ def test_the_overlay_of_the_documentation_sets_the_image_everywhere(
     kubectl: Kubectl, repository: Path, tmp_path: Path
 ) -> None:
     container = operator_of_overlay("overlay", kubectl, repository, tmp_path)
-    assert container["image"] == worker_image(container) == "registry.example.com/stowplan:0.6.0"
+    assert container["image"] == worker_image(container) == f"registry.example.com/stowplan:{__version__}"
 
 
 def test_the_overlay_of_the_documentation_adds_flags_about_urls_that_the_operator_knows(

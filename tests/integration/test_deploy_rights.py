@@ -31,6 +31,7 @@ from stowplan_operator.api.pool_rights import POOLS
 from stowplan_operator.api.rights import OPERATOR, WORKER, Right
 from stowplan_operator.handlers.names import NODE_POOL, SIMULATION
 from stowplan_operator.handlers.simulations.rights import SIMULATION_TTL
+from stowplan_scheduler import __version__
 from support import devices
 from support.storage import HOSTNAME, claim, storage_class, uses, volume
 
@@ -198,7 +199,7 @@ def test_an_operator_uses_every_right_of_its_roles_and_asks_for_no_other(
     """Objects of each kind come and go, a profile is refused twice, workers are Deployments with and without budget."""
     granted = grants(roles, OPERATOR_ACCOUNT)
     kubeconfig = kubeconfig_of(plane, OPERATOR_ACCOUNT, OWN_NAMESPACE, tmp_path)
-    options = ("--runtime", "deployment", "--worker-image", "stowplan:0.6.0")
+    options = ("--runtime", "deployment", "--worker-image", f"stowplan:{__version__}")
     with (
         closing(plane.api) as api,
         OperatorProcess(plane, tmp_path, kubeconfig=kubeconfig, options=options) as operator,

@@ -25,6 +25,7 @@ from integration.operator_process import NAMESPACE, PROFILES, OperatorProcess
 from integration.relays import relays, with_cluster
 from integration.scheduling_load import create_all, node, pod, pods_of
 from integration.versions import minor_version
+from stowplan_scheduler import __version__
 from support import devices
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
@@ -284,7 +285,7 @@ def test_the_api_server_is_reached_through_a_proxy_under_another_name(bench, bet
 def deploying_operator(bench, folder, settings):
     until(lambda: own_pods(bench, "stowplan-operator"), "the quota admits the operator's pods")
     name = own_pods(bench, "stowplan-operator")[0]["metadata"]["name"]
-    options = ["--runtime=deployment", "--worker-image=stowplan:0.6.0", "--no-leader-election"]
+    options = ["--runtime=deployment", f"--worker-image=stowplan:{__version__}", "--no-leader-election"]
     return bench.operator(folder, options=[*options, f"--pod-name={name}", f"--worker-pod={settings}"])
 
 

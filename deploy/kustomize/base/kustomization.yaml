@@ -23,7 +23,7 @@ labels:
 # docs/deploy.md.
 images:
 - name: stowplan
-  newTag: 0.6.0
+  newTag: 0.7.0
 replacements:
 - source:
     kind: Deployment

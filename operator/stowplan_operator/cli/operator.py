@@ -43,7 +43,7 @@ class ClusterFailure(Failure):
 )  # fmt: skip
 @click.option(
     "--worker-image", metavar="IMAGE", default="", envvar="STOWPLAN_WORKER_IMAGE", show_envvar=True,
-    help="Image for worker Deployments, such as stowplan:0.6.0.",
+    help="Image for worker Deployments, such as stowplan:VERSION.",
 )  # fmt: skip
 @click.option(
     "--worker-scheduler-name", metavar="NAME", default="default-scheduler", show_default=True,
@@ -120,7 +120,7 @@ def operator(
     \b
     Examples:
       stowplan operator --kubeconfig ~/.kube/config --log-format text
-      stowplan operator --namespace stowplan-system --runtime deployment --worker-image stowplan:0.6.0
+      stowplan operator --namespace stowplan-system --runtime deployment --worker-image stowplan:VERSION
 
     \b
     Exit codes:
