@@ -316,6 +316,8 @@ class Scope(ReportPart, frozen=True, kw_only=True):
     is_whole_cluster: bool = True
     workloads: tuple[str, ...] = ()
     reason: str = ""
+    is_replayed: bool = True
+    """If false, the figures are the recorded ones, and only some minutes of today's state were simulated."""
 
 
 class ComparisonReport(ReportPart, frozen=True, kw_only=True):

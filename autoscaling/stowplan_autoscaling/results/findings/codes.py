@@ -885,6 +885,12 @@ CODES: Final[Mapping[str, Code]] = {
         fix="run the descheduler's RemovePodsViolatingTopologySpreadConstraint, or restart the workload with "
         "matchLabelKeys: [pod-template-hash] in the constraint",
     ),
+    "no-spare-replica": Code(
+        when="In `stowplan plan --no-replay`, workloads have no more replicas than they need to serve.",
+        message="{workloads:workload} would be down while one pod moves, for lack of a spare replica: {objects}",
+        fix="if that matters and the program allows it, add a replica and a PodDisruptionBudget",
+        is_collective=True,
+    ),
     "replicas-not-spread": Code(
         when="At the end of the run, workloads with several replicas have all of them on one node or in one zone, "
         "although the cluster has others.",
