@@ -245,6 +245,23 @@ def test_the_stored_patches_of_a_drill_repair_it(release_5):
     assert {drill["status"] for drill in now["drills"]} == {"passed"}
 
 
+@pytest.mark.slow
+def test_a_stored_small_run_opens_and_its_question_keeps_its_keys(release_5):
+    with tarfile.open(HERE / "0.6.0.tar.gz") as archive:
+        archive.extractall(release_5, filter="data")
+    folder = release_5 / "quick-0.6"
+    then = (folder / "comparison.json").read_bytes()
+    write_report(read_comparison(then), str(folder), str(release_5 / "opened.html"))
+    now = plan_with_patches(release_5, "quick-0.6/patches/proposed", "--quick", "-o", "json")
+    assert json.loads(then).keys() <= json.loads(now).keys()
+
+
+@pytest.mark.slow
+def test_a_stored_question_with_a_change_still_passes(tmp_path):
+    options = ("--results", tmp_path / "again", "-j1", "--no-report", "-o", "json")
+    assert json.loads(stowplan("compare", "-f", HERE / "question-0.6.yaml", *options))["isComplete"]
+
+
 def test_a_stored_drill_opens(tmp_path):
     with tarfile.open(HERE / "0.2.0.tar.gz") as archive:
         archive.extractall(tmp_path, filter="data")
@@ -304,6 +321,6 @@ def test_crds_keep_every_field_and_take_stored_resources(stored):
     assert len(old) == 3
     for kind, schema in old.items():
         assert schema_paths(schema) - schema_paths(new[kind]) == set(), kind
-    for file in sorted((stored / "objects").glob("*.yaml")):
+    for file in [*sorted((stored / "objects").glob("*.yaml")), HERE / "question-0.6.yaml"]:
         for value in yaml.safe_load_all(file.read_text()):
             assert _misfits(value, new[f"{value['apiVersion']} {value['kind']}"], "") == [], file.name
