@@ -59,6 +59,16 @@ def test_the_example_of_init_runs(installed, tmp_path):
 
 
 @pytest.mark.slow
+def test_the_wheel_has_every_example_that_the_manual_names(installed, repository, tmp_path):
+    installed("stowplan init --examples; stowplan init --examples", tmp_path)
+    manual = "".join(page.read_text(encoding="utf-8") for page in (repository / "docs").glob("*.md"))
+    named = set(re.findall(r"[ =](examples/[\w./-]*\w)", manual))
+    assert len(named) > 10
+    assert [name for name in named if not (tmp_path / name).exists()] == []
+    assert "ml/train-00001" in installed("stowplan simulate examples/demo --explain ml/train-00001", tmp_path)
+
+
+@pytest.mark.slow
 @pytest.mark.rig
 def test_kubectl_finds_the_plugin(installed, rig, tmp_path):
     assert "Usage: kubectl stowplan demo" in installed(f"{rig} kubectl stowplan demo --help", tmp_path)

@@ -20,7 +20,7 @@ COPY pyproject.toml README.md LICENSE ./
 COPY scheduler ./scheduler
 COPY autoscaling ./autoscaling
 COPY operator ./operator
-COPY examples/bookshop ./examples/bookshop
+COPY examples ./examples
 # Without build isolation and dependencies nothing more is fetched. An installer has no place in the result.
 RUN /build/bin/pip wheel --no-deps --no-build-isolation --no-index --wheel-dir /wheels . \
  && /opt/stowplan/bin/pip install --no-deps --no-index /wheels/stowplan-*.whl \
@@ -29,7 +29,7 @@ RUN /build/bin/pip wheel --no-deps --no-build-isolation --no-index --wheel-dir /
 
 FROM ${BASE}
 LABEL org.opencontainers.image.title="stowplan" \
-      org.opencontainers.image.description="Shows what a scheduler profile, an autoscaler and a node pool do together, and runs the profile" \
+      org.opencontainers.image.description="Predicts what a change does to the cost and availability of a Kubernetes cluster, before you apply it" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /opt/stowplan /opt/stowplan
 # The root file system may be read-only: bytecode is compiled already, and what is written goes to volumes.

@@ -30,7 +30,7 @@ class Terminal:
 
     def __init__(self, folder):
         self.folder = folder
-        (folder / "examples").symlink_to(REPOSITORY / "examples")
+        invoke("init", "--examples", folder)
         self._results = {}
         self._copies = {}
 

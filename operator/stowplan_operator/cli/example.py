@@ -53,15 +53,26 @@ def example_change(*, quiet: bool) -> str:
 
 def write_example(directory: Path) -> None:
     """Copies the example. A file that is there with other content is never overwritten. Raises BadInput, Failure."""
+    _copy(example_directory(), FILES, directory)
+
+
+def write_all_examples(directory: Path) -> None:
+    """Copy all files that the manual's commands read, and overwrite none. Raises BadInput, Failure."""
+    source = example_directory().parent
+    names = [path.relative_to(source) for path in sorted(source.rglob("*")) if path.is_file() and path.suffix != ".pyc"]
+    _copy(source, names, directory)
+
+
+def _copy(source: Path, names: Collection[str | Path], directory: Path) -> None:
     from stowplan_autoscaling.inputs.atomic import replacing
 
-    contents = {directory / name: (example_directory() / name).read_bytes() for name in FILES}
+    contents = {directory / name: (source / name).read_bytes() for name in names}
     try:
         for path, data in contents.items():
             if path.exists() and (not path.is_file() or path.read_bytes() != data):
                 raise BadInput(f"{path}: already exists; name another directory")
-        directory.mkdir(parents=True, exist_ok=True)
         for path, data in contents.items():
+            path.parent.mkdir(parents=True, exist_ok=True)
             with replacing(path) as file:
                 file.write(data)
     except (FileExistsError, NotADirectoryError):
