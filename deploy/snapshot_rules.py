@@ -10,6 +10,7 @@ from pathlib import Path
 from stowplan_autoscaling.loading.kinds import KINDS
 
 FILE = Path(__file__).parent / "kustomize/components/live-simulations/rbac.yaml"
+EXAMPLE = Path(__file__).parents[1] / "examples/ci/role.yaml"
 
 
 def rendered() -> str:
@@ -30,5 +31,12 @@ def rendered() -> str:
     return re.sub(r"(?<=\nrules:\n).*?(?=\n---)", "\n".join(lines), FILE.read_text(), count=1, flags=re.DOTALL)
 
 
+def role() -> str:
+    """Return the ClusterRole alone, for users who have the wheel and no clone."""
+    first = rendered().partition("\n---")[0]
+    return f"# What a snapshot lists; `make crds` writes this file.\n{first[first.index('apiVersion:') :]}\n"
+
+
 if __name__ == "__main__":
     FILE.write_text(rendered())
+    EXAMPLE.write_text(role())

@@ -23,6 +23,7 @@ def deployment(**container):
 def test_the_shipped_rbac_rules_are_those_of_the_table():
     """If this fails, run `make crds`."""
     script = runpy.run_path(str(Path(__file__).parents[3] / "deploy/snapshot_rules.py"))
+    assert script["EXAMPLE"].read_text() == script["role"](), "run `make crds`"
     assert script["FILE"].read_text() == script["rendered"]()
 
 
