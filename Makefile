@@ -202,6 +202,10 @@ reference: venv ## regenerate docs/reference from the code
 version: ## set the version of the package, the chart and the image: make version VERSION=1.2.3
 	@deploy/set-version.sh "$(VERSION)"
 
+.PHONY: accuracy
+accuracy: venv ## predict the kept live trials with eight seeds, and rewrite the figures of docs/accuracy.md and the README
+	@PYTHONPATH=tests $(BIN)/python -m live.accuracy
+
 .PHONY: answers
 answers: venv ## run the commands of the README and the manual, and rewrite the answers that they show
 	@PYTHONPATH=tests $(BIN)/python -m support.shown_answers
@@ -214,7 +218,7 @@ example-recording: venv ## regenerate the recording of --example (needs Go, prom
 .PHONY: docs
 docs: venv ## build the manual as a site in build/site, and check its links
 	@rm -rf build/manual && mkdir -p build/manual
-	@tar -c --exclude=__pycache__ -f - *.md LICENSE docs examples $$(find tests -name README.md) | tar -x -f - -C build/manual
+	@tar -c --exclude=__pycache__ -f - *.md LICENSE docs examples $$(find tests $(SHIPPED) -name README.md) | tar -x -f - -C build/manual
 	@$(BIN)/zensical build --clean --strict
 
 # ---- the real kube-scheduler, controllers and control plane ----------------------------------------------------------------------

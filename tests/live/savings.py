@@ -9,11 +9,13 @@ clusters differ from each other.
 
 import argparse
 import json
+import shutil
 import statistics
 import sys
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from pathlib import Path
+from typing import NamedTuple
 
 from live.autoscaler_trial import NodeGroups
 from live.jobs_trial import Jobs
@@ -22,29 +24,63 @@ from live.saving_trials import Consolidation, ThreeLoops
 from live.twins import UNCHANGED, record, settle
 
 TRIALS = {"loops": ThreeLoops, "consolidation": Consolidation, "jobs": Jobs, "node-groups": NodeGroups}
+KEPT = Path(__file__).parent / "recorded"
 ALLOWED_POINTS = 5
 SEEDS = 8
 """The median of two seeds can be four points from that of eight."""
 
 
+class Figure(NamedTuple):
+    """The predicted and the real change of a metric, and the error of the unchanged replay, in percent."""
+
+    predicted: float
+    real: float
+    backtest: float
+
+
+def read_truth(trial, folder):
+    return {arm: json.loads((folder / f"{arm}.truth.json").read_text()) for arm in (*UNCHANGED, *trial.changes)}
+
+
+def noise_of(truth):
+    """Return by how many percent the costs of the unchanged clusters differ."""
+    costs = [truth[arm]["cost"] for arm in UNCHANGED]
+    return percent(min(costs), max(costs))
+
+
+def predict(trial, folder, arm, results):
+    """Return the answer of `plan` for one arm's change."""
+    options = [*trial.price_options(folder), "-f", folder / f"{arm}.yaml", "--seeds", str(SEEDS)]
+    return plan(folder / "current.stowplan", results / arm, *options)
+
+
+def figure_of(trial, truth, arm, answer, metric):
+    before, after = trial.predicted(answer, metric)
+    real = percent(statistics.mean(truth[name][metric] for name in UNCHANGED), truth[arm][metric])
+    return Figure(percent(before, after), real, percent(truth["current"][metric], before))
+
+
+def keep_recording(folder, target):
+    """Copy what a later prediction needs, and what really happened."""
+    target.mkdir(parents=True, exist_ok=True)
+    for pattern in ("current.stowplan", "*.truth.json", "*.yaml", "catalog.json.gz", "prices.csv"):
+        for path in folder.glob(pattern):
+            shutil.copy(path, target)
+
+
 def check(trial, folder):
     """Print each predicted figure beside the real one, and return whether all hold."""
-    truth = {arm: json.loads((folder / f"{arm}.truth.json").read_text()) for arm in (*UNCHANGED, *trial.changes)}
+    truth = read_truth(trial, folder)
     for arm in truth:
         if (folder / "logs" / arm / "window.json").exists():
             write_recording(folder / "logs" / arm, folder / f"{arm}.stowplan")
-    costs = [truth[arm]["cost"] for arm in UNCHANGED]
-    noise = percent(min(costs), max(costs))
+    noise = noise_of(truth)
     outcomes = []
     for arm in trial.changes:
-        options = [*trial.price_options(folder), "-f", folder / f"{arm}.yaml", "--seeds", str(SEEDS)]
-        answer = plan(folder / "current.stowplan", folder / "plans" / arm, *options)
+        answer = predict(trial, folder, arm, folder / "plans")
         status = status_of(answer)
         for metric in trial.metrics:
-            before, after = trial.predicted(answer, metric)
-            predicted = percent(before, after)
-            real = percent(statistics.mean(truth[name][metric] for name in UNCHANGED), truth[arm][metric])
-            backtest = percent(truth["current"][metric], before)
+            predicted, real, backtest = figure_of(trial, truth, arm, answer, metric)
             error = max(abs(predicted - real), abs(backtest))
             holds = error <= max(ALLOWED_POINTS, noise) and status != "not evaluated"
             outcomes.append(holds)
@@ -66,7 +102,10 @@ def main():
     parser.add_argument("--jobs", type=int, default=1, help="arms that run side by side")
     parser.add_argument("--only", choices=("record", "check"), help="default: both")
     parser.add_argument("--smoke", action="store_true", help="record 6 minutes, to try the set-up")
+    parser.add_argument("--keep", action="store_true", help="add the recording to those of `make accuracy`")
     given = parser.parse_args()
+    if given.keep and (given.smoke or given.only == "record"):
+        parser.error("--keep needs a whole recording and its check")
     root = (given.folder or Path(f"build/live-savings/seed-{given.seed}")).absolute()
     outcomes = []
     for name in given.trial or TRIALS:
@@ -82,6 +121,8 @@ def main():
             list(pool.map(partial(record, trial, folder), missing))
         if given.only != "record":
             outcomes.append(check(trial, folder))
+        if given.keep:
+            keep_recording(folder, KEPT / f"{name}-{given.seed}")
     return 0 if all(outcomes) else 1
 
 

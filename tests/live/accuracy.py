@@ -1,0 +1,124 @@
+"""Predict the kept live trials with today's code, and write the figures of docs/accuracy.md and the README.
+
+    make accuracy
+
+It needs no cluster. `make live-savings ARGS="--keep ..."` adds a recording.
+"""
+
+from dataclasses import dataclass
+
+from conftest import REPOSITORY
+from live.page import markdown, with_table
+from live.recordings import status_of
+from live.savings import KEPT, TRIALS, Figure, figure_of, noise_of, predict, read_truth
+
+USED_FOR_THE_MODEL = {"loops-1", "node-groups-1", "consolidation-1"}
+"""A recording is held out until the model is corrected with it. Add it here then."""
+
+TITLES = {
+    "loops": "A profile, HPAs and Karpenter",
+    "node-groups": "The Cluster Autoscaler",
+    "consolidation": "Karpenter's consolidation",
+    "jobs": "Jobs under Karpenter",
+}
+
+
+@dataclass(frozen=True)
+class Prediction:
+    trial: str
+    recording: str
+    change: str
+    noise: float
+    verdict: str
+    cost: Figure
+    replica_hours: Figure | None = None
+
+    @property
+    def error(self):
+        return abs(self.cost.predicted - self.cost.real)
+
+    @property
+    def is_held_out(self):
+        return self.recording not in USED_FOR_THE_MODEL
+
+
+def predictions_for(name, folder, results):
+    trial = TRIALS[name](int(folder.name.removeprefix(f"{name}-")))
+    truth = read_truth(trial, folder)
+    for arm in trial.changes:
+        print(f"{folder.name}: {arm}", flush=True)
+        answer = predict(trial, folder, arm, results / folder.name)
+        figures = [figure_of(trial, truth, arm, answer, metric) for metric in trial.metrics if metric in truth[arm]]
+        yield Prediction(name, folder.name, arm, noise_of(truth), status_of(answer), *figures)
+
+
+def span(values, unit="", sign=""):
+    least, most = (f"{value:{sign}.1f}{unit}" for value in (min(values), max(values)))
+    return least if least == most else f"{least} to {most}"
+
+
+def headline(predictions):
+    """Return the range of all errors, and what packing alone really changed."""
+    errors = span([row.error for row in predictions])
+    held_out = sum(row.is_held_out for row in predictions)
+    accuracy = (
+        f"- **A predicted change of cost was {errors} percentage points off**, for {len(predictions)} changes that "
+        f"were really made, {held_out or 'none'} of them held out. Two unchanged clusters differ by "
+        f"{span([row.noise for row in predictions], '%')}."
+    )
+    packed = {}
+    for row in predictions:
+        if row.change == "pack":
+            workloads = "Jobs that may not be evicted" if row.trial == "jobs" else "Deployments"
+            packed.setdefault(workloads, []).append(row.cost.real)
+    effects = [f"by {span(changes, '%', '+')} for {workloads}" for workloads, changes in packed.items()]
+    return f"{accuracy}\n- Bin-packing alone changed the real cost {', and '.join(effects)}.\n"
+
+
+def table_of_recordings(predictions):
+    lines = [("Trial", "Recording", "Held out", "Error, points", "Noise", "Backtest of the cost")]
+    for recording in dict.fromkeys(row.recording for row in predictions):
+        rows = [row for row in predictions if row.recording == recording]
+        first = rows[0]
+        errors = span([row.error for row in rows])
+        backtest = span([row.cost.backtest for row in rows], "%", "+")
+        held_out = "Yes" if first.is_held_out else "No"
+        lines.append((TITLES[first.trial], f"`{recording}`", held_out, errors, f"{first.noise:.1f}%", backtest))
+    return markdown(lines)
+
+
+def table_of_changes(predictions):
+    def cells(figure):
+        return (f"{figure.predicted:+.1f}%", f"{figure.real:+.1f}%") if figure else ("", "")
+
+    lines = [("Recording", "Change", "Verdict", "Cost, predicted", "Real", "Replica-hours, predicted", "Real")]
+    for row in predictions:
+        lines.append(
+            (f"`{row.recording}`", f"`{row.change}`", row.verdict, *cells(row.cost), *cells(row.replica_hours))
+        )
+    return markdown(lines)
+
+
+def rewrite(path, **parts):
+    page = path.read_text(encoding="utf-8")
+    for name, text in parts.items():
+        page = with_table(page, name, text)
+    path.write_text(page, encoding="utf-8")
+
+
+def main():
+    predictions = []
+    for name in TITLES:
+        for folder in sorted(KEPT.glob(f"{name}-*")):
+            predictions.extend(predictions_for(name, folder, REPOSITORY / "build/accuracy"))
+    rewrite(REPOSITORY / "README.md", accuracy=headline(predictions))
+    rewrite(
+        REPOSITORY / "docs/accuracy.md",
+        accuracy=headline(predictions),
+        recordings=table_of_recordings(predictions),
+        changes=table_of_changes(predictions),
+    )
+
+
+if __name__ == "__main__":
+    main()
