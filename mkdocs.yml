@@ -9,6 +9,7 @@ theme:
 plugins: [search, offline]
 nav:
 - Home: README.md
+- Contents: docs/README.md
 - Getting started:
   - Install: docs/install.md
   - What is supported: docs/reference/supported.md
@@ -26,7 +27,7 @@ nav:
   - Understand:
     - See who costs what: docs/costs.md
     - Ask why: docs/why.md
-    - Explain a Pending pod: docs/simulate.md
+    - Place pods, and explain a Pending one: docs/simulate.md
   - Workloads:
     - Right-size workloads: docs/tune.md
     - Choose a target for a queue worker: docs/queues.md
@@ -109,6 +110,9 @@ nav:
   - Test on kind: docs/kind.md
   - Architecture:
     - docs/architecture/overview.md
+    - scheduler/README.md
+    - autoscaling/README.md
+    - operator/README.md
     - docs/architecture/plan.md
     - docs/architecture/experiment.md
     - docs/architecture/cosim.md
