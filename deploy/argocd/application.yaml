@@ -27,13 +27,14 @@ spec:
     automated:
       prune: true
       selfHeal: true
+    # Each retry runs a Simulation hook again, and the commit with the fix waits for the last retry.
     retry:
-      limit: 5
-      backoff: {duration: 5s, factor: 2, maxDuration: 1m}
+      limit: 3
+      backoff: {duration: 10s, factor: 1}
     syncOptions:
     - CreateNamespace=true
     - ServerSideApply=true
-    # Or every commit would apply the large CRDs again.
+    # Or every commit would apply the large CRDs again. With this option, only a Simulation that is a hook holds a sync.
     - ApplyOutOfSyncOnly=true
     managedNamespaceMetadata:
       labels:

@@ -62,23 +62,37 @@ class Repository:
 
 
 class Application:
-    """The Application `stowplan`."""
+    """An Application that exists or is about to."""
 
-    PATH = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/stowplan"
+    def __init__(self, cluster, name="stowplan"):
+        self._cluster, self._name = cluster, name
 
-    def __init__(self, cluster):
-        self._cluster = cluster
+    def read(self):
+        path = f"/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/{self._name}"
+        return self._cluster.api.request("GET", path).body
 
     def patch(self, change):
-        self._cluster.kubectl("patch", "-n=argocd", "application/stowplan", "--type=merge", "-p", json.dumps(change))
+        self._cluster.kubectl("patch", "-n=argocd", "application", self._name, "--type=merge", "-p", json.dumps(change))
 
-    def wait(self, health, *repositories):
+    def last_attempt(self, repository):
+        """Wait until the sync of the newest commit has ended, with all its retries, and return its state."""
+        self.patch({"metadata": {"annotations": {"argocd.argoproj.io/refresh": "normal"}}})
+        commit, deadline = repository.head(), time.monotonic() + PATIENCE
+        while True:
+            state = self.read()["status"]["operationState"]
+            result = state.get("syncResult", {})
+            if state["phase"] != "Running" and commit in (result.get("revisions") or [result.get("revision")]):
+                return state
+            assert time.monotonic() < deadline, state
+            time.sleep(0.5)
+
+    def wait(self, health, *repositories, phase="Succeeded"):
         """Until the newest commits are synced and it has this health (None: any). Returns its status."""
         self.patch({"metadata": {"annotations": {"argocd.argoproj.io/refresh": "normal"}}})
-        expected = (health, "Synced", "Succeeded", [each.head() for each in repositories])
+        expected = (health, "Synced", phase, [each.head() for each in repositories])
         deadline = time.monotonic() + PATIENCE
         while True:
-            application = self._cluster.api.request("GET", self.PATH).body
+            application = self.read()
             status = application.get("status", {})
             sync = status.get("sync", {})
             found = (

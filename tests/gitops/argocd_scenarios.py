@@ -3,13 +3,14 @@
 The tests are steps on one cluster, in order.
 """
 
+import re
 from types import SimpleNamespace
 
 import pytest
 import yaml
 
 from deploy.manifests import read
-from gitops.argocd import Repository, argo_cd
+from gitops.argocd import Application, Repository, argo_cd
 from gitops.definitions import resources
 from gitops.helm import DEPLOY, REPOSITORY
 from integration.pod_cluster import pod_cluster
@@ -29,6 +30,7 @@ def world(rig, tmp_path_factory):
     source.copy(REPOSITORY / "crds", "crds")
     source.commit({})
     with pod_cluster(rig, None, folder / "cluster") as cluster, argo_cd(cluster, folder / "argo") as application:
+        cluster.kubectl("create", "namespace", "shop")
         yield SimpleNamespace(cluster=cluster, application=application, source=source, config=config)
 
 
@@ -56,7 +58,8 @@ def test_a_good_commit_becomes_healthy_in_one_sync(world):
     (application,) = read(DEPLOY / "argocd" / "application.yaml")
     chart, directory = application["spec"]["sources"]
     chart["repoURL"], directory["repoURL"] = world.source.url, world.config.url
-    chart["helm"]["valuesObject"] |= {"image": {"repository": "stowplan"}, "operator": {"replicas": 1}}
+    # The manual tells its reader to set these values and the URLs, and nothing else.
+    chart["helm"]["valuesObject"] |= {"image": {"repository": "stowplan"}, "simulations": {"live": {"enabled": True}}}
     world.cluster.kubectl("apply", "--filename=-", stdin=yaml.safe_dump(application))
     status = synced(world, "Healthy")
     assert len(status["history"]) == 1
@@ -87,37 +90,74 @@ def test_a_failed_gate_is_degraded_while_the_old_profile_schedules_and_a_revert_
     synced(world, "Healthy")
 
 
-def in_two_waves(setting):
-    """Return the files of a Simulation that asks about a setting, and of an object in the next sync wave."""
-    question = yaml.safe_load(example("question/simulation.yaml"))
-    question["spec"]["change"]["set"] = [setting]
-    metadata = {"name": "applied", "namespace": "default", "annotations": {"argocd.argoproj.io/sync-wave": "1"}}
-    applied = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"setting": setting}}
-    return {"stowplan/question.yaml": yaml.safe_dump(question), "stowplan/applied.yaml": yaml.safe_dump(applied)}
+def follow_the_recipe(world, application, *repositories, reverts):
+    """Commit the manual's harmful change to the last repository, then something unrelated, and then the fix."""
+    kubectl, config = world.cluster.kubectl, repositories[-1]
+    (recipe,) = re.findall(r"```yaml\n(.*?)```", (REPOSITORY / "docs/argo-cd.md").read_text(), re.DOTALL)
+
+    def memory():
+        (container,) = kubectl.get("deployment", "web", "-n=shop")["spec"]["template"]["spec"]["containers"]
+        return container["resources"]["requests"]["memory"]
+
+    def is_held(files):
+        config.commit(files)
+        state = application.last_attempt(config)
+        assert state["phase"] == "Failed"
+        assert state["retryCount"] == application.read()["spec"]["syncPolicy"]["retry"]["limit"]
+        assert "Fails on: harm" in str(state)
+        return memory() == "256Mi"
+
+    def outcome_after(files):
+        config.commit(files)
+        application.wait("Healthy", *repositories)
+        return kubectl.get("sim", "check-web")["status"]["lastResult"]["outcome"]
+
+    config.commit({"stowplan/web.yaml": recipe.partition("---\n")[2].replace("512Gi", "256Mi"), **unrelated(1)})
+    application.wait(None, *repositories)
+    # No node of this cluster can pull its image.
+    kubectl("annotate", "-n=shop", "deployment/web", "argocd.argoproj.io/ignore-healthcheck=true")
+    if reverts:
+        assert is_held({"stowplan/web.yaml": recipe})
+        config.revert()
+        application.wait("Healthy", *repositories, phase="Failed")
+    assert is_held({"stowplan/web.yaml": recipe})
+    assert is_held(unrelated(2))
+    assert outcome_after({"stowplan/web.yaml": recipe.replace("512Gi", "512Mi")}) == "NoHarm"
+    assert memory() == "512Mi"
+    assert outcome_after(unrelated(3)) == "Applied"
+
+    config.commit({"stowplan/web.yaml": None})
+    application.wait("Healthy", *repositories)
+    kubectl("delete", "sim", "check-web")
 
 
-def test_a_harmless_simulation_lets_the_next_wave_sync_and_a_harmful_one_holds_it_back(world):
-    kubectl, harmless = world.cluster.kubectl, "hpa/shop/web:target=80"
-    world.config.commit(in_two_waves(harmless))
-    synced(world, "Healthy")
-    assert kubectl.get("configmap", "applied", "--namespace=default")["data"]["setting"] == harmless
+def unrelated(number):
+    metadata = {"name": f"unrelated-{number}"}
+    return {"stowplan/unrelated.yaml": yaml.safe_dump({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})}
 
-    # The next commit would have to wait for the retries of the failed sync.
-    retry = kubectl.get("application", "stowplan", "--namespace=argocd")["spec"]["syncPolicy"]["retry"]
-    world.application.patch({"spec": {"syncPolicy": {"retry": {"limit": 0}}}})
-    world.config.commit(in_two_waves("deploy/shop/web:cpu=20"))
-    world.application.patch({"metadata": {"annotations": {"argocd.argoproj.io/refresh": "normal"}}})
 
-    def operation():
-        return kubectl.get("application", "stowplan", "--namespace=argocd")["status"].get("operationState", {})
+def test_the_recipe_holds_a_harmful_change_through_all_retries_and_later_commits(world):
+    follow_the_recipe(world, world.application, world.source, world.config, reverts=False)
 
-    world.cluster.until(lambda: operation().get("phase") == "Failed", "the sync fails")
-    assert "Fails on: harm" in str(operation())
-    assert kubectl.get("configmap", "applied", "--namespace=default")["data"]["setting"] == harmless
 
-    world.application.patch({"spec": {"syncPolicy": {"retry": retry}}})
-    world.config.commit({"stowplan/question.yaml": None, "stowplan/applied.yaml": None})
-    synced(world, "Healthy")
+@pytest.mark.exhaustive
+def test_the_recipe_holds_in_an_application_of_the_user_and_a_revert_ends_it(world, tmp_path):
+    repository = Repository(tmp_path / "shop")
+    repository.commit(unrelated(1))
+    spec = {
+        "project": "default",
+        "destination": {"server": "https://kubernetes.default.svc", "namespace": "shop"},
+        "source": {"repoURL": repository.url, "targetRevision": "main", "path": "stowplan"},
+        "syncPolicy": {
+            "automated": {"prune": True, "selfHeal": True},
+            "retry": {"limit": 1, "backoff": {"duration": "1s"}},
+            "syncOptions": ["ApplyOutOfSyncOnly=true"],
+        },
+    }
+    manifest = {"apiVersion": "argoproj.io/v1alpha1", "kind": "Application", "metadata": {"name": "shop"}, "spec": spec}
+    world.cluster.kubectl("apply", "-n=argocd", "--filename=-", stdin=yaml.safe_dump(manifest))
+    follow_the_recipe(world, Application(world.cluster, "shop"), repository, reverts=True)
+    world.cluster.kubectl("delete", "-n=argocd", "application/shop")
 
 
 def test_resources_are_pruned_before_the_operator_and_a_scenario_before_its_profile(world):

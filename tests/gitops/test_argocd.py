@@ -14,6 +14,7 @@ from gitops.network_namespace import is_isolated, isolated
 from stowplan_operator.handlers.observed import observed
 from stowplan_operator.handlers.simulations.status import run_status
 from support.programs import missing, program
+from support.sweeps import EXHAUSTIVE
 
 ARGOCD = DEPLOY / "argocd"
 RUNS = {"spec": {"run": {}}}
@@ -112,6 +113,8 @@ def test_the_real_controller_syncs_from_git(tmp_path):
         program(name)
     assert not is_isolated()
     arguments = ["-x", "-v", "--tb=short", "--durations=0", "-p", "no:cacheprovider", f"--basetemp={tmp_path / 'run'}"]
+    if not EXHAUSTIVE:
+        arguments += ["-m", "not exhaustive"]
     command = isolated([sys.executable, "-m", "pytest", *arguments, "tests/gitops/argocd_scenarios.py"])
     if command is None:
         missing("needs a network namespace: neither `unshare -n` nor `unshare -rn` works on this machine")
