@@ -31,12 +31,18 @@ spec:
     - name: NODES
       type: integer
       jsonPath: .status.nodes
+    - name: DESIRED
+      type: integer
+      jsonPath: .status.desiredNodes
     - name: PENDING
       type: integer
       jsonPath: .status.pendingPods
     - name: COST/H
       type: string
       jsonPath: .status.costPerHour
+    - name: SAVINGS/H
+      type: string
+      jsonPath: .status.recommendation.savingsPerHour
     - name: READY
       type: string
       jsonPath: .status.conditions[?(@.type=="Ready")].status
@@ -55,14 +61,6 @@ spec:
     - name: REASON
       type: string
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
-      priority: 1
-    - name: DESIRED
-      type: integer
-      jsonPath: .status.desiredNodes
-      priority: 1
-    - name: SAVINGS/H
-      type: string
-      jsonPath: .status.recommendation.savingsPerHour
       priority: 1
     - name: CAPACITY
       type: string

@@ -1616,6 +1616,11 @@ spec:
                     description: When it ended.
                     type: string
                     format: date-time
+                  failures:
+                    description: The attempts in a row that failed for a cause outside the Simulation.
+                    type: integer
+                    minimum: 0
+                    format: int64
                   generation:
                     description: The profile's metadata.generation that is judged.
                     type: integer

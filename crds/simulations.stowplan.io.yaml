@@ -25,46 +25,59 @@ spec:
     subresources:
       status: {}
     additionalPrinterColumns:
-    - name: DURATION
-      type: string
-      jsonPath: .spec.duration
-    - name: READY
-      type: string
-      jsonPath: .status.conditions[?(@.type=="Ready")].status
-    - name: REASON
+    - name: STATE
       type: string
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
-    - name: VERDICT
-      type: string
-      jsonPath: .status.lastResult.verdict
     - name: OUTCOME
       type: string
-      jsonPath: .status.lastResult.outcome
+      jsonPath: .status.summary.outcome
     - name: SAVES/MONTH
       type: string
-      jsonPath: .status.lastResult.saving
+      jsonPath: .status.summary.saving
     - name: FINDINGS
       type: integer
-      jsonPath: .status.lastResult.findingCount
-    - name: DRILLS
-      type: string
-      jsonPath: .status.lastResult.drillSummary
-    - name: LAST-RESULT
-      type: date
-      jsonPath: .status.lastResult.completionTime
-    - name: PROGRESS
-      type: string
-      jsonPath: .status.result.progress
+      jsonPath: .status.summary.findingCount
     - name: AGE
       type: date
       jsonPath: .metadata.creationTimestamp
+    - name: ANSWER
+      type: string
+      jsonPath: .status.summary.message
+    - name: HARMLESS
+      type: string
+      jsonPath: .status.conditions[?(@.type=="Harmless")].status
+      priority: 1
+    - name: VERDICT
+      type: string
+      jsonPath: .status.summary.verdict
+      priority: 1
+    - name: DRILLS
+      type: string
+      jsonPath: .status.summary.drillSummary
+      priority: 1
+    - name: LAST-RESULT
+      type: date
+      jsonPath: .status.lastResult.completionTime
+      priority: 1
+    - name: PROGRESS
+      type: string
+      jsonPath: .status.result.progress
+      priority: 1
+    - name: READY
+      type: string
+      jsonPath: .status.conditions[?(@.type=="Ready")].status
+      priority: 1
+    - name: DURATION
+      type: string
+      jsonPath: .spec.duration
+      priority: 1
     - name: RECOMMENDED
       type: string
-      jsonPath: .status.lastResult.recommended
+      jsonPath: .status.summary.recommended
       priority: 1
     - name: BACKTEST-ERROR%
       type: integer
-      jsonPath: .status.lastResult.backtestErrorPercent
+      jsonPath: .status.summary.backtestErrorPercent
       priority: 1
     - name: BASELINE
       type: string
@@ -73,10 +86,6 @@ spec:
     - name: SEEDS
       type: integer
       jsonPath: .spec.seeds
-      priority: 1
-    - name: ANSWER
-      type: string
-      jsonPath: .status.lastResult.message
       priority: 1
     schema:
       openAPIV3Schema:
@@ -4881,9 +4890,11 @@ spec:
                 == self.baseline))'
               message: baseline must be the name of a candidate
               fieldPath: .baseline
-            - rule: (has(self.cluster.objects) && size(self.cluster.objects) > 0) || (has(self.cluster.nodeGroups) && size(self.cluster.nodeGroups)
-                > 0) || (has(self.nodePools) && size(self.nodePools) > 0) || (has(self.run) && has(self.run.live))
-              message: 'has no nodes: give nodeGroups, or Nodes as objects; or spec.nodePools'
+            - rule: (has(self.cluster) && has(self.cluster.objects) && size(self.cluster.objects) > 0) || (has(self.cluster)
+                && has(self.cluster.nodeGroups) && size(self.cluster.nodeGroups) > 0) || (has(self.nodePools) && size(self.nodePools)
+                > 0) || (has(self.run) && has(self.run.live))
+              message: 'has no nodes: give nodeGroups, or Nodes as objects; or spec.nodePools; or set spec.run.live to {}
+                to ask about this cluster'
               fieldPath: .cluster
           status:
             description: Whether it is valid, and how its run went.
@@ -4895,7 +4906,7 @@ spec:
                 minimum: 0
                 format: int64
               conditions:
-                description: 'Accepted; Ready: it runs, or ran; Succeeded, with spec.run; Harmless, with spec.change.'
+                description: 'Accepted; Ready: it runs, or ran; Succeeded and Finished, with spec.run; Harmless, with spec.change.'
                 type: array
                 items:
                   description: One thing that is so, is not so, or is not known (metav1.Condition).
@@ -4940,6 +4951,44 @@ spec:
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
+              summary:
+                description: The answer to this generation, in short.
+                type: object
+                properties:
+                  outcome:
+                    description: That of lastResult.
+                    type: string
+                    maxLength: 16
+                  saving:
+                    description: That of lastResult.
+                    type: string
+                    maxLength: 64
+                  findingCount:
+                    description: That of lastResult.
+                    type: integer
+                    minimum: 0
+                    format: int64
+                  verdict:
+                    description: That of lastResult.
+                    type: string
+                    maxLength: 64
+                  drillSummary:
+                    description: That of lastResult.
+                    type: string
+                    maxLength: 128
+                  recommended:
+                    description: That of lastResult.
+                    type: string
+                    maxLength: 63
+                  backtestErrorPercent:
+                    description: That of lastResult.
+                    type: integer
+                    minimum: 0
+                    format: int64
+                  message:
+                    description: The headline, the progress of the first run, or why there is no answer.
+                    type: string
+                    maxLength: 256
               result:
                 description: The run of this generation. Absent without spec.run.
                 type: object
@@ -5056,6 +5105,11 @@ spec:
                     description: When it ended.
                     type: string
                     format: date-time
+                  failures:
+                    description: The attempts in a row that failed for a cause outside the Simulation.
+                    type: integer
+                    minimum: 0
+                    format: int64
               lastResult:
                 description: The last run that was completed, of any generation.
                 type: object
@@ -5173,6 +5227,11 @@ spec:
                     description: When it ended.
                     type: string
                     format: date-time
+                  failures:
+                    description: The attempts in a row that failed for a cause outside the Simulation.
+                    type: integer
+                    minimum: 0
+                    format: int64
                   generation:
                     description: The metadata.generation that was run.
                     type: integer
@@ -5183,7 +5242,8 @@ spec:
                     type: string
                     maxLength: 128
                   outcome:
-                    description: 'The worst outcome of the candidates. Absent: nothing is changed.'
+                    description: 'The worst outcome of the candidates. With Applied or PartlyApplied, the other fields keep
+                      the answer from before. Absent: nothing is changed.'
                     type: string
                     maxLength: 16
                   saving:
@@ -5209,7 +5269,7 @@ spec:
                           type: string
                           maxLength: 63
                         outcome:
-                          description: NoHarm, Harm or NotEvaluated.
+                          description: NoHarm, Harm or NotEvaluated; Applied if it never had an answer.
                           type: string
                           maxLength: 16
                         changes:
@@ -5224,11 +5284,15 @@ spec:
                           description: 'Negative if it costs more, and 0 within noise. Absent: not known.'
                           type: string
                           maxLength: 32
+                        savingDoubt:
+                          description: Why the saving may not be real.
+                          type: string
+                          maxLength: 1000
                     maxItems: 16
                     x-kubernetes-list-type: atomic
                   findings:
-                    description: 'The first findings: what speaks against the change, or without one, what is wrong with the
-                      cluster.'
+                    description: 'The first findings: what speaks against the change, then its side effects, or without a
+                      change, what is wrong with the cluster.'
                     type: array
                     items:
                       description: A problem with its fix.
@@ -5279,3 +5343,20 @@ spec:
                       maxLength: 1000
                     maxItems: 16
                     x-kubernetes-list-type: atomic
+                  assumptions:
+                    description: What the answer about a change takes for granted.
+                    type: array
+                    items:
+                      type: string
+                      maxLength: 1000
+                    maxItems: 10
+                    x-kubernetes-list-type: atomic
+                  changeHash:
+                    description: A hash of the spec.change that was answered.
+                    type: string
+                    maxLength: 64
+                  unappliedEdits:
+                    description: How many of its edits the live cluster lacked then.
+                    type: integer
+                    minimum: 0
+                    format: int64

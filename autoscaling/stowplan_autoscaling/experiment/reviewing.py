@@ -11,7 +11,7 @@ from stowplan_autoscaling.changes.view import diff_of, with_workloads
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage
 from stowplan_autoscaling.results.report import KUBERNETES
-from stowplan_autoscaling.results.review import ObjectChange, Review
+from stowplan_autoscaling.results.review import ObjectChange, Review, count_edits
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_scheduler import __version__
@@ -39,13 +39,15 @@ def review_of(plan: Plan, changed: Mapping[str, Changes]) -> Review | None:
         return None
     findings = tuple(finding for each in candidates for finding in static_findings(plan.first, each))
     diffs = {name: diff_of(changes.records) for name, changes in changed.items()}
+    unapplied = sum(map(count_edits, diffs.values()))
     if len(candidates) > 1 or not candidates[0].diff:
-        return Review(diffs=diffs, findings=findings)
+        return Review(diffs=diffs, findings=findings, unapplied_edits=unapplied)
     try:
         of_base = msgspec.json.decode(candidates[0].diff, type=tuple[ObjectChange, ...])
     except msgspec.DecodeError as error:
         raise InputError(plan.source, f"candidate {candidates[0].candidate}", "diff", str(error)) from None
-    return Review(diff=with_workloads(of_base, diffs[candidates[0].candidate]), findings=findings)
+    diff = with_workloads(of_base, diffs[candidates[0].candidate])
+    return Review(diff=diff, findings=findings, unapplied_edits=unapplied)
 
 
 def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], found: Mapping[Cell, Measures]) -> Review:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Literal
 
 import msgspec
@@ -84,7 +85,14 @@ class Review(ReportPart, frozen=True, kw_only=True):
     diffs: dict[str, tuple[ObjectChange, ...]] = msgspec.field(default_factory=dict)
     slowed: tuple[StaticFinding, ...] = ()
     """The rollouts that now have to wait for quota or room, and still finish."""
+    unapplied_edits: int | None = None
+    """The number of fields and whole objects in which the candidates differ from the cluster, if that is known."""
 
     def diff_of(self, candidate: str) -> tuple[ObjectChange, ...]:
         """Return what a candidate changes, however the change was given."""
         return self.diffs.get(candidate, self.diff or ())
+
+
+def count_edits(changes: Iterable[ObjectChange]) -> int:
+    """Return the number of changed fields, where an object without any counts as one."""
+    return sum(len(change.fields) or 1 for change in changes)

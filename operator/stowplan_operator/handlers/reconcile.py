@@ -22,7 +22,7 @@ from .choosing import Compiler, Verdict, choose
 from .figures import NAMES, figures_due_at
 from .groups import GroupPlan, GroupSettings, plan_groups
 from .model_status import ModelVerdict, VerdictKey
-from .names import PROFILE, PROFILE_CONDITIONS, SIMULATION, SUCCEEDED, UNSERVED
+from .names import FINISHED, HARMLESS, PROFILE, PROFILE_CONDITIONS, SIMULATION, SUCCEEDED, UNSERVED
 from .observed import Observed, WorkerReport, entries, mapping
 from .profile_status import Surroundings, profile_status, stopped_fields
 from .simulations.planning import SimulationPlan, Work
@@ -41,6 +41,7 @@ _OWN_FIELDS: Final = (
     "prediction",
     "result",
     "lastResult",
+    "summary",
     "running",
     *NAMES,
 )
@@ -179,7 +180,7 @@ def differs(status: Mapping[str, Any], before: Mapping[str, Any]) -> bool:
     own = [
         entry
         for entry in entries(before.get("conditions"))
-        if entry.get("type") in (*PROFILE_CONDITIONS, SUCCEEDED, UNSERVED)
+        if entry.get("type") in (*PROFILE_CONDITIONS, SUCCEEDED, FINISHED, HARMLESS, UNSERVED)
     ]
     return _by_type(entries(status.get("conditions"))) != _by_type(own)
 

@@ -25,7 +25,7 @@ from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.sources import STDIN
 from stowplan_autoscaling.loading.kinds import check_spelling
 from stowplan_autoscaling.loading.running_schedulers import running_schedulers
-from stowplan_autoscaling.results.review import ObjectChange, Review, Stage, StaticFinding
+from stowplan_autoscaling.results.review import ObjectChange, Review, Stage, StaticFinding, count_edits
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_scheduler.framework.handle import PluginFactory
@@ -82,6 +82,7 @@ class ProposedChange:
         """The updates of Jobs that the API server would refuse. A run does not know the Jobs that have finished."""
         self._needs_run = bool(proposal.migrate or not proposal.base)
         self._cluster: Sequence[Object] = ()
+        self._edits_in_cluster: Sequence[ObjectEdit] = ()
         _check_options(proposal)
         resources = self._edits.files.resources if proposal.sets or proposal.patches else []
         if proposal.migrate and len(self._edits.alternatives) > 1:
@@ -182,7 +183,19 @@ class ProposedChange:
     def review(self, stage: Stage, findings: Sequence[StaticFinding] = ()) -> Review:
         """Return the review of a change that is answered without a run."""
         diffs = {} if self._proposal.base else {PROPOSED: self._changes()}
-        return Review(stage=stage, diff=self.diff, diffs=diffs, findings=tuple(findings), undo=self.undone)
+        return Review(
+            stage=stage, diff=self.diff, diffs=diffs, findings=tuple(findings), undo=self.undone,
+            unapplied_edits=self._count_unapplied(),
+        )  # fmt: skip
+
+    def _count_unapplied(self) -> int | None:
+        if not self._proposal.base:
+            return count_edits(self._changes())
+        if not self._edits_in_cluster:
+            return None
+        present = set(map(key_of, self._cluster))
+        edits = [edit for edit in self._edits_in_cluster if edit.new is not None or key_of(edit.latest) in present]
+        return count_edits(entry.change for entry in entries_in_cluster(edits, self._cluster))
 
     @property
     def is_all_in_diff(self) -> bool:
@@ -253,13 +266,13 @@ class ProposedChange:
         if namespace and not self._used_namespace and not self._edits.used_namespace:
             self.warnings.append(
                 f"-n {namespace} has no effect: it is for changed objects without a namespace. "
-                f"--only {namespace} narrows the answer"
+                f"`stowplan plan --only {namespace}` narrows the answer"
             )
 
     def _reviewed(self, edited: EditedManifests, cluster: Sequence[Object]) -> Change:
         """Return the change of one alternative. Without a base, its objects are compared with the cluster's."""
         change = self._change(edited.pairs, cluster)
-        edits = stored_edits(edited.pairs, change.objects, cluster)
+        edits = self._edits_in_cluster = stored_edits(edited.pairs, change.objects, cluster)
         for _, old, new in edits:
             if old and new and old["kind"] == "Job" and (refusal := refused_update(old, new, edited.name)):
                 self.refusals.append(refusal)

@@ -218,11 +218,12 @@ _SIMULATION: Final = (
     ),
     Rule(
         at="spec",
-        rule="(has(self.cluster.objects) && size(self.cluster.objects) > 0) || "
-        "(has(self.cluster.nodeGroups) && size(self.cluster.nodeGroups) > 0) || "
+        rule="(has(self.cluster) && has(self.cluster.objects) && size(self.cluster.objects) > 0) || "
+        "(has(self.cluster) && has(self.cluster.nodeGroups) && size(self.cluster.nodeGroups) > 0) || "
         "(has(self.nodePools) && size(self.nodePools) > 0) || "
         "(has(self.run) && has(self.run.live))",
-        message="has no nodes: give nodeGroups, or Nodes as objects; or spec.nodePools",
+        message="has no nodes: give nodeGroups, or Nodes as objects; or spec.nodePools; "
+        "or set spec.run.live to {} to ask about this cluster",
         field=".cluster",
     ),
 )

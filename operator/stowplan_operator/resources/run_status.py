@@ -18,6 +18,9 @@ MAX_ITEMS: Final = 10
 LONGEST_TEXT: Final = 1000
 OUTCOMES: Final = ("NoHarm", "NotEvaluated", "Harm")
 """The outcomes of a candidate, the worst last."""
+APPLIED: Final = "Applied"
+PARTLY_APPLIED: Final = "PartlyApplied"
+"""The outcomes of a change that the cluster already has, so that no run can compare it with the time before."""
 
 Timestamp = Annotated[str, Field(json_schema_extra={"format": "date-time"})]
 _Warning = Annotated[str, Field(max_length=4096)]
@@ -50,11 +53,12 @@ class CandidateStatus(Part):
     """The answer about one change."""
 
     name: str = needed("Name of the candidate; proposed for a change without alternatives.", max_length=63)
-    outcome: str = needed("NoHarm, Harm or NotEvaluated.", max_length=16)
+    outcome: str = needed("NoHarm, Harm or NotEvaluated; Applied if it never had an answer.", max_length=16)
     changes: _Lines = parts("What it changes, as old and new values.", max_length=MAX_ITEMS)
     saving_per_month: str | None = option(
         None, "Negative if it costs more, and 0 within noise. Absent: not known.", max_length=32
     )
+    saving_doubt: str = option("", "Why the saving may not be real.", max_length=LONGEST_TEXT)
 
 
 class FindingStatus(Part):
@@ -89,6 +93,7 @@ class RunResult(Part):
     progress: str = option("", "How far the run is that is under way, which may be the next one.", max_length=256)
     start_time: Timestamp | None = option(None, "When the run started.")
     completion_time: Timestamp | None = option(None, "When it ended.")
+    failures: int = option(0, "The attempts in a row that failed for a cause outside the Simulation.", ge=0)
 
 
 class LastResult(RunResult):
@@ -96,18 +101,40 @@ class LastResult(RunResult):
 
     generation: int = needed("The metadata.generation that was run.", ge=0)
     drill_summary: str = option("", "The number of drills by status, the worst first.", max_length=128)
-    outcome: str = option("", "The worst outcome of the candidates. Absent: nothing is changed.", max_length=16)
+    outcome: str = option(
+        "",
+        "The worst outcome of the candidates. With Applied or PartlyApplied, the other fields keep the answer from "
+        "before. Absent: nothing is changed.",
+        max_length=16,
+    )
     saving: str = option("", "What the change, or the recommended candidate, saves a month.", max_length=64)
     currency: str = option("", "The currency of all amounts.", max_length=32)
     candidates: Annotated[tuple[CandidateStatus, ...], FromList] = parts(
         "The first candidates, without the baseline.", max_length=MAX_CANDIDATES
     )
     findings: Annotated[tuple[FindingStatus, ...], FromList] = parts(
-        "The first findings: what speaks against the change, or without one, what is wrong with the cluster.",
+        "The first findings: what speaks against the change, then its side effects, "
+        "or without a change, what is wrong with the cluster.",
         max_length=MAX_ITEMS,
     )
     finding_count: int | None = option(None, "The number of all findings; the report has them.", ge=0)
     failed_on: _Lines = parts("The conditions of change.failOn that are met, and max-cost-increase.", max_length=16)
+    assumptions: _Lines = parts("What the answer about a change takes for granted.", max_length=MAX_ITEMS)
+    change_hash: str = option("", "A hash of the spec.change that was answered.", max_length=64)
+    unapplied_edits: int | None = option(None, "How many of its edits the live cluster lacked then.", ge=0)
+
+
+class Summary(Part):
+    """The columns of `kubectl get`. They never show the answer to an earlier spec."""
+
+    outcome: str = option("", "That of lastResult.", max_length=16)
+    saving: str = option("", "That of lastResult.", max_length=64)
+    finding_count: int | None = option(None, "That of lastResult.", ge=0)
+    verdict: str = option("", "That of lastResult.", max_length=64)
+    drill_summary: str = option("", "That of lastResult.", max_length=128)
+    recommended: str = option("", "That of lastResult.", max_length=63)
+    backtest_error_percent: int | None = option(None, "That of lastResult.", ge=0)
+    message: str = option("", "The headline, the progress of the first run, or why there is no answer.", max_length=256)
 
 
 class GateStatus(RunResult):

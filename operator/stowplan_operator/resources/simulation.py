@@ -11,7 +11,7 @@ from stowplan_autoscaling.spec.base import Part, needed, option, parts
 from stowplan_autoscaling.spec.simulation import KIND, SimulationSpec
 
 from .envelope import Conditions, ModelStatus, ObjectMeta
-from .run_status import LastResult, RunResult
+from .run_status import LastResult, RunResult, Summary
 
 __all__ = ["FILE_CHOICES", "FILE_FIELDS", "KIND", "Simulation", "SimulationStatus"]
 
@@ -33,8 +33,10 @@ class SimulationStatus(ModelStatus):
     """Whether it is valid, and how its run went."""
 
     conditions: Conditions = parts(
-        "Accepted; Ready: it runs, or ran; Succeeded, with spec.run; Harmless, with spec.change.", max_length=16
+        "Accepted; Ready: it runs, or ran; Succeeded and Finished, with spec.run; Harmless, with spec.change.",
+        max_length=16,
     )
+    summary: Summary | None = option(None, "The answer to this generation, in short.")
     result: RunResult | None = option(None, "The run of this generation. Absent without spec.run.")
     last_result: LastResult | None = option(None, "The last run that was completed, of any generation.")
 

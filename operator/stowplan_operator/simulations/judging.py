@@ -38,10 +38,10 @@ class GateRuns(NamedTuple):
     prices: dict[str, float]
 
 
-def outcome_of(answer: Answer, *, has_change: bool) -> Outcome:
+def outcome_of(answer: Answer, *, has_change: bool, is_live: bool = False) -> Outcome:
     """Return the outcome of a Simulation, without its drills and the HTML report."""
     outcome = _completed(answer.report, answer.report.baseline)
-    return msgspec.structs.replace(outcome, summary=summary_of(answer, has_change=has_change))
+    return msgspec.structs.replace(outcome, summary=summary_of(answer, has_change=has_change, is_live=is_live))
 
 
 def gate_outcome(report: ComparisonReport, trial: Trial, runs: GateRuns, *, is_live: bool) -> Outcome:

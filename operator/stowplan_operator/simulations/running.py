@@ -48,7 +48,7 @@ def run_request(request: Request, folder: Path, progress: Progress | None = None
         if not answer.report.is_complete:
             raise RunError(RUN_FAILED, "not all runs were finished")
         if trial is None:
-            outcome = outcome_of(answer, has_change=scenario.has_change)
+            outcome = outcome_of(answer, has_change=scenario.has_change, is_live=request.live is not None)
         else:
             assert listener.gate_runs is not None
             outcome = gate_outcome(answer.report, trial, listener.gate_runs, is_live=request.live is not None)

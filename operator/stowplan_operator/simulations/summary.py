@@ -9,12 +9,14 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.answers.blocks import Paragraph
 from stowplan_autoscaling.ecosystem.real_names import RealNames
-from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding
+from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference, Finding
 from stowplan_autoscaling.experiment.wording import money, sentence
 from stowplan_autoscaling.experiment.wording.answer import answer_of, causes_of
 from stowplan_autoscaling.experiment.wording.changes import change_blocks
 from stowplan_autoscaling.experiment.wording.cluster_answer import cluster_findings
+from stowplan_autoscaling.experiment.wording.headline import cost_doubt
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY
+from stowplan_autoscaling.experiment.wording.subject import Subject
 from stowplan_autoscaling.one_line import one_line
 from stowplan_autoscaling.results.findings.edits import set_argument
 from stowplan_operator.planning.gate import HARM, NOT_EVALUATED, statuses_of, tripped
@@ -23,6 +25,7 @@ from stowplan_operator.planning.question import Answer
 from stowplan_operator.resources.run_status import LONGEST_TEXT, MAX_CANDIDATES, MAX_ITEMS, OUTCOMES
 
 from .messages import COST_INCREASE
+from .terms import in_resource_terms
 
 _NO_HARM, _NOT_EVALUATED, _HARM = OUTCOMES
 _LONGEST_NAME: Final = 400
@@ -34,12 +37,13 @@ def headline_of(report: ComparisonReport) -> str:
     return next(block.text for block in blocks if isinstance(block, Paragraph) and block.role == "headline")
 
 
-def summary_of(answer: Answer, *, has_change: bool) -> dict[str, Any]:
+def summary_of(answer: Answer, *, has_change: bool, is_live: bool = False) -> dict[str, Any]:
     """Return the fields that only status.lastResult has."""
     report = RealNames(answer.report.rollouts).view(answer.report)
     others = [candidate for candidate in report.candidates if not candidate.is_baseline]
     if others:
         findings = [finding for candidate in others for finding in _objections(report, candidate)]
+        findings += [finding for candidate in others for finding in _side_effects(report, candidate)]
     else:
         findings = [_finding(finding) for finding in cluster_findings(report)]
     summary: dict[str, Any] = {"findingCount": len(findings), "findings": findings[:MAX_ITEMS]}
@@ -52,8 +56,14 @@ def summary_of(answer: Answer, *, has_change: bool) -> dict[str, Any]:
         chosen = others[0].name if len(others) == 1 else report.verdict.recommended
         if (saving := _saving(report, chosen)) is not None:
             summary["saving"] = money(saving, report.currency)
+            if _doubt(report, chosen):
+                summary["saving"] += " (uncertain)"
+        if report.premises:
+            summary["assumptions"] = [_advice(line) for line in report.premises[:MAX_ITEMS]]
     if has_change:
         summary["failedOn"] = [*answer.met, COST_INCREASE] if answer.cost_objections else list(answer.met)
+        if is_live and report.review and report.review.unapplied_edits is not None:
+            summary["unappliedEdits"] = report.review.unapplied_edits
     return summary
 
 
@@ -70,6 +80,8 @@ def _candidate(answer: Answer, report: ComparisonReport, name: str) -> dict[str,
         candidate["changes"] = [_bounded(line) for line in lines]
     if (saving := _saving(report, name)) is not None:
         candidate["savingPerMonth"] = f"{saving:.2f}"
+    if doubt := _doubt(report, name):
+        candidate["savingDoubt"] = doubt
     return candidate
 
 
@@ -88,8 +100,26 @@ def _saving(report: ComparisonReport, name: str) -> float | None:
     prediction = prediction_of(report, name)
     if prediction is None:
         return None
-    cost = next(found for found in report.differences if (found.candidate, found.metric) == (name, MONTHLY))
-    return 0.0 if cost.is_noise or not prediction.saving else prediction.saving
+    return 0.0 if _cost(report, name).is_noise or not prediction.saving else prediction.saving
+
+
+def _cost(report: ComparisonReport, name: str) -> Difference:
+    return next(found for found in report.differences if (found.candidate, found.metric) == (name, MONTHLY))
+
+
+def _doubt(report: ComparisonReport, name: str) -> str:
+    """Return why a candidate's saving may not be real, or "" if there is no saving or no doubt."""
+    return cost_doubt(report, _cost(report, name)).removeprefix("but ") if _saving(report, name) else ""
+
+
+def _side_effects(report: ComparisonReport, candidate: CandidateReport) -> Iterator[dict[str, Any]]:
+    """Yield what gets worse, or may, without counting as harm."""
+    for ruling in report.rulings_of(candidate.name, "price"):
+        yield _entry("side-effect", ruling.workload, sentence(ruling.text), "")
+    subject = Subject(report, candidate)
+    for ruling in report.rulings_of(candidate.name, "undecided"):
+        if not ruling.blocks and not subject.is_chance(ruling):
+            yield _entry(ruling.kind, ruling.workload, sentence(ruling.text), "")
 
 
 def _objections(report: ComparisonReport, candidate: CandidateReport) -> Iterator[dict[str, Any]]:
@@ -115,8 +145,12 @@ def _finding(finding: Finding) -> dict[str, Any]:
 
 
 def _entry(code: str, name: str, message: str, fix: str) -> dict[str, Any]:
-    entry = {"code": code, "object": name[:_LONGEST_NAME], "message": _bounded(message), "fix": _bounded(fix)}
+    entry = {"code": code, "object": name[:_LONGEST_NAME], "message": _advice(message), "fix": _advice(fix)}
     return {field: value for field, value in entry.items() if value}
+
+
+def _advice(text: str) -> str:
+    return _bounded(in_resource_terms(text))
 
 
 def _bounded(text: str) -> str:

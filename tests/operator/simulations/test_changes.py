@@ -4,7 +4,6 @@ import gzip
 import json
 import shlex
 import tomllib
-from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -27,8 +26,7 @@ from stowplan_operator.handlers.simulations.status import asks_to_run, run_statu
 from stowplan_operator.handlers.transitions import happenings
 from stowplan_operator.planning import statuses_of
 from stowplan_operator.resources.simulation import SimulationStatus
-from stowplan_operator.simulations import live, running
-from stowplan_operator.simulations.messages import Live, Outcome, Request, RunError, Trial
+from stowplan_operator.simulations.messages import Outcome, Trial
 from support.four_ways import manifests, options_by_way, write_cluster
 from support.sweeps import sampled
 
@@ -42,24 +40,6 @@ kind: Deployment
 metadata: {name: web}
 spec: {template: {spec: {containers: [{name: web, env: [{name: JAVA_OPTS, value: -Xmx2g -Dkey=hunter2}]}]}}}
 """
-
-
-@pytest.fixture
-def run(tmp_path, monkeypatch):
-    """Run a spec as the operator does. With a `snapshot`, that file stands in for the live cluster."""
-    live_sources, with_page = live.live_sources, running._with_page
-    monkeypatch.setattr(live, "load_connection", lambda *_: None)
-
-    def run(spec, snapshot=None, trial=None, *, has_page=False):
-        monkeypatch.setattr(running, "_with_page", with_page if has_page else lambda outcome, *_: outcome)
-        monkeypatch.setattr(live, "live_sources", lambda *given: replace(live_sources(*given), snapshot=str(snapshot)))
-        request = Request(name="x", spec=spec, seconds=0, memory=0, live=snapshot and Live(), trial=trial)
-        try:
-            return running.run_request(request, tmp_path / "run")
-        except RunError as error:
-            return error.outcome
-
-    return run
 
 
 def example(**fields):
@@ -336,6 +316,6 @@ def test_harm_is_one_warning_and_has_its_series():
 
 def test_a_simulation_without_a_change_keeps_its_conditions_and_its_result():
     status = run_status(simulation(spec={"run": {}}), completed("Harm", []), 0)
-    assert list(conditions_of(status)) == ["Ready", "Accepted", "Succeeded"]
+    assert list(conditions_of(status)) == ["Ready", "Accepted", "Succeeded", "Finished"]
     assert (status["result"]["message"], status["lastResult"]["outcome"]) == ("Headline.", "Harm")
     assert "outcome" not in status["result"]

@@ -1,6 +1,7 @@
 """Which of the wanted runs have a process."""
 
 import asyncio
+from dataclasses import replace
 
 from prometheus_client import CollectorRegistry
 
@@ -75,3 +76,22 @@ def test_a_restarted_operator_finds_the_files_of_its_run_and_removes_the_others(
             await runs.stop()
 
     asyncio.run(play())
+
+
+def test_retries_wait_behind_a_question_that_was_due_before_them(monkeypatch, tmp_path):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    trial = Trial(current=None, proposed={}, require="NoWorse", max_backtest_error_percent=25)
+    first, second, healthy = wanted("a", trial), wanted("b"), wanted("c")
+    again = [replace(run, key=f"{run.key} again", failures=1) for run in (first, second)]
+
+    async def play():
+        metrics = SimulationMetrics(CollectorRegistry(), Objects())
+        runs = service.SimulationService(None, SimulationSettings(), DeploymentSettings(namespace="ns"), metrics)
+        started = []
+        for work in ([first, second, healthy], [again[0], second, healthy], [*again, healthy], again):
+            runs.carry_out(Work(runs=work))
+            started += runs.known.results
+        await runs.stop()
+        return started
+
+    assert asyncio.run(play()) == ["a", "b", "c", "a again"]

@@ -155,6 +155,8 @@ def _name(change: ObjectChange) -> str:
 def _action(change: ObjectChange) -> list[str]:
     if change.action == "renamed":
         return [f"renamed from {change.old_name}"]
+    if change.action == "applied":
+        return ["added or replaced"]
     if change.action == "deleted" and change.kind == "PersistentVolumeClaim":
         return ["deleted, and its data too unless its volume is retained"]
     return [] if change.action == "changed" and change.fields else [change.action]

@@ -126,6 +126,9 @@ def field_text(change: ObjectChange, field: FieldChange) -> str:
         return f"{name} changed"
     if change.action == "added" and field.new is not None:
         return f"{name} {field.new}"
+    if field.old is None and field.new == HIDDEN:
+        # A snapshot may lack such a value although the cluster has one.
+        return f"{name} set to {HIDDEN}"
     old, new = ("unset" if value is None else value or '""' for value in (field.old, field.new))
     repository, colon, tag = old.partition(":")
     if colon and "/" not in tag and new.startswith(f"{repository}:"):

@@ -177,7 +177,7 @@ def cost_sentence(report: ComparisonReport, current: CandidateReport, proposed: 
         has_gaps = bool(report.coverage and report.coverage.gaps_of(proposed.name))
         return "" if has_gaps else f"{title}: unchanged at {before}."
     remarks = [] if cost.share is None else [percent(cost.share)]
-    if doubt := pricing_remark(proposed, cost) or _doubt(report, cost):
+    if doubt := pricing_remark(proposed, cost) or cost_doubt(report, cost):
         remarks.append(doubt)
     text = f"{title}: {before} → {after} ({', '.join(remarks)})." if remarks else f"{title}: {before} → {after}."
     nodes = [amount(_mean_nodes(side), "nodes") for side in (current, proposed) if "nodes.mean" in side.metrics]
@@ -188,7 +188,8 @@ def _mean_nodes(candidate: CandidateReport) -> float:
     return candidate.transition.nodes_after if candidate.transition else candidate.metrics["nodes.mean"].median
 
 
-def _doubt(report: ComparisonReport, cost: Difference) -> str:
+def cost_doubt(report: ComparisonReport, cost: Difference) -> str:
+    """Return why a difference in cost may not be real, or "" if there is no doubt."""
     if cost.backtest_error is not None:
         return "within the backtest error"
     if _is_small_saving(report, cost):

@@ -13,7 +13,7 @@ from prometheus_client.registry import Collector
 from stowplan_operator.handlers.names import PROFILE, SIMULATION
 from stowplan_operator.handlers.objects import Objects
 from stowplan_operator.handlers.observed import entries, integer, mapping, text
-from stowplan_operator.resources.run_status import OUTCOMES
+from stowplan_operator.resources.run_status import APPLIED, OUTCOMES
 from stowplan_operator.simulations.messages import COMPLETED, FAILED, PASSED, REASONS
 from stowplan_scheduler.timestamps import NANOSECONDS
 
@@ -110,17 +110,18 @@ class SimulationMetrics(Collector):
     def _of_answers(self) -> Iterator[GaugeMetricFamily]:
         """Yield the outcomes, savings and findings of the last completed run of each Simulation."""
         outcomes = _family("stowplan_simulation_outcome", "1 for the outcome of a change.", "candidate", "outcome")
-        savings = _family("stowplan_simulation_saving_per_month", "Predicted saving of a change.", "candidate")
+        savings = _family("stowplan_simulation_saving_per_month", "Predicted saving of a change.", "candidate", "doubt")
         counts = _family("stowplan_simulation_findings", "Number of findings.")
         costs = _family("stowplan_simulation_finding_cost_per_month", "Monthly cost of the first findings.", "code")
         for simulation in self._objects.of(SIMULATION):
             result = last_result(simulation.status)
             for candidate in entries(result.get("candidates")):
                 labels = simulation.name, text(candidate.get("name"))
-                for outcome in OUTCOMES:
+                for outcome in (*OUTCOMES, APPLIED):
                     outcomes.add_metric((*labels, outcome), float(candidate.get("outcome") == outcome))
                 if (saving := numbers_of(candidate).get("savingPerMonth")) is not None:
-                    savings.add_metric(labels, saving)
+                    doubt = text(candidate.get("savingDoubt"))
+                    savings.add_metric((*labels, doubt) if doubt else labels, saving)
             if "findingCount" in result:
                 counts.add_metric((simulation.name,), integer(result["findingCount"]))
             by_code: dict[str, float] = defaultdict(float)

@@ -9,9 +9,10 @@ from typing import Any, Final
 from stowplan_autoscaling.cluster.controllers.cron_job.errors import ScheduleError
 from stowplan_autoscaling.cluster.controllers.cron_job.schedule import parse_schedule
 from stowplan_autoscaling.one_line import one_line
-from stowplan_operator.handlers.observed import Observed, mapping, text
+from stowplan_operator.handlers.observed import Observed, integer, mapping, text
 from stowplan_operator.resources.run_status import MAX_WARNINGS
 from stowplan_operator.simulations.messages import TRANSIENT, Outcome, RunError, Trial
+from stowplan_operator.simulations.terms import in_resource_terms
 from stowplan_scheduler.timestamps import NANOSECONDS, TimestampError, format_time, parse_time
 
 from .settings import Allowance, SimulationSettings, allowance_of
@@ -19,6 +20,7 @@ from .settings import Allowance, SimulationSettings, allowance_of
 QUEUED: Final = "Queued"
 RUNNING: Final = "Running"
 _LONGEST: Final = 1000
+_MOST_DOUBLINGS: Final = 3
 
 Result = Mapping[str, Any]
 """A Result is a RunResult as status holds it."""
@@ -34,6 +36,8 @@ class Run:
     simulation: Observed
     allowance: Allowance
     trial: Trial | None
+    failures: int = 0
+    """The attempts in a row before this one that failed for a cause outside the Simulation."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,10 +74,12 @@ def progress_of(
     """Return a run's progress. `stored` is the result in status, or empty if that is about other generations."""
     stored = {name: value for name, value in stored.items() if name != "progress"}
     ended = time_of(stored, "completionTime")
+    failures = max(integer(stored.get("failures")), 1) if stored.get("reason") in TRANSIENT else 0
     if ended is not None:
         again = None if trial is not None else _scheduled_after(simulation, ended)
-        if stored.get("reason") in TRANSIENT:
-            again = ended + int(known.settings.retry_seconds * NANOSECONDS)
+        if failures:
+            pause = known.settings.retry_seconds * 2 ** min(failures - 1, _MOST_DOUBLINGS)
+            again = ended + int(pause * NANOSECONDS)
         if again is None or now < again:
             return Progress(stored, due=again)
     try:
@@ -86,9 +92,10 @@ def progress_of(
     if ended is not None and "completionTime" not in result:
         # The last result stays visible during the next run.
         result = {**stored, "progress": result.get("progress", "queued")}
-    return Progress(
-        result, Run(key=key, kind=kind, owner=owner, simulation=simulation, allowance=allowance, trial=trial)
+    run = Run(
+        key=key, kind=kind, owner=owner, simulation=simulation, allowance=allowance, trial=trial, failures=failures
     )
+    return Progress(result, run)
 
 
 def schedule_of(simulation: Observed) -> str:
@@ -108,10 +115,10 @@ def result_of(outcome: Outcome) -> dict[str, Any]:
     """Return an outcome as a result for status, without the times and the report."""
     found = {
         "reason": outcome.reason,
-        "message": one_line(outcome.message)[:_LONGEST],
+        "message": one_line(in_resource_terms(outcome.message))[:_LONGEST],
         "verdict": outcome.verdict,
         "recommended": outcome.recommended,
-        "warnings": [one_line(each)[:_LONGEST] for each in outcome.warnings[:MAX_WARNINGS]],
+        "warnings": [one_line(in_resource_terms(line))[:_LONGEST] for line in outcome.warnings[:MAX_WARNINGS]],
         "durationSeconds": round(outcome.duration),
         "predicted": figures_of(outcome.predicted),
         "drills": outcome.drills,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterable
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -26,6 +26,7 @@ from stowplan_operator.simulations.messages import (
     PASSED,
     PROMETHEUS_UNAVAILABLE,
     RUN_FAILED,
+    TRANSIENT,
     Live,
     Outcome,
     Request,
@@ -33,6 +34,7 @@ from stowplan_operator.simulations.messages import (
 )
 
 from . import jobs, reports
+from .applied import kept_answer, new_answer
 from .child import remove_abandoned_runs, run_child
 from .child_memory import ChildMemory
 from .metrics import SimulationMetrics
@@ -66,6 +68,7 @@ class SimulationService:
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self._ending: set[asyncio.Task[None]] = set()
         self._results: dict[str, Result] = {}
+        self._places: dict[str, int] = {}
         self._samples: dict[str, dict[str, float]] = {}
         self.changed: Callable[[], None] = lambda: None
         """This callback is called when `known` changes."""
@@ -92,9 +95,7 @@ class SimulationService:
 
     def carry_out(self, work: Work) -> None:
         """Start exactly this work without waiting for it. Other tasks are cancelled, and other results forgotten."""
-        unfinished = [run for run in work.runs if "completionTime" not in self._results.get(run.key, {})]
-        # A gate takes the slot of a plain run, which restarts later, so that no Simulation can stall a rollout.
-        unfinished.sort(key=lambda run: (run.trial is None, run.key not in self._tasks, run.owner.age))
+        unfinished = self._in_order(run for run in work.runs if "completionTime" not in self._results.get(run.key, {}))
         started, queued = unfinished[: self._settings.concurrency], unfinished[self._settings.concurrency :]
         wanted = {run.key for run in work.runs} - {run.key for run in queued}
         wanted |= {watch.key for watch in work.watches} | {each.uid for each in work.expired}
@@ -121,6 +122,16 @@ class SimulationService:
                 self._start(each.uid, self._delete(each))
         self._metrics.running.set(len(started))
         self._metrics.queued.set(len(queued))
+
+    def _in_order(self, runs: Iterable[Run]) -> list[Run]:
+        """Return the runs in the order in which they get a slot, which is that in which they became due."""
+        queue = sorted(
+            runs, key=lambda run: (self._places.get(run.key, len(self._places)), run.failures, run.owner.age)
+        )
+        self._places = {run.key: place for place, run in enumerate(queue)}
+        # A gate takes the slot of a plain run, which restarts later, so that no Simulation can stall a rollout.
+        # Its retries wait their turn, or a server that hangs would never let a long run finish.
+        return sorted(queue, key=lambda run: (run.trial is None or run.failures > 0, run.key not in self._tasks))
 
     async def stop(self) -> None:
         """End all runs. The next leader restarts them, or resumes them if it is in this pod."""
@@ -157,6 +168,17 @@ class SimulationService:
             except Exception:
                 log.exception("a simulation could not be run", extra=about)
                 outcome = Outcome(reason=RUN_FAILED, message="an internal error; the operator's log has the details")
+        # A kept answer keeps its report too, with the undo of the change.
+        result = kept_answer(run.simulation, result_of(outcome)) or await self._store(run, outcome)
+        times = {"startTime": self._results[run.key]["startTime"], "completionTime": timestamp(time.time_ns())}
+        self._results[run.key] = {**result, **times}
+        self._metrics.runs.labels(run.kind, outcome.reason).inc()
+        verdict = outcome.verdict if run.trial else judged(self._results[run.key]).get("verdict", "")
+        log.info("simulated", extra={**about, "reason": outcome.reason, "verdict": verdict})
+        self.changed()
+
+    async def _store(self, run: Run, outcome: Outcome) -> Result:
+        """Store what is too large for the status, and return the result for the status."""
         report = ""
         try:
             if run.trial is not None and outcome.verdict == PASSED:
@@ -165,12 +187,12 @@ class SimulationService:
                 report = await self._reports.replace(run, outcome.report)
         except ApiError as error:
             outcome = msgspec.structs.replace(outcome, warnings=[f"the report is not kept: {error}", *outcome.warnings])
-        times = {"startTime": self._results[run.key]["startTime"], "completionTime": timestamp(time.time_ns())}
-        self._results[run.key] = {**result_of(outcome), **times, **({"report": report} if report else {})}
-        self._metrics.runs.labels(run.kind, outcome.reason).inc()
-        verdict = outcome.verdict if run.trial else judged(self._results[run.key]).get("verdict", "")
-        log.info("simulated", extra={**about, "reason": outcome.reason, "verdict": verdict})
-        self.changed()
+        result = result_of(outcome)
+        if report:
+            result["report"] = report
+        if outcome.reason in TRANSIENT:
+            result["failures"] = run.failures + 1
+        return new_answer(run.simulation, result)
 
     async def _execute(self, run: Run, active: list[dict[str, Any]]) -> Outcome:
         allowance = run.allowance

@@ -5,23 +5,26 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import replace
+from textwrap import shorten
 from typing import Any, Final
 
 from stowplan_autoscaling.spec.errors import fields_of
 from stowplan_operator.handlers.conditions import Condition, condition, conditions_of, written
 from stowplan_operator.handlers.model_status import ModelVerdict
-from stowplan_operator.handlers.names import ACCEPTED, HARMLESS, READY, SIMULATION, SUCCEEDED
+from stowplan_operator.handlers.names import ACCEPTED, FINISHED, HARMLESS, READY, SIMULATION, SUCCEEDED
 from stowplan_operator.handlers.observed import Observed, entries, integer, mapping, text
-from stowplan_operator.resources.run_status import RunResult
+from stowplan_operator.resources.run_status import APPLIED, RunResult, Summary
 from stowplan_operator.simulations.messages import COMPLETED, FAILED, INVALID, PASSED, TRANSIENT, RunError
 from stowplan_scheduler.timestamps import NANOSECONDS
 
+from .applied import headline
 from .runs import QUEUED, RUNNING, Known, Progress, Result, progress_of, schedule_of, time_of
 from .settings import SimulationSettings, allowance_of
 
 NOT_REQUESTED: Final = "NotRequested"
 _OF_EVERY_RESULT: Final = frozenset(fields_of(RunResult))
 _OF_THE_RUN: Final = frozenset({"reason", "progress", "report", "startTime", "completionTime"})
+_LONGEST_COLUMN: Final = 160
 
 
 def asks_to_run(simulation: Observed) -> bool:
@@ -38,7 +41,11 @@ def idle_status(simulation: Observed, verdict: ModelVerdict, settings: Simulatio
     """Return the status of a Simulation that is only checked."""
     ready = condition(READY, False, *_why_idle(simulation, verdict, settings), simulation.generation)
     conditions = written((ready, _accepted(ready)), conditions_of(simulation.status), now)
-    return {"observedGeneration": simulation.generation, "conditions": conditions}
+    return {
+        "observedGeneration": simulation.generation,
+        "summary": _summary({}, ready.message),
+        "conditions": conditions,
+    }
 
 
 def _why_idle(simulation: Observed, verdict: ModelVerdict, settings: SimulationSettings) -> tuple[str, str]:
@@ -71,24 +78,41 @@ def run_status(simulation: Observed, result: Result, now: int) -> dict[str, Any]
         shown = {name: value for name, value in result.items() if name in _OF_THE_RUN} | {"message": message}
     ready = condition(READY, reason in {RUNNING, COMPLETED}, reason, message, generation)
     succeeded = replace(ready, type=SUCCEEDED, status="Unknown" if reason in {QUEUED, RUNNING} else ready.status)
-    conditions = [ready, _accepted(ready), succeeded]
+    finished = condition(FINISHED, reason not in {QUEUED, RUNNING}, reason, message, generation)
+    conditions = [ready, _accepted(ready), succeeded, finished]
+    answer = last if _is_current(last, ready) else {}
+    line = headline(answer) if reason == COMPLETED else message
+    if reason == RUNNING:
+        line = text(result.get("progress"))
     if _has_change(simulation):
-        conditions.append(_harmless(ready, last))
+        conditions.append(_harmless(ready, answer))
     status = {
         "observedGeneration": generation,
+        "summary": _summary(answer, line),
         "result": shown,
         "conditions": written(conditions, conditions_of(simulation.status), now),
     }
     return {**status, "lastResult": last} if last else status
 
 
-def _harmless(ready: Condition, last: Result) -> Condition:
+def _is_current(last: Result, ready: Condition) -> bool:
+    """Return whether the last answer is about this spec. A pass ends when the spec no longer fits the cluster."""
+    return last.get("generation") == ready.generation and (ready.reason != INVALID or bool(last.get("failedOn")))
+
+
+def _summary(answer: Result, line: str) -> dict[str, Any]:
+    columns = {name: answer[name] for name in fields_of(Summary) if name in answer}
+    return columns | {"message": shorten(line, _LONGEST_COLUMN, placeholder=" ...")}
+
+
+def _harmless(ready: Condition, answer: Result) -> Condition:
     """Return the condition that follows change.failOn. It is Unknown until this generation has a complete answer."""
-    if not last or last.get("generation") != ready.generation:
+    if not answer:
         return replace(ready, type=HARMLESS, status="Unknown")
-    failed_on, message = [text(name) for name in last.get("failedOn") or ()], text(last.get("message"))
+    failed_on, message = [text(name) for name in answer.get("failedOn") or ()], headline(answer)
     if not failed_on:
-        return condition(HARMLESS, True, PASSED, message, ready.generation)
+        reason = APPLIED if answer.get("outcome") == APPLIED else PASSED
+        return condition(HARMLESS, True, reason, message, ready.generation)
     reason = failed_on[0].title().replace("-", "")
     return condition(HARMLESS, False, reason, f"{message} Fails on: {', '.join(failed_on)}.", ready.generation)
 

@@ -1,0 +1,130 @@
+"""A status never passes off an old answer, or a comparison of a change with itself, as a new answer."""
+
+import json
+from copy import deepcopy
+
+import pytest
+
+from live.applies.objects import key
+from stowplan_operator.handlers.conditions import conditions_of
+from stowplan_operator.handlers.observed import observed
+from stowplan_operator.handlers.reconcile import differs
+from stowplan_operator.handlers.simulations.applied import kept_answer, new_answer
+from stowplan_operator.handlers.simulations.runs import Known, result_of, time_of
+from stowplan_operator.handlers.simulations.status import run_status, simulation_progress
+from stowplan_operator.resources.simulation import SimulationStatus
+from stowplan_operator.simulations.terms import in_resource_terms
+from support.four_ways import manifests, write_cluster
+
+
+class Scheduled:
+    """A Simulation that gets one result after another."""
+
+    def __init__(self, change):
+        self.spec, self.status, self.generation, self.day = {"duration": "10m", "seeds": 1, "change": change}, {}, 1, 0
+
+    def read(self):
+        metadata = {"name": "a", "uid": "u", "generation": self.generation}
+        return observed({"metadata": metadata, "spec": self.spec, "status": self.status})
+
+    def after(self, result):
+        """Return the outcome in `kubectl get` and the status of Harmless."""
+        self.day += 1
+        result = kept_answer(self.read(), result) or new_answer(self.read(), result)
+        self.status = run_status(self.read(), {**result, "completionTime": f"2026-01-{self.day:02}T03:00:00Z"}, 0)
+        SimulationStatus.model_validate(self.status)
+        assert not differs(run_status(self.read(), self.status["result"], 0), self.status)
+        return self.status["summary"].get("outcome"), conditions_of(self.status)["Harmless"]["status"]
+
+
+def answer(outcome, unapplied):
+    return {
+        "reason": "Completed",
+        "message": f"{outcome}.",
+        "outcome": outcome,
+        "candidates": [{"name": "proposed", "outcome": outcome}],
+        "failedOn": ["harm"] if outcome == "Harm" else [],
+        "findingCount": 0,
+        "unappliedEdits": unapplied,
+    }
+
+
+INVALID = {"reason": "Invalid", "message": "no such Service"}
+
+
+def test_harm_stays_while_the_cluster_has_any_part_of_the_change():
+    simulation = Scheduled({"set": ["a", "b"]})
+    assert simulation.after(answer("Harm", 2)) == ("Harm", "False")
+    assert simulation.after(answer("NoHarm", 1)) == ("PartlyApplied", "False")
+    assert simulation.after(answer("NoHarm", 0)) == ("Applied", "False")
+    simulation.generation += 1
+    assert simulation.after(answer("NoHarm", 0)) == ("Applied", "False")
+    assert simulation.status["summary"]["message"] == "The cluster has this change now. The answer before: Harm."
+    assert simulation.after(INVALID) == ("Applied", "False")
+    assert simulation.after(answer("NoHarm", 2)) == ("NoHarm", "True")
+
+
+def test_a_harmless_change_passes_until_its_spec_is_invalid():
+    simulation = Scheduled({"set": ["a", "b"]})
+    for unapplied, outcome in ((0, "Applied"), (2, "NoHarm"), (1, "NoHarm"), (0, "Applied")):
+        assert simulation.after(answer("NoHarm", unapplied)) == (outcome, "True")
+    assert simulation.after(INVALID) == (None, "Unknown")
+    assert conditions_of(simulation.status)["Finished"]["status"] == "True"
+    assert simulation.status["summary"] == {"message": "no such Service"}
+
+
+def test_the_answer_to_an_earlier_change_is_neither_shown_nor_kept():
+    simulation = Scheduled({"set": ["a"]})
+    simulation.after(answer("Harm", 1))
+    simulation.spec["change"], simulation.generation = {"set": ["b"]}, 2
+    assert simulation.after({"reason": "Running", "progress": "loading"}) == (None, "Unknown")
+    assert conditions_of(simulation.status)["Finished"]["status"] == "False"
+    assert simulation.status["lastResult"]["outcome"] == "Harm"
+    assert simulation.after(answer("NoHarm", 0)) == ("Applied", "True")
+
+
+@pytest.mark.parametrize("way", ["patches", "manifests", "base"])
+@pytest.mark.parametrize("kind", ["Service", pytest.param("Deployment", marks=pytest.mark.slow)])
+def test_an_applied_change_is_recognized_however_it_is_given(run, tmp_path, kind, way):
+    objects = {key(value): value for value in manifests()}
+    old = next(value for value in objects.values() if (value["kind"], value["metadata"]["name"]) == (kind, "web"))
+    new = deepcopy(old)
+    if kind == "Service":
+        new["spec"]["selector"] = {"app": "wbe"}
+    else:
+        new["spec"]["template"]["spec"]["nodeSelector"] = {"disk": "sdd"}
+    change = {"base": json.dumps(old), "manifests": json.dumps(new)} if way == "base" else {way: json.dumps(new)}
+    simulation = Scheduled(change)
+    for version, outcome in ((old, "Harm"), (new, "Applied")):
+        write_cluster(objects | {key(old): version}, tmp_path)
+        assert simulation.after(result_of(run(simulation.spec, tmp_path / "cluster.json"))) == (outcome, "False")
+
+
+@pytest.mark.slow
+def test_a_side_effect_is_a_finding(run, tmp_path):
+    write_cluster({key(value): value for value in manifests()}, tmp_path)
+    spec = Scheduled({"set": ["deploy/web:spec.strategy={type: Recreate}"]}).spec
+    summary = run(spec, tmp_path / "cluster.json").summary
+    assert summary["outcome"] == "NoHarm"
+    assert [finding["code"] for finding in summary["findings"]] == ["side-effect"]
+
+
+@pytest.mark.parametrize(("failures", "minutes"), [(0, 2), (1, 2), (2, 4), (4, 16), (1000, 16)])
+def test_retries_back_off(failures, minutes):
+    simulation = Scheduled({"set": ["a"]})
+    simulation.after({"reason": "PrometheusUnavailable", "failures": failures})
+    ended = time_of(simulation.status["result"], "completionTime")
+    assert simulation_progress(simulation.read(), Known(), ended).due == ended + minutes * 60 * 10**9
+
+
+@pytest.mark.parametrize(
+    ("message", "expected"),
+    [
+        ("name one in spec.instanceTypesFile.", "name one in the operator's --simulation-catalog."),
+        ("choose another window (--end, --history)", "choose another window (spec.duration)"),
+        ("--base: needs -f with them", "spec.change.base: needs spec.change.manifests with them"),
+        ('"--set": shop/web-f has --set-x; run kubectl logs -n shop -f web', None),
+    ],
+)
+def test_advice_names_what_a_resource_can_use(message, expected):
+    assert in_resource_terms(message) == (expected or message)
