@@ -10,9 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any, Final
 
-import yaml
-
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.inputs.yaml_writer import dumped
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_scheduler.objects import DEFAULT_NAMESPACE
 
@@ -84,4 +83,4 @@ def _any_of(names: Iterable[str]) -> str:
 
 
 def _inline(target: dict[str, str], patch: Any) -> dict[str, Any]:
-    return {"target": target, "patch": yaml.safe_dump(patch, default_flow_style=None, sort_keys=False, width=120)}
+    return {"target": target, "patch": dumped(patch, compact=True).decode()}

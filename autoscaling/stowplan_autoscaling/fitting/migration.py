@@ -11,10 +11,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
-import yaml
-
 from stowplan_autoscaling.ecosystem.clouds import group_labels, group_of
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.yaml_writer import dumped
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.components import workloads_running
 from stowplan_autoscaling.loading.owners import at, entries, is_selected_by, owner_of, template_of
@@ -123,7 +122,7 @@ def _write(
         header = "# Node classes with the disks of the node groups. Fill in any ${CLUSTER_NAME}, and pin the image.\n"
         files[CLASSES_FILE] = header, [each.node_class() for each in pools]
     return [
-        out.add(name, (header + yaml.safe_dump_all(objects, sort_keys=False)).encode())
+        out.add(name, header.encode() + b"---\n".join(map(dumped, objects)))
         for name, (header, objects) in files.items()
     ]
 

@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 import numpy as np
-import yaml
 
 from stowplan_autoscaling.cosim.diagnosis.survey import survey_nodes
 from stowplan_autoscaling.inputs.config_maps import HPA_SYNC_PERIOD
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
+from stowplan_autoscaling.inputs.yaml_writer import dumped
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
 from stowplan_autoscaling.loading.manager_flags import manager_settings
 from stowplan_autoscaling.loading.pools.objects import is_pool_kind
@@ -332,17 +332,11 @@ def _list(objects: Sequence[Object]) -> bytes:
     return f'{{"apiVersion":"v1","kind":"List","items":[\n{items}\n]}}\n'.encode()
 
 
-# PyYAML may be built without libyaml, whose emitter is several times as fast.
-class _Dumper(getattr(yaml, "CSafeDumper", yaml.SafeDumper)):  # type: ignore[misc]
-    def ignore_aliases(self, data: object) -> bool:
-        return True
-
-
 def _document(spec: Mapping[str, Any], settings: Settings) -> bytes:
     first = ("start", "duration", "settle", "seeds", "candidates", "recording")
     ordered = {name: spec[name] for name in dict.fromkeys((*first, *spec)) if spec.get(name)}
     document = {"apiVersion": API_VERSION, "kind": KIND, "metadata": {"name": settings.name}, "spec": ordered}
-    return HEADER + yaml.dump(document, Dumper=_Dumper, sort_keys=False, default_flow_style=None, width=120).encode()
+    return HEADER + dumped(document, compact=True)
 
 
 def load_snapshot(spec: Mapping[str, Any], files: Mapping[str, bytes], settings: Settings) -> LoadedSimulation:

@@ -1,10 +1,14 @@
-"""Write YAML for people to read."""
+"""Write YAML that people can read, and in which Kubernetes reads every string as that string."""
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 import yaml
+
+from stowplan_scheduler.config.yaml_scalars import resolve_plain
+
+_STRING: Final = "tag:yaml.org,2002:str"
 
 
 # PyYAML may be built without libyaml, whose emitter is several times as fast.
@@ -13,11 +17,19 @@ class _Dumper(getattr(yaml, "CSafeDumper", yaml.SafeDumper)):  # type: ignore[mi
         return True
 
     def represent_scalar(self, tag: str, value: Any, style: str | None = None) -> yaml.ScalarNode:
-        node: yaml.ScalarNode = super().represent_scalar(tag, value, "|" if "\n" in value else style)
+        if "\n" in value:
+            style = "|"
+        elif tag == _STRING and not isinstance(resolve_plain(value), str):
+            # PyYAML would leave y, n, 1e3 and 0o7 bare, which go-yaml takes for booleans and numbers.
+            style = "'"
+        node: yaml.ScalarNode = super().represent_scalar(tag, value, style)
         return node
 
 
-def dumped(value: Any, *, compact: bool = False) -> bytes:
+def dumped(value: Any, *, compact: bool = False, allow_unicode: bool = False) -> bytes:
     """Return the value as YAML without anchors. The keys keep their order."""
     style = None if compact else False
-    return yaml.dump(value, Dumper=_Dumper, sort_keys=False, default_flow_style=style, width=120).encode()
+    text: str = yaml.dump(
+        value, Dumper=_Dumper, sort_keys=False, default_flow_style=style, width=120, allow_unicode=allow_unicode
+    )
+    return text.encode()

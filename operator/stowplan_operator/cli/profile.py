@@ -321,12 +321,7 @@ def _print_value(value: Mapping[str, Any], output: str) -> None:
 
         text = json.dumps(value, indent=2, ensure_ascii=False) + "\n"
     else:
-        import yaml
+        from stowplan_autoscaling.inputs.yaml_writer import dumped
 
-        class Dumper(yaml.SafeDumper):
-            def represent_scalar(self, tag: str, value: Any, style: str | None = None) -> yaml.ScalarNode:
-                # An embedded file, such as AKS's rawConfig, stays readable as a block.
-                return super().represent_scalar(tag, value, "|" if "\n" in value else style)
-
-        text = yaml.dump(value, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=120)
+        text = dumped(value, allow_unicode=True).decode()
     click.echo(text.encode(), nl=False)

@@ -7,10 +7,10 @@ from copy import deepcopy
 from typing import Any, Final
 
 import msgspec
-import yaml
 
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.inputs.json_reader import plain_documents
+from stowplan_autoscaling.inputs.yaml_writer import dumped
 from stowplan_scheduler.config import REGISTRY, EffectiveProfile
 from stowplan_scheduler.config.schema import API_VERSION, CONFIGURATION_KIND
 
@@ -70,7 +70,7 @@ def _write(configuration: Document, first: EffectiveProfile) -> Document:
         for plugin_set in plugins.values():
             _keep_in_tree(plugin_set, "enabled")
         _keep_in_tree(profile, "pluginConfig")
-    spec = {"rawConfig": yaml.safe_dump(configuration, sort_keys=False)}
+    spec = {"rawConfig": dumped(configuration).decode()}
     return {"apiVersion": AKS.api_version, "kind": AKS.kind, "metadata": {"name": AKS.object_name}, "spec": spec}
 
 

@@ -25,7 +25,7 @@ def print_document(report: ReportPart, output: str) -> None:
 def print_yaml(report: msgspec.Struct) -> None:
     """The same fields in the same order."""
     import msgspec
-    import yaml
 
-    text = yaml.safe_dump(msgspec.to_builtins(report), sort_keys=False, allow_unicode=True, width=120)
-    click.echo(text.encode(), nl=False)
+    from stowplan_autoscaling.inputs.yaml_writer import dumped
+
+    click.echo(dumped(msgspec.to_builtins(report), allow_unicode=True), nl=False)
