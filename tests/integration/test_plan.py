@@ -1,4 +1,4 @@
-"""`stowplan plan` with nothing but a kubeconfig: the real API server, and a real Prometheus behind its proxy."""
+"""`stowplan plan` with nothing but a kubeconfig: the real API server, and nginx and Prometheus behind its proxy."""
 
 import json
 import subprocess
@@ -12,7 +12,7 @@ from integration.control_plane import ControlPlane
 from integration.kube_api import sure
 from integration.service_proxy import add_service, forwarding_to
 from support.processes import CLI, environment
-from support.prometheus import serving
+from support.prometheus import behind_nginx, serving
 from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, hpa
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
@@ -29,8 +29,11 @@ def test_prometheus_is_found_and_read_through_the_api_server(rig, tmp_path):
     cluster.node("node-0")
     cluster.workload("web", [Life()] * 4, 1.3)
     cluster.add(hpa("web"))
+    for number in range(30):
+        cluster.job(f"refresh-prices-{29460000 + number}", 20 * number, 100, cores=0.01)
     with ExitStack() as stack:
         url = stack.enter_context(serving(cluster.write(tmp_path)[1], tmp_path / "prometheus"))
+        url = stack.enter_context(behind_nginx(url, tmp_path / "nginx"))
         with forwarding_to(url):
             plane = stack.enter_context(ControlPlane(rig, tmp_path / "plane", components=()))
         api = stack.enter_context(closing(plane.api))
@@ -56,6 +59,7 @@ def test_prometheus_is_found_and_read_through_the_api_server(rig, tmp_path):
         assert done.returncode == 0, done.stderr
         totals = {each["name"]: each for each in json.loads(done.stdout)["backtest"]["totals"]}
         assert (totals["replicaHours"]["recorded"], totals["replicaHours"]["predicted"]) == (1, 1)
+        assert '"POST ' not in (tmp_path / "nginx/access.log").read_text()
         assert not any(plane.token.encode() in each.read_bytes() for each in (tmp_path / "out").rglob("*.*"))
 
         config = yaml.safe_load(plane.kubeconfig.read_text())

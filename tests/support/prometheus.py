@@ -16,9 +16,9 @@ VICTORIA = "victoria-metrics"
 
 def program(name):
     """Skips the test without it, except in CI."""
-    found = shutil.which(name)
+    found = shutil.which(name) or shutil.which(name, path="/usr/sbin")
     if found is None:
-        reason = f"needs {name}: apt-get install prometheus victoria-metrics openssl"
+        reason = f"needs {name}: apt-get install prometheus victoria-metrics openssl nginx"
         (pytest.fail if os.environ.get("STOWPLAN_REQUIRE_ORACLE") == "1" else pytest.skip)(reason)
     return found
 
@@ -42,7 +42,9 @@ def serving(history, folder, flavour=PROMETHEUS, *flags, config="global: {}\n"):
         command += ["--storage.tsdb.retention.time=100y", *flags, "--web.listen-address"]
     else:
         command = [program(VICTORIA), f"-storageDataPath={data}", "-retentionPeriod=100y", *flags, "-httpListenAddr"]
-    with _running(command, folder, "/-/ready" if flavour == PROMETHEUS else "/health") as url:
+    with _running(
+        lambda address: [*command, address], folder, "/-/ready" if flavour == PROMETHEUS else "/health"
+    ) as url:
         if flavour == VICTORIA:
             lines = (line + "000\n" for line in history.read_text().splitlines() if not line.startswith("#"))
             requests.post(f"{url}/api/v1/import/prometheus", "".join(lines).encode(), timeout=120).raise_for_status()
@@ -51,13 +53,30 @@ def serving(history, folder, flavour=PROMETHEUS, *flags, config="global: {}\n"):
 
 
 @contextmanager
-def _running(command, folder, ready):
+def behind_nginx(url, folder):
+    """Yield the URL of an nginx with its default limits before a server. Its requests are in `folder`/access.log."""
+    folder.mkdir(parents=True, exist_ok=True)
+    paths = "".join(f"{name}_temp_path {folder}/{name};" for name in "client_body proxy fastcgi uwsgi scgi".split())
+
+    def command(address):
+        (folder / "nginx.conf").write_text(
+            f"daemon off; master_process off; pid {folder}/pid; events {{}} http {{ {paths} "
+            f"access_log {folder}/access.log; server {{ listen {address}; location / {{ proxy_pass {url}; }} }} }}"
+        )
+        return [program("nginx"), "-e", "stderr", "-c", folder / "nginx.conf"]
+
+    with _running(command, folder, "/api/v1/query?query=1") as front:
+        yield front
+
+
+@contextmanager
+def _running(command_at, folder, ready):
     """Another process may take the free port first; then it is tried again."""
     for _ in range(3):
         address = f"127.0.0.1:{free_port()}"
         with (
             (folder / "log").open("w") as log,
-            subprocess.Popen([*command, address], stdout=log, stderr=log) as process,
+            subprocess.Popen(command_at(address), stdout=log, stderr=log) as process,
         ):
             try:
                 while process.poll() is None:

@@ -27,6 +27,7 @@ from stowplan_autoscaling.fitting.history import Floats, Series
 from stowplan_autoscaling.one_line import one_line
 
 from .endpoint import Endpoint, PrometheusError, QueryError, secrets_of
+from .request_lines import Session, fits
 
 TIMEOUT: Final = 60.0
 POINTS_PER_QUERY: Final = 480
@@ -177,7 +178,7 @@ class Client:
         self._discarded = _Discarded()
         self.queries = 0
         self._endpoint, self._timeout, self._backoff = endpoint, timeout, backoff
-        session = self._session = requests.Session()
+        session = self._session = Session(endpoint.url)
         session.verify, session.cert, session.auth = endpoint.ca or True, endpoint.certificate, endpoint.authenticate
         session.hooks["response"].append(self._check)
         session.trust_env = endpoint.proxy is None
@@ -202,6 +203,10 @@ class Client:
     def partial(self) -> list[str]:
         """Return the warnings that may mean missing data. Prometheus prefixes its remarks on a query with "PromQL"."""
         return sorted(each for each in self.warnings if not each.startswith("PromQL "))
+
+    def is_short(self, query: str) -> bool:
+        """Return whether a query fits a request line."""
+        return fits(self._endpoint.url, query)
 
     def at(self, query: str, times: Iterable[int]) -> list[Series]:
         """Run an instant query at each of these times."""
@@ -333,6 +338,16 @@ class Client:
         is_text = response.headers.get("Content-Type", "").startswith("text/plain")
         said = self._quoted(body.error or body.message or (response.text if is_text else ""), response)
         problem = f"{self.name}: HTTP {status}" + f" ({said})" * bool(said)
+        if status in {HTTPStatus.FORBIDDEN, HTTPStatus.METHOD_NOT_ALLOWED} and response.request.method == "POST":
+            raise PrometheusError(
+                f"{problem}: a query is too long for GET, and POST is refused: allow POST, which through the API "
+                "server takes the RBAC permission to create services/proxy"
+            )
+        if status in {HTTPStatus.REQUEST_URI_TOO_LONG, HTTPStatus.REQUEST_HEADER_FIELDS_TOO_LARGE}:
+            raise PrometheusError(
+                f"{problem}: a proxy refused a URL of {len(response.request.path_url):,} bytes: let it accept request "
+                "lines of 8 KiB (in nginx, with large_client_header_buffers)"
+            )
         if status in {HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN}:
             raise PrometheusError(problem, advice=self._endpoint.forbidden)
         if status == HTTPStatus.NOT_FOUND:

@@ -163,7 +163,7 @@ def _sigv4(region: str) -> Authenticate:
             raise SettingsError("SigV4 found no AWS credentials: set AWS_PROFILE, or log in as for the AWS CLI")
         # The canonical request has %20 for a space; requests writes +.
         request.url = (request.url or "").replace("+", "%20")
-        signed = awsrequest.AWSRequest(method=request.method, url=request.url)
+        signed = awsrequest.AWSRequest(method=request.method, url=request.url, data=request.body)
         auth.SigV4Auth(frozen, "aps", region).add_auth(signed)
         request.headers.update(signed.headers.items())
         return request

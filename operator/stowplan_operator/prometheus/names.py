@@ -1,7 +1,4 @@
-"""Regular expressions that narrow a query to some pods or nodes, and are short enough for a URL.
-
-Queries are sent with GET, because the API server's proxy would need another permission for POST.
-"""
+"""Regular expressions that narrow a query to some pods, nodes or namespaces, and are short enough for a URL."""
 
 from __future__ import annotations
 
@@ -18,10 +15,10 @@ def any_of(names: Collection[str]) -> str:
     return "|".join(sorted({re.sub(r"[^A-Za-z0-9-]", ".", name) for name in names})) or _NO_NAME
 
 
-def covering(names: Collection[str]) -> str:
+def covering(names: Collection[str], longest: int = _LONGEST_PATTERN) -> str:
     """Return a short pattern that matches at least these names: the names, or their longest prefixes that fit."""
     pattern, length = any_of(names), max(map(len, names), default=0)
-    while len(pattern) > _LONGEST_PATTERN:
+    while len(pattern) > longest:
         length -= 1
         names = {name[:length] for name in names}
         pattern = f"({any_of(names)}).*"

@@ -7,7 +7,6 @@ twice. No job name and no recording rule is assumed.
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
@@ -19,6 +18,7 @@ from stowplan_autoscaling.fitting.spellings import spelled_label
 from stowplan_autoscaling.inputs.keys import CONVERTED
 
 from .dialects import in_either_case
+from .names import covering
 
 CPU: Final = "container_cpu_usage_seconds_total"
 _MEMORY: Final = "container_memory_working_set_bytes"
@@ -46,6 +46,8 @@ _REQUEST_COUNTERS: Final = (
     ("http_request_duration_seconds_count",),
 )
 _JITTER_SAMPLES: Final = 60
+_NAMESPACE_PATTERN: Final = 150
+"""The pattern for namespaces has at most this many characters, since one query repeats it up to ten times."""
 _CONTAINERS: Final = ('container!=""', 'container!="POD"')
 _OWNER: Final = "namespace, owner_kind, owner_name"
 _OWNED: Final = 'owner_kind!~"<none>|"'
@@ -96,12 +98,12 @@ class Queries:
         self._request_counters = ((request_metric,), *_REQUEST_COUNTERS) if request_metric else _REQUEST_COUNTERS
         # PromQL strings are Go's, and JSON's escapes are a subset of those.
         self._matchers = [f"{name}={json.dumps(value, ensure_ascii=False)}" for name, value in labels.items()]
-        pattern = json.dumps("|".join(map(re.escape, namespaces)))
+        pattern = json.dumps(covering(namespaces, _NAMESPACE_PATTERN))
         self._narrowing, self._is_exported = [f"namespace=~{pattern}"] if namespaces else [], is_exported
         self._labels, self._request_metric = labels, request_metric
 
     def within(self, namespaces: Sequence[str], *, is_exported: bool) -> Queries:
-        """Return the queries about the pods of some namespaces, or of all. For `is_exported`, see `dialects`."""
+        """Return the queries about at least some namespaces, or about all. For `is_exported`, see `dialects`."""
         return Queries(
             self._labels, self._request_metric, has_owners=self.has_owners, namespaces=namespaces,
             is_exported=is_exported,
@@ -274,8 +276,20 @@ class Queries:
         bounds = _union("bound", {each: setting(f"{each}_replicas") for each in ("min", "max")})
         return f"{bounds} or {setting('target_metric', f'{_HPA}, metric_name, metric_target_type')}"
 
-    def one_off_pods(self, span: int, pods: str) -> str:
-        """Return the query for a dozen series per one-off pod. The reply grows with the pods, not with the time."""
+    def one_off_pods(self, span: int, pods: str, only: Sequence[str] = ()) -> str:
+        """Return the query for all or `only` some facts. The reply grows with the one-off pods, not with the time."""
+        pod, facts = "namespace, pod", self.one_off_facts(span, pods)
+
+        def owned(by: str, kinds: str) -> str:
+            return f"max by ({by}) (max_over_time({self.series('kube_pod_owner', kinds)}[{span}s]))"
+
+        others = owned(pod, f'owner_kind=~"{_LONG_RUNNING}"')
+        owners = f"topk by ({pod}) (1, {owned(f'{_OWNER}, pod', _ONE_OFF)}) unless on ({pod}) {others}"
+        wanted = _union("fact", {name: facts[name] for name in only or facts})
+        return f"({wanted}) * on ({pod}) group_left (owner_kind, owner_name) ({owners})"
+
+    def one_off_facts(self, span: int, pods: str) -> dict[str, str]:
+        """Return the parts of `one_off_pods`, by the name of their fact."""
         pod = "namespace, pod"
 
         def over(by: str, name: str, *matchers: str, how: str = "max") -> str:
@@ -297,7 +311,7 @@ class Queries:
             return f'max by ({pod}, uid, value) (label_replace({found}, "value", "$1", "{label}", "(.*)"))'
 
         kinds, cpu = _ONE_OFF, self._cpu_of("pod", pods)
-        facts = {
+        return {
             "appeared": self._seen("min", f"{pod}, uid", self.series("kube_pod_owner", kinds), span),
             "vanished": self._seen("max", f"{pod}, uid", self.series("kube_pod_owner", kinds), span),
             "created": over(f"{pod}, uid", "kube_pod_created"),
@@ -326,9 +340,6 @@ class Queries:
             "cpu_last": total("max_over_time", CPU),
             "memory": total("max_over_time", _MEMORY),
         }
-        others = over(pod, "kube_pod_owner", f'owner_kind=~"{_LONG_RUNNING}"')
-        owners = f"topk by ({pod}) (1, {over(f'{_OWNER}, pod', 'kube_pod_owner', kinds)}) unless on ({pod}) {others}"
-        return f"({_union('fact', facts)}) * on ({pod}) group_left (owner_kind, owner_name) ({owners})"
 
     def one_off_memory(self, step: int, pods: str) -> str:
         """Return the query for the peak working set in each step of the one-off pods that a pattern matches."""

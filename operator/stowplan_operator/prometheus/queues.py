@@ -21,6 +21,7 @@ from .brokers import broker_queries, equals, sign_queries
 from .client import Client
 from .endpoint import PrometheusError
 from .queries import Queries
+from .request_lines import in_parts
 
 _ANNOTATIONS: Final = {"arrivals": QUEUE_ARRIVALS, "backlog": QUEUE_BACKLOG}
 _SIGNS_WINDOW: Final = 1800
@@ -92,7 +93,14 @@ class QueueReader:
         return [series for series in found if series.label("namespace") == namespace] + age
 
     def _facts(self, queries: Mapping[str, str]) -> list[Series]:
-        return self._client.over(_union(queries), self._history.times, self._history.step) if queries else []
+        def query_of(facts: Sequence[str]) -> str:
+            return _union({fact: queries[fact] for fact in facts})
+
+        return in_parts(
+            queries,
+            lambda facts: self._client.is_short(query_of(facts)),
+            lambda facts: self._client.over(query_of(facts), self._history.times, self._history.step),
+        )
 
 
 def _union(queries: Mapping[str, str]) -> str:

@@ -25,6 +25,7 @@ from .names import covering
 from .overlap import overlapping
 from .queries import CPU, Queries
 from .queues import QueueReader
+from .request_lines import in_parts
 from .starts import read_starts, start_batches, start_signals
 
 MOST_POINTS: Final = 2880
@@ -177,8 +178,14 @@ class _Reading:
 
     def _one_off_pods(self) -> list[Series]:
         found = self._summary(lambda _, span: self._queries.one_off_names(span))
-        pods = covering([each.label("pod") for each in found])
-        facts = self._summary(lambda _, span: self._queries.one_off_pods(span, pods)) if found else []
+        if not found:
+            return []
+        queries, pods = self._queries, covering([each.label("pod") for each in found])
+        facts = in_parts(
+            queries.one_off_facts(self._span, pods),
+            lambda names: self._client.is_short(self._spelled(queries.one_off_pods(self._span, pods, names))),
+            lambda names: self._summary(lambda _, span: queries.one_off_pods(span, pods, names)),
+        )
         return [part for series in facts for part in _split_selector(series)]
 
     def _one_off_memory(self) -> list[Series]:

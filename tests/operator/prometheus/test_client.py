@@ -40,6 +40,7 @@ class Handler(BaseHTTPRequestHandler):
     def do_GET(self):
         self.server.seen.append(self)
         self.query = dict(parse_qsl(urlsplit(self.path).query))
+        self.body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         reply = self.server.reply(self)
         if reply is None:
             self.server.is_over.wait()
@@ -56,6 +57,9 @@ class Handler(BaseHTTPRequestHandler):
             self.send_header(name, value)
         self.end_headers()
         self.wfile.write(body.encode())
+
+    def do_POST(self):
+        self.do_GET()
 
     def log_message(self, *_):
         """Quiet."""
@@ -232,7 +236,22 @@ def test_token_and_headers_are_sent_and_netrc_is_not(server, tmp_path, monkeypat
     assert request.path.startswith("/prometheus/api/v1/query?")
 
 
-def test_a_sigv4_signature_is_the_one_that_aws_would_compute(server, monkeypatch, tmp_path):
+@pytest.mark.parametrize(
+    ("status", "query", "said"),
+    [
+        (414, "up", r"refused a URL of \d+ bytes.*large_client_header_buffers"),
+        (403, "u" * 9000, "create services/proxy"),
+    ],
+    ids=["GET", "POST"],
+)
+def test_a_proxy_that_refuses_a_long_query_is_named_as_the_cause(server, status, query, said):
+    server.reply = lambda _: (status, {}, "")
+    with client_of(server.url) as client, pytest.raises(PrometheusError, match=said):
+        client.at(query, [1])
+
+
+@pytest.mark.parametrize(("method", "terms"), [("GET", 1), ("POST", 2000)])
+def test_a_sigv4_signature_is_the_one_that_aws_would_compute(server, monkeypatch, tmp_path, method, terms):
     monkeypatch.delenv("AWS_PROFILE", raising=False)
     settings = {"ACCESS_KEY_ID": "AKID", "SECRET_ACCESS_KEY": TOKEN, "SESSION_TOKEN": "session"}
     settings |= {
@@ -243,12 +262,19 @@ def test_a_sigv4_signature_is_the_one_that_aws_would_compute(server, monkeypatch
     for name, value in settings.items():
         monkeypatch.setenv(f"AWS_{name}", str(value))
     with client_of(f"{server.url}/workspaces/ws", sigv4_region="eu-west-1") as client:
-        client.at('sum by (a) (up{b=~"c|d"}) * 0 + 1', [1])
+        client.at('sum by (a) (up{b=~"c|d"}) * 0' + " + 1" * terms, [1])
     (request,) = server.seen
     names, date = ("host", "x-amz-date", "x-amz-security-token"), request.headers["X-Amz-Date"]
     query = "&".join(f"{name}={quote(value, safe='')}" for name, value in sorted(request.query.items()))
     headers = "".join(f"{name}:{request.headers[name]}\n" for name in names)
-    lines = ["GET", "/workspaces/ws/api/v1/query", query, headers, ";".join(names), hashlib.sha256().hexdigest()]
+    lines = [
+        method,
+        "/workspaces/ws/api/v1/query",
+        query,
+        headers,
+        ";".join(names),
+        hashlib.sha256(request.body).hexdigest(),
+    ]
     scope = [date[:8], "eu-west-1", "aps", "aws4_request"]
     text = ["AWS4-HMAC-SHA256", date, "/".join(scope), hashlib.sha256("\n".join(lines).encode()).hexdigest()]
     key = f"AWS4{TOKEN}".encode()
