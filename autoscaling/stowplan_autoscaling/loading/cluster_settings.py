@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any, Final
+
+import msgspec
 
 from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.managed_schedulers import provider_of
@@ -23,6 +26,17 @@ _NEEDED: Final = frozenset(
     }
 )
 """Resources without which no change of capacity can be judged."""
+_DECISIVE: Final = _NEEDED | {
+    "limitranges",
+    "persistentvolumeclaims",
+    "persistentvolumes",
+    "poddisruptionbudgets",
+    "priorityclasses",
+    "resourcequotas",
+    "rollouts",
+    "verticalpodautoscalers",
+}
+"""Resources whose absence can hide harm."""
 
 
 class ClusterSettings:
@@ -63,3 +77,15 @@ class ClusterSettings:
                 notices.gap(new_gap("kind-forbidden", reason))
             else:
                 notices.warn(reason)
+        for resource, answer in unlisted_in(self.data(config_maps.SNAPSHOT)).items():
+            reason = f"the snapshot lacks {resource}, because the API server failed to list them ({answer})"
+            is_decisive = resource.partition(".")[0] in _DECISIVE
+            notices.gap(new_gap("kind-unlisted", reason, bears_on="Any" if is_decisive else "Nothing"))
+
+
+def unlisted_in(data: Mapping[str, str]) -> dict[str, str]:
+    """Return the API server's errors by resource, from the data of a snapshot's own ConfigMap."""
+    try:
+        return msgspec.json.decode(data.get(config_maps.UNLISTED, "{}"), type=dict[str, str])
+    except msgspec.DecodeError:
+        return {}

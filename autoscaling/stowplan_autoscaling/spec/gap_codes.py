@@ -164,6 +164,11 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     "kind-forbidden": GapCode(
         "RBAC forbade listing a kind that the run needs", remedy="ask for the list permission on them"
     ),
+    "kind-unlisted": GapCode(
+        "The API server [failed to list a kind](../snapshot.md#what-it-reads), as it does without the kind's "
+        "conversion webhook",
+        remedy="repair that, and read the cluster again",
+    ),
     "vpa-recommender": GapCode(
         "A VPA sets a workload's requests, and its recommender is not simulated",
         remedy="plan again once the VPA has seen the new load per pod",

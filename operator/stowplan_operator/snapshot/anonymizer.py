@@ -19,12 +19,14 @@ from stowplan_autoscaling.inputs.config_maps import (
     KUBE_SCHEDULER,
     PROFILE_NAMES,
     SCHEDULER_CONFIGURATION,
+    UNLISTED,
     WORKER_GROUPS,
 )
 from stowplan_autoscaling.inputs.managed_schedulers import provider_of
 from stowplan_autoscaling.inputs.managed_schedulers.aks import AKS
 from stowplan_autoscaling.inputs.scheduler_files import profiles_by_name
 from stowplan_autoscaling.inputs.shapes import WITHHELD
+from stowplan_autoscaling.loading.cluster_settings import unlisted_in
 from stowplan_autoscaling.loading.kept_fields import TRIGGER_SETTINGS
 from stowplan_autoscaling.loading.pools.autoscaler_groups import group_limits, status_with
 from stowplan_autoscaling.loading.running_schedulers import running_schedulers
@@ -39,7 +41,7 @@ _PUBLIC_WORDS: Final = frozenset(
     "default kube system node cluster critical scheduler autoscaler status priority expander stowplan cpu memory pause "
     "latest keda hpa true false eks gke aks aws vmss grp http https amqp amqps redacted karpenter kwok fake "
     "controller provider cilium agent config fargate gk3 virtual kubelet operator worker termination handler "
-    "arrivals backlog latency jupyter".split()
+    "arrivals backlog latency jupyter nap auto".split()
 )
 _SUBDOMAINS: Final = (
     "alpha app apps assumed assumed-nfs autoscaling batch beta capacity cloudprovider cluster cluster-autoscaler "
@@ -149,6 +151,8 @@ class Anonymizer:
         for key in data.keys() & {WORKER_GROUPS, PROFILE_NAMES}:
             pairs = json.loads(data[key]).items()
             result[key] = json.dumps({self.name(name): self.name(other) for name, other in pairs})
+        if UNLISTED in data:
+            result[UNLISTED] = json.dumps(dict.fromkeys(unlisted_in(data), "its message is withheld"))
         return result
 
     def _configuration(self, configuration: dict[str, Any]) -> str:

@@ -10,15 +10,17 @@ from urllib.parse import urlencode
 
 import msgspec
 import urllib3
-from tenacity import Retrying, retry_if_exception_type, stop_after_attempt, wait_exponential
+from tenacity import Retrying, retry_if_exception_type, retry_if_result, stop_after_attempt, wait_exponential
 
 from stowplan_autoscaling.loading.kinds import ObjectKind
+from stowplan_autoscaling.one_line import one_line
 from stowplan_operator.api.connection import Connection, ConnectionSettingsError
 
 PAGE_SIZE: Final = 500
 """One request lists this many objects, as with kubectl's --chunk-size."""
 
 _ATTEMPTS: Final = 4
+_LONGEST_QUOTE: Final = 400
 _TIMEOUT: Final = urllib3.Timeout(connect=10, read=120)
 _TRANSIENT: Final = frozenset({429, 500, 502, 503, 504})
 
@@ -33,6 +35,14 @@ class ForbiddenError(Exception):
 
 class AbsentError(Exception):
     """The API server does not serve this kind."""
+
+
+class UnlistedError(SnapshotError):
+    """The API server answers with an error for this kind. `answer` quotes it."""
+
+    def __init__(self, kind: ObjectKind, status: int, message: str) -> None:
+        self.answer = f"HTTP {status}: {one_line(message[:_LONGEST_QUOTE])}"
+        super().__init__(f"listing {kind.resource}: {self.answer}")
 
 
 class _TransientError(SnapshotError):
@@ -74,16 +84,17 @@ class Lister:
         while True:
             # The answer to an expired token has a new token, which continues the list at the newest state.
             if status != HTTPStatus.OK and not (status == HTTPStatus.GONE and page.metadata.token):
-                raise SnapshotError(f"listing {kind.resource}: HTTP {status}: {page.message}")
+                raise UnlistedError(kind, status, page.message)
             yield kind.api_version(version), page
             if not page.metadata.token:
                 return
             if status == HTTPStatus.GONE and page.metadata.token == query.get("continue"):
-                raise SnapshotError(f"listing {kind.resource}: HTTP {status}: {page.message}")
+                raise UnlistedError(kind, status, page.message)
             query["continue"] = page.metadata.token
             status, page = self._get(path, query)
 
     def _first(self, kind: ObjectKind, query: dict[str, str]) -> tuple[str, str, int, Page]:
+        failure = None
         for version in kind.versions:
             status, page = self._get(path := kind.path(version), query)
             if status == HTTPStatus.FORBIDDEN and kind.name:
@@ -93,9 +104,12 @@ class Lister:
                 # Authorization comes before routing: only discovery tells whether the kind exists.
                 if not kind.group or self._serves(kind, version):
                     raise ForbiddenError
-            elif status != HTTPStatus.NOT_FOUND:
+            elif status == HTTPStatus.OK:
                 return version, path, status, page
-        raise AbsentError
+            elif status != HTTPStatus.NOT_FOUND:
+                # The version in which the objects are stored needs no conversion webhook.
+                failure = failure or UnlistedError(kind, status, page.message)
+        raise failure or AbsentError
 
     def _serves(self, kind: ObjectKind, version: str) -> bool:
         status, body = self._retried(f"/apis/{kind.api_version(version)}")
@@ -112,10 +126,10 @@ class Lister:
 
     def _retried(self, target: str) -> tuple[int, bytes]:
         retrying = Retrying(
-            retry=retry_if_exception_type(_TransientError),
+            retry=retry_if_exception_type(_TransientError) | retry_if_result(lambda answer: answer[0] in _TRANSIENT),
             stop=stop_after_attempt(_ATTEMPTS),
             wait=wait_exponential(multiplier=0.25),
-            reraise=True,
+            retry_error_callback=lambda state: state.outcome and state.outcome.result(),
         )
         return retrying(self._request, target)
 
@@ -135,6 +149,4 @@ class Lister:
             raise _TransientError(f"{server}: cannot be reached: {cause}") from None
         if answer.status == HTTPStatus.UNAUTHORIZED:
             raise SnapshotError(f"{server}: the kubeconfig's credentials were refused (HTTP 401); log in again")
-        if answer.status in _TRANSIENT:
-            raise _TransientError(f"{server}: HTTP {answer.status} for {target.partition('?')[0]}")
         return answer.status, answer.data

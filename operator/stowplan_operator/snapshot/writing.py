@@ -21,7 +21,7 @@ from stowplan_operator.api.connection import Connection
 from stowplan_operator.resources import ProfileError, compile_for_simulation, configuration_of, read_profile
 
 from .anonymizer import Anonymizer
-from .listing import AbsentError, ForbiddenError, Lister, SnapshotError
+from .listing import AbsentError, ForbiddenError, Lister, SnapshotError, UnlistedError
 from .redaction import Object, redact
 
 _NOT_PASSED = "SchedulerProfile {}: the snapshot has its newest spec, which has not passed its gate and does not run"
@@ -38,11 +38,15 @@ class SnapshotResult:
     forbidden: list[str] = field(default_factory=list)
     absent: list[str] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
+    unlisted: dict[str, str] = field(default_factory=dict)
+    """The API server's error for each resource that it failed to list."""
 
     @property
     def warnings(self) -> list[str]:
         """Return one line for each reason why something is missing. A kind that is not installed has no objects."""
         lines = [*self.notes]
+        for resource, answer in self.unlisted.items():
+            lines.append(f"the API server failed to list {resource}, so a run will not see them ({answer})")
         if self.forbidden:
             lines.append(
                 f"RBAC forbids listing {', '.join(self.forbidden)}: a run will not see these objects; "
@@ -83,7 +87,11 @@ def stream_snapshot(
         why = "RBAC forbids listing pods and nodes" if "pods" in result.forbidden else "it serves no pods and no nodes"
         raise SnapshotError(f"{connection.server}: {why}; use another context, or ask for the list permission")
     data = {config_maps.TAKEN_AT: taken, config_maps.FORBIDDEN: ",".join(result.forbidden)}
-    data |= _active(profiles, result, anonymizer)
+    data |= _active(profiles, result)
+    if result.unlisted:
+        data[config_maps.UNLISTED] = json.dumps(result.unlisted)
+    if anonymizer:
+        data = anonymizer.snapshot_data(data)
     meta = {"name": config_maps.SNAPSHOT, "namespace": "default", "uid": config_maps.SNAPSHOT}
     out.write(msgspec.json.encode({"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": data}))
     out.write(b"\n]}\n")
@@ -103,6 +111,10 @@ def _objects(lister: Lister, kind: ObjectKind, result: SnapshotResult, report: R
         result.forbidden.append(kind.resource)
     except AbsentError:
         result.absent.append(kind.resource)
+    except UnlistedError as error:
+        if kind.kind in {"Pod", "Node"}:
+            raise
+        result.unlisted[kind.resource] = error.answer
 
 
 def _is_old_revision(value: Object) -> bool:
@@ -115,7 +127,7 @@ def _is_old_revision(value: Object) -> bool:
     )
 
 
-def _active(profiles: list[Object], result: SnapshotResult, anonymizer: Anonymizer | None) -> dict[str, str]:
+def _active(profiles: list[Object], result: SnapshotResult) -> dict[str, str]:
     """Return the snapshot's data about the Active profiles: their scheduler configuration and worker groups."""
     groups: dict[str, str] = {}
     names: dict[str, str] = {}
@@ -136,9 +148,8 @@ def _active(profiles: list[Object], result: SnapshotResult, anonymizer: Anonymiz
     if not found:
         return {}
     documents = list({"default-scheduler": {"schedulerName": "default-scheduler"}, **found}.values())
-    data = {
+    return {
         config_maps.SCHEDULER_CONFIGURATION: json.dumps(configuration_of(documents)),
         config_maps.WORKER_GROUPS: json.dumps(groups),
         config_maps.PROFILE_NAMES: json.dumps({name: scheduler for scheduler, name in names.items()}),
     }
-    return anonymizer.snapshot_data(data) if anonymizer else data
