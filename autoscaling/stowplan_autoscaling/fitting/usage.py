@@ -7,10 +7,12 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+import msgspec
 import numpy as np
 
 from stowplan_autoscaling.demand.worst_pod import busiest, busiest_load
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.results.pod_usage import BUSY, POD_USAGE_FILE
 from stowplan_autoscaling.spec.demand import MOST_SPIKES
 
 from .bursts import Evidence, burst_evidence, fit_bursts
@@ -80,7 +82,18 @@ def usage_entries(
                 each.key,
                 bears_on="Replicas",
             )
+    if others := [workload for workload in measured if workload.key not in entries]:
+        out.files[POD_USAGE_FILE] = msgspec.json.encode(
+            {str(other.key): _peak_usage(other, history) for other in others}
+        )
     return entries
+
+
+def _peak_usage(workload: Workload, history: History) -> tuple[float, float]:
+    """Return the cores and bytes that the mean pod uses at its peak."""
+    cores = workload.cpu / np.fmax(workload.running(history, history.times), 1.0)
+    memory = sum(np.nan_to_num(series).max(initial=0.0) for series in workload.memory.values())
+    return float(np.quantile(np.nan_to_num(cores), BUSY)), float(memory)
 
 
 class _Fit:

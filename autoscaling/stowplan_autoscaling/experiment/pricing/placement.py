@@ -3,27 +3,38 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, Final
 
+import msgspec
 import numpy as np
 
+from stowplan_autoscaling.ecosystem.clouds import is_serverless
 from stowplan_autoscaling.experiment.run_tables import Floats
-from stowplan_autoscaling.inputs.gpus import gpus_in
+from stowplan_autoscaling.experiment.static_checks import may_run
+from stowplan_autoscaling.inputs.gpus import gpus_in, is_gpu
 from stowplan_autoscaling.loading.checks.pool_use import pod_of, problem_of
 from stowplan_autoscaling.loading.devices import given_devices
-from stowplan_autoscaling.loading.owners import Owners, at, owner_of, template_of
-from stowplan_scheduler.quantity import NANOS
+from stowplan_autoscaling.loading.owners import Owners, at, entries, owner_of, template_of
+from stowplan_autoscaling.loading.typed import typed_object
+from stowplan_scheduler.quantity import NANOS, parse_quantity
 from stowplan_scheduler.resources import pod_requests
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.loading.manifests import Manifest
     from stowplan_autoscaling.supply.pools import Pool
-    from stowplan_scheduler.objects import Pod
+    from stowplan_scheduler.objects import Node, Pod
 
     from .pool_use import PoolUse
+
+CPU: Final = 0
+MEMORY: Final = 1
+GPUS: Final = 2
+PODS: Final = 3
+COMPUTE: Final = slice(CPU, MEMORY + 1)
+"""These are the positions in an array of amounts, which are cores, bytes and counts."""
 
 
 class Placement:
@@ -40,6 +51,32 @@ class Placement:
         for group, pod in loaded.timeline.pods.values():
             self.workloads.setdefault(group, pod)
         self._pods: dict[str, Pod] = {}
+        self._allowed: dict[bytes, tuple[str, ...]] = {}
+
+    @cached_property
+    def nodes(self) -> dict[str, Node]:
+        """Return the nodes at the start by name, without serverless ones, which offer no room to other pods."""
+        nodes = map(typed_object, self.loaded.of("Node"))
+        return {node.metadata.name: node for node in nodes if not is_serverless(node.metadata.labels)}
+
+    @cached_property
+    def allocatable(self) -> dict[str, Floats]:
+        """Return the cores, bytes, GPUs and pods of each node at the start."""
+        return {name: amounts_of(node.status.allocatable) for name, node in self.nodes.items()}
+
+    @cached_property
+    def pool_of(self) -> dict[str, Pool]:
+        """Return the pool of each node at the start that has one."""
+        return {node: pool for pool in self.loaded.pools for node in pool.given}
+
+    def nodes_for(self, workload: str) -> tuple[str, ...]:
+        """Return the nodes at the start whose labels and taints allow a workload's pods."""
+        pod = self.pod(workload)
+        affinity = pod.spec.affinity and pod.spec.affinity.node_affinity
+        rules = msgspec.json.encode((pod.spec.node_name, pod.spec.node_selector, pod.spec.tolerations, affinity))
+        if rules not in self._allowed:
+            self._allowed[rules] = tuple(name for name, node in self.nodes.items() if may_run(pod, node))
+        return self._allowed[rules]
 
     def pod(self, workload: str) -> Pod:
         """Return a pod of a workload."""
@@ -73,7 +110,7 @@ class Placement:
         pools = {pool.name: pool for pool in self.pools(workload)}
         allowed = [use for use in uses if use.pool in pools]
         elastic = [use for use in allowed if use.elastic] or allowed
-        wants_gpus = bool(size_of(self.pod(workload))[2])
+        wants_gpus = bool(size_of(self.pod(workload))[GPUS])
         suitable = [use for use in elastic if use.has_gpus == wants_gpus] or elastic
         bought_as = {
             pool.given[node][1].capacity_type
@@ -84,7 +121,21 @@ class Placement:
         return [use for use in suitable if use.capacity_type in bought_as] or suitable
 
 
+def required_terms(workload: Manifest, rule: str) -> list[dict[str, Any]]:
+    """Return the terms of a workload's required podAffinity or podAntiAffinity."""
+    return entries(
+        at(template_of(workload), "spec", "affinity", rule), "requiredDuringSchedulingIgnoredDuringExecution"
+    )
+
+
 def size_of(pod: Pod) -> Floats:
     """Return the cores, bytes and GPUs that a pod requests."""
     requests = pod_requests(pod, use_status=False, pod_level=True)
     return np.array([requests.get("cpu", 0), requests.get("memory", 0), gpus_in(requests)], np.float64) / NANOS
+
+
+def amounts_of(resources: Mapping[str, object]) -> Floats:
+    """Return the cores, bytes, GPUs and pods among a node's resources."""
+    amounts = {name: parse_quantity(str(amount)) / NANOS for name, amount in resources.items()}
+    gpus = sum(amount for name, amount in amounts.items() if is_gpu(name))
+    return np.array([amounts.get("cpu", 0.0), amounts.get("memory", 0.0), gpus, amounts.get("pods", 0.0)])

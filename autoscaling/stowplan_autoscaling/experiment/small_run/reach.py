@@ -6,16 +6,16 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
+from stowplan_autoscaling.experiment.pricing.placement import Placement, required_terms
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.owners import at, entries, is_selected_by, selects, template_of
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.experiment.pricing.placement import Placement
     from stowplan_autoscaling.loading.manifests import Manifest
 
 
 def reach_of(edited: Collection[str], sides: Sequence[Placement]) -> set[str]:
-    """Return the edited workloads, with those that a quota, a budget, a queue or a hard placement rule ties to them."""
+    """Return the edited workloads, and those tied to them by a quota, budget, downstream or hard placement rule."""
     reach, waiting = set(edited), list(edited)
     ties = [_Ties(side) for side in sides]
     while waiting:
@@ -24,13 +24,6 @@ def reach_of(edited: Collection[str], sides: Sequence[Placement]) -> set[str]:
         waiting += sorted(tied - reach)
         reach |= tied
     return reach
-
-
-def required_terms(workload: Manifest, rule: str) -> list[dict[str, Any]]:
-    """Return the terms of a workload's required podAffinity or podAntiAffinity."""
-    return entries(
-        at(template_of(workload), "spec", "affinity", rule), "requiredDuringSchedulingIgnoredDuringExecution"
-    )
 
 
 class _Ties:

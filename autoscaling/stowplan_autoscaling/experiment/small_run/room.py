@@ -9,20 +9,18 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from stowplan_autoscaling.experiment.pricing.placement import amounts_of
 from stowplan_autoscaling.experiment.pricing.pool_use import is_autoscaled, runs_on_every_node
 from stowplan_autoscaling.experiment.run_tables import Floats
 from stowplan_autoscaling.experiment.static_checks import may_run
-from stowplan_autoscaling.inputs.gpus import is_gpu
 from stowplan_autoscaling.loading.checks.pool_use import minds_zones, problem_of
 from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_scheduler.names import ZONE_LABEL
-from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
     from stowplan_autoscaling.supply.pools import Pool
     from stowplan_scheduler.objects import Node, Pod
-
-    from .rest import Rest
 
 _FULL: Final = np.array([0.85, 0.85, 1.0, 0.85])
 """The share of the cores, bytes, GPUs and pods that may be requested. A run's replicas differ from the recorded."""
@@ -31,7 +29,7 @@ _UNDER_LIMITS: Final = 0.8
 
 
 @dataclass(frozen=True, eq=False)
-class Place:
+class NodeSet:
     """A node pool, or fixed nodes. `ceiling` has the most cores, bytes, GPUs and pods that it can hold."""
 
     name: str
@@ -53,19 +51,19 @@ class Place:
         return (offered | {node.metadata.labels.get(ZONE_LABEL, "") for node in self.nodes.values()}) - {""}
 
 
-class Room:
+class SpareCapacity:
     """The places of the unchanged cluster, and what its workloads need of them at their peaks."""
 
-    def __init__(self, rest: Rest) -> None:
-        self._rest, self._placement = rest, rest.placement
-        self._loaded = rest.placement.loaded
+    def __init__(self, recorded: RecordedCluster) -> None:
+        self._recorded, self._placement = recorded, recorded.placement
+        self._loaded = recorded.placement.loaded
         self._nodes: dict[str, Node] = {node.name: typed_object(node) for node in self._loaded.of("Node")}
 
     def nodes_for(self, pod: Pod) -> list[Node]:
         """Return the nodes at the start that a pod may run on."""
         return [node for node in self._nodes.values() if may_run(pod, node)]
 
-    def places(self, pod: Pod, *, may_add_nodes: bool = True) -> Iterator[Place]:
+    def places(self, pod: Pod, *, may_add_nodes: bool = True) -> Iterator[NodeSet]:
         """Yield the places where a pod may run."""
         pooled: set[str] = set()
         for pool in self._loaded.pools:
@@ -75,9 +73,9 @@ class Room:
                     yield place
         if fixed := {node.metadata.name: node for node in self.nodes_for(pod) if node.metadata.name not in pooled}:
             ceiling = np.sum([amounts_of(node.status.allocatable) for node in fixed.values()], axis=0)
-            yield Place("the fixed nodes", fixed, len(fixed), ceiling)
+            yield NodeSet("the fixed nodes", fixed, len(fixed), ceiling)
 
-    def tight_place(self, pod: Pod, size: Floats, growth: Floats, *, may_add_nodes: bool = True) -> Place | None:
+    def tight_place(self, pod: Pod, size: Floats, growth: Floats, *, may_add_nodes: bool = True) -> NodeSet | None:
         """Return a place that may run out of room for some pod, if pods of this size request `growth` more."""
         places = list(self.places(pod, may_add_nodes=may_add_nodes))
         tight = [place for place in places if not self._has_room(place, size, growth)]
@@ -91,19 +89,19 @@ class Room:
                     return place
         return None
 
-    def _growing(self, place: Place) -> list[str]:
+    def _growing(self, place: NodeSet) -> list[str]:
         """Return the workloads that get new pods in the window, and may run in a place."""
         return [
             name
-            for name, requested in self._rest.requested.items()
+            for name, requested in self._recorded.requested.items()
             if requested.gets_pods and not runs_on_every_node(name) and place.takes(self._placement.pod(name))
         ]
 
-    def _has_room(self, place: Place, size: Floats, growth: Floats) -> bool:
+    def _has_room(self, place: NodeSet, size: Floats, growth: Floats) -> bool:
         if np.isinf(place.ceiling).all():
             return True
         needed, largest, growing = growth.copy(), size, set(self._growing(place))
-        for name, requested in self._rest.requested.items():
+        for name, requested in self._recorded.requested.items():
             hosts = self._placement.hosts[name]
             here = sum(count for node, count in hosts.items() if node in place.nodes)
             if here and runs_on_every_node(name):
@@ -117,12 +115,12 @@ class Room:
         stranded = place.most_nodes * np.maximum(largest - [0, 0, 1, 1], 0.0)
         return bool((needed <= np.minimum(_FULL * place.ceiling, place.ceiling - stranded)).all())
 
-    def _of_pool(self, pool: Pool) -> Place:
+    def _of_pool(self, pool: Pool) -> NodeSet:
         nodes = {name: self._nodes[name] for name in pool.given}
         most_nodes = np.inf if pool.spec.max is None else pool.spec.max
         autoscaler = self._loaded.spec.supply.cluster_autoscaler
         if autoscaler is not None and autoscaler.max_nodes_total:
-            spare = max(autoscaler.max_nodes_total - self._rest.node_counts.max(), 0)
+            spare = max(autoscaler.max_nodes_total - self._recorded.node_counts.values.max(), 0)
             most_nodes = min(most_nodes, len(nodes) + spare // len(self._loaded.pools))
         sizes = [amounts_of(machine.allocatable) for machine in pool.types]
         ceiling = np.full(4, np.inf) if np.isinf(most_nodes) else most_nodes * np.min(sizes, axis=0)
@@ -130,11 +128,6 @@ class Room:
             limit = amounts_of({resource: text})
             # Nothing is known of the use of any other resource, so its limit may be reached.
             ceiling = np.minimum(ceiling, np.where(limit, _UNDER_LIMITS * limit, np.inf) if limit.any() else 0.0)
-        return Place(f"the pool {pool.name}", nodes, len(nodes) if np.isinf(most_nodes) else most_nodes, ceiling, pool)
-
-
-def amounts_of(resources: Mapping[str, object]) -> Floats:
-    """Return the cores, bytes, GPUs and pods among a node's resources."""
-    amounts = {name: parse_quantity(str(amount)) / NANOS for name, amount in resources.items()}
-    gpus = sum(amount for name, amount in amounts.items() if is_gpu(name))
-    return np.array([amounts.get("cpu", 0.0), amounts.get("memory", 0.0), gpus, amounts.get("pods", 0.0)])
+        return NodeSet(
+            f"the pool {pool.name}", nodes, len(nodes) if np.isinf(most_nodes) else most_nodes, ceiling, pool
+        )

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from stowplan_autoscaling.experiment.placeholders import placeholders_of
-from stowplan_autoscaling.experiment.pricing.placement import Placement, size_of
+from stowplan_autoscaling.experiment.pricing.placement import Placement, amounts_of, required_terms, size_of
 from stowplan_autoscaling.experiment.pricing.pool_use import is_autoscaled, runs_on_every_node
 from stowplan_autoscaling.experiment.run_tables import Floats, number, read_rows
 from stowplan_autoscaling.inputs.gpus import is_gpu
@@ -22,14 +22,12 @@ from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 from stowplan_scheduler.resources import pod_requests
 
-from .reach import required_terms
-from .room import Room, amounts_of
+from .room import SpareCapacity
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.changes.effects import Changes
+    from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
     from stowplan_autoscaling.loading.load import LoadedSimulation
-
-    from .rest import Rest
 
 _LARGE_POD: Final = 1 / 3
 """Pods above this share of a node decide the number of nodes by how they pack, and not by their requests."""
@@ -46,7 +44,7 @@ def edited_workloads(changes: Changes) -> set[str]:
     return {workload for record in changes.records if record.use.is_simulated for workload in record.workloads}
 
 
-def of_simulation(loaded: LoadedSimulation) -> Iterator[str]:
+def objections_to_simulation(loaded: LoadedSimulation) -> Iterator[str]:
     """Yield the reasons why no change of this simulation has a small run."""
     spec = loaded.spec
     if loaded.recording is None:
@@ -62,7 +60,7 @@ def of_simulation(loaded: LoadedSimulation) -> Iterator[str]:
         yield "a scheduler plugin, an extender or a random load may depend on it"
 
 
-def of_change(changes: Changes) -> Iterator[str]:
+def objections_to_change(changes: Changes) -> Iterator[str]:
     """Yield the changed settings that are more than the number, size, load or autoscaling of some pods."""
     for record in changes.records:
         moves_pods = record.use is Use.PLACEMENT or (record.use is Use.TIMING and record.action == "changed")
@@ -73,7 +71,7 @@ def of_change(changes: Changes) -> Iterator[str]:
         yield "the change edits no workload"
 
 
-def of_reach(reach: Collection[str], side: Placement) -> Iterator[str]:
+def objections_to_reach(reach: Collection[str], side: Placement) -> Iterator[str]:
     """Yield the reasons why the workloads of a reach cannot run without the others."""
     placeholders = placeholders_of(side.loaded)
     for name in sorted(side.workloads.keys() & reach):
@@ -87,7 +85,7 @@ def of_reach(reach: Collection[str], side: Placement) -> Iterator[str]:
             yield f"{name} needs room on the nodes of particular pods"
 
 
-class Course(NamedTuple):
+class WorkloadSeries(NamedTuple):
     """A workload over one run. Each value holds for its share of it. `used` and `requested` are cores and bytes."""
 
     shares: Floats
@@ -98,8 +96,8 @@ class Course(NamedTuple):
     requested: Floats
 
 
-def read_courses(folder: str, end: float, workloads: Collection[str]) -> dict[str, Course]:
-    """Return the course of each of the workloads in a run of `end` seconds."""
+def read_series(folder: str, end: float, workloads: Collection[str]) -> dict[str, WorkloadSeries]:
+    """Return the series of each of the workloads in a run of `end` seconds."""
     columns = "seconds", "pods", "pending", "ready", "cpu_used", "memory_used", "cpu_requested", "memory_requested"
     rows = {name: [[0.0] * len(columns)] for name in workloads}
     for name, *cells in read_rows(folder, "series/workloads.csv", "workload", *columns):
@@ -107,7 +105,9 @@ def read_courses(folder: str, end: float, workloads: Collection[str]) -> dict[st
             rows[name].append(list(map(number, cells)))
     tables = {name: np.array(own).T for name, own in rows.items()}
     return {
-        name: Course(np.diff(table[0], append=end) / end, table[1], table[2], table[3], table[4:6].T, table[6:8].T)
+        name: WorkloadSeries(
+            np.diff(table[0], append=end) / end, table[1], table[2], table[3], table[4:6].T, table[6:8].T
+        )
         for name, table in tables.items()
     }
 
@@ -116,11 +116,16 @@ class RunRules:
     """The rules that need the small run of one candidate. `old` and `new` have the edited workloads."""
 
     def __init__(
-        self, rest: Rest, after: Placement, changes: Changes, old: Mapping[str, Course], new: Mapping[str, Course]
+        self,
+        recorded: RecordedCluster,
+        after: Placement,
+        changes: Changes,
+        old: Mapping[str, WorkloadSeries],
+        new: Mapping[str, WorkloadSeries],
     ) -> None:
-        self._rest, self._before, self._after, self._changes = rest, rest.placement, after, changes
+        self._recorded, self._before, self._after, self._changes = recorded, recorded.placement, after, changes
         self._old, self._new = old, new
-        self._room = Room(rest)
+        self._room = SpareCapacity(recorded)
         self._edited = sorted(new.keys() & after.workloads.keys())
 
     def of_room(self) -> Iterator[str]:
@@ -138,7 +143,7 @@ class RunRules:
             node = np.median([amounts_of(node.status.allocatable) for node in nodes], axis=0)
             if not size[2] and (size[:2] > _LARGE_POD * node[:2]).any():
                 yield f"the pods of {name} are so large that their packing decides the cost"
-            fewest = len(nodes) * self._rest.node_counts.min() / max(self._rest.node_counts[0], 1)
+            fewest = len(nodes) * self._recorded.node_counts.values.min() / max(self._recorded.node_counts.values[0], 1)
             if self._needs_own_nodes(name) and self._new[name].pods.max() > fewest / 2:
                 yield f"the pods of {name} may need nodes of their own"
 
@@ -157,17 +162,17 @@ class RunRules:
 
     def _growth(self, name: str) -> Floats:
         """Return how much more a workload requests at its peak than the history shows."""
-        course, recorded = self._new[name], self._rest.requested.get(name)
-        gpus = size_of(self._after.pod(name))[2] * course.pods.max()
-        peak = np.array([*course.requested.max(axis=0), gpus, course.pods.max()])
+        series, recorded = self._new[name], self._recorded.requested.get(name)
+        gpus = size_of(self._after.pod(name))[2] * series.pods.max()
+        peak = np.array([*series.requested.max(axis=0), gpus, series.pods.max()])
         growth: Floats = peak if recorded is None else (peak - recorded.peak).clip(min=0)
         return growth
 
     def _at_minimum(self, name: str, size: Floats, growth: Floats) -> Iterator[str]:
         """Yield a reason if a workload's pools begin at their minimum, and may leave it."""
         pools = [pool for pool in self._after.pools(name) if is_autoscaled(pool, self._after.loaded)]
-        if pools and not any(use.elastic for use in self._after.uses(name, self._rest.uses)):
-            stays = np.ptp(self._rest.node_counts) == 0
+        if pools and not any(use.elastic for use in self._after.uses(name, self._recorded.uses)):
+            stays = np.ptp(self._recorded.node_counts.values) == 0
             if not stays or self._room.tight_place(self._after.pod(name), size, growth, may_add_nodes=False):
                 yield f"the pools of {name} are at their minimum only for a part of the window, or may leave it"
 
@@ -197,13 +202,13 @@ class RunRules:
         # Without a budget, a drain may evict two pods at once.
         at_once = 2 if is_exposed and not need.budgets else 1
 
-        def share_without_spare(course: Course, side: Placement) -> float:
+        def share_without_spare(series: WorkloadSeries, side: Placement) -> float:
             limit = np.inf if is_worker or name not in side.workloads else _cpu_limit(side, name)
-            is_short = (course.ready - at_once < need.ready) | (course.used[:, 0] / limit > course.ready - 1)
-            return float(course.shares @ (is_short & (course.ready > 0)))
+            is_short = (series.ready - at_once < need.ready) | (series.used[:, 0] / limit > series.ready - 1)
+            return float(series.shares @ (is_short & (series.ready > 0)))
 
-        def share_of_last_pod(course: Course) -> float:
-            return float(course.shares @ ((course.ready > 0) & (course.ready <= need.ready)))
+        def share_of_last_pod(series: WorkloadSeries) -> float:
+            return float(series.shares @ ((series.ready > 0) & (series.ready <= need.ready)))
 
         old, new = self._old[name], self._new[name]
         return (
@@ -229,9 +234,9 @@ class RunRules:
         return next((other for other in lower if any(place.takes(self._after.pod(other)) for place in places)), "")
 
 
-def _excess(course: Course) -> Floats:
+def _excess(series: WorkloadSeries) -> Floats:
     """Return the most cores and bytes that a workload used above its requests."""
-    excess: Floats = (course.used - course.requested).max(axis=0)
+    excess: Floats = (series.used - series.requested).max(axis=0)
     return excess
 
 

@@ -18,6 +18,7 @@ from stowplan_autoscaling.experiment.measuring import Measures
 from stowplan_autoscaling.experiment.plan import Plan
 from stowplan_autoscaling.experiment.pricing.loaded_price import SMALL_SHARE, SmallChanges
 from stowplan_autoscaling.experiment.pricing.placement import Placement, size_of
+from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.experiment.run_tables import number, read_rows
 from stowplan_autoscaling.experiment.runner import Runner
 from stowplan_autoscaling.inputs.keys import Key
@@ -25,7 +26,6 @@ from stowplan_autoscaling.inputs.keys import Key
 from . import rules
 from .cutting import cut_down, node_start, with_late_pods
 from .reach import reach_of
-from .rest import Rest
 from .scope import SmallRun
 
 MOST_OF_CLUSTER: Final = 0.5
@@ -78,21 +78,21 @@ class _Attempt:
         if plan.only or plan.by:
             raise RestMattersError("the answer is to cover other workloads too")
         for loaded in plan.loaded.values():
-            _refuse(rules.of_simulation(loaded))
+            _refuse(rules.objections_to_simulation(loaded))
         self._changes = changes_of(plan)
         for changes in self._changes.values():
-            _refuse(rules.of_change(changes))
+            _refuse(rules.objections_to_change(changes))
         self._sides = {name: Placement(loaded) for name, loaded in plan.loaded.items()}
         self._edited = set().union(*map(rules.edited_workloads, self._changes.values()))
         reach = self.reach = frozenset(reach_of(self._edited, list(self._sides.values())))
         for side in self._sides.values():
-            _refuse(rules.of_reach(reach, side))
-        self._rest = Rest(self._sides[plan.baseline])
-        if len(reach) > most * (count := len(self._rest.placement.workloads)):
+            _refuse(rules.objections_to_reach(reach, side))
+        self._recorded = RecordedCluster(self._sides[plan.baseline])
+        if len(reach) > most * (count := len(self._recorded.placement.workloads)):
             raise RestMattersError(f"the change reaches {len(reach):,} of its {count:,} workloads")
         loaded_small = {name: cut_down(loaded, reach) for name, loaded in plan.loaded.items()}
         # The whole run must not reuse a rehearsal at the peaks of this one.
-        self._small = SmallRun(reach, replace(plan, rehearsed={}), self._rest)
+        self._small = SmallRun(reach, replace(plan, rehearsed={}), self._recorded)
         self._plan = replace(plan, loaded=loaded_small, small_run=self._small)
         self._first = {cell.candidate: cell for cell in plan.cells if cell.seed == plan.seeds[0]}
 
@@ -143,10 +143,10 @@ class _Attempt:
     def _rules_of(self, name: str, changes: Changes) -> rules.RunRules:
         seconds = self._plan.first.spec.duration / 1e9
         old, new = (
-            rules.read_courses(folder_of(self._first[side], self._root), seconds, rules.edited_workloads(changes))
+            rules.read_series(folder_of(self._first[side], self._root), seconds, rules.edited_workloads(changes))
             for side in (self._plan.baseline, name)
         )
-        return rules.RunRules(self._rest, self._sides[name], changes, old, new)
+        return rules.RunRules(self._recorded, self._sides[name], changes, old, new)
 
     def _of_late_pods(self, found: Mapping[Cell, Measures], report: ComparisonReport) -> Iterator[str]:
         """Yield a reason if a change does new harm once every new pod waits for a node."""

@@ -20,8 +20,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.comparison import CandidateReport
     from stowplan_autoscaling.experiment.measuring import Measures
     from stowplan_autoscaling.experiment.plan import Plan
-
-    from .rest import Rest
+    from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 
 _OF_CLUSTER: Final = ("cost", "nodes", "utilisation", "scheduling")
 """The groups of metrics that need every pod and the node autoscaler."""
@@ -39,7 +38,7 @@ class SmallRun:
 
     reach: frozenset[str]
     whole: Plan
-    rest: Rest
+    recorded: RecordedCluster
 
     def in_cluster(self, found: Mapping[Cell, Measures]) -> dict[Cell, Measures]:
         """Return the runs with the cost and the pools that the history shows, and no other figure of the cluster."""
@@ -47,14 +46,14 @@ class SmallRun:
         hours = loaded.spec.duration / 3600e9
         costs = {"nodeHours": rounded(len(loaded.of("Node")) * hours)}
         if loaded.has_prices:
-            hourly = self.rest.hourly
+            hourly = self.recorded.hourly
             costs = {"cost": rounded(hourly * hours), "costPerMonth": rounded(hourly * HOURS_PER_MONTH)}
         return {
             cell: replace(
                 run,
                 values={name: value for name, value in run.values.items() if _has_run(name)} | costs,
                 curves=tuple(curve for curve in run.curves if curve.name not in _CURVES_OF_CLUSTER),
-                pools=self.rest.uses,
+                pools=self.recorded.uses,
             )
             for cell, run in found.items()
         }

@@ -33,11 +33,12 @@ class Requested(NamedTuple):
     first: Floats
     mean: Floats
     peak: Floats
+    pods: Held
     gets_pods: bool
     """Whether pods of it are created in the window."""
 
 
-class Rest:
+class RecordedCluster:
     """The unchanged cluster, as its history shows it."""
 
     def __init__(self, placement: Placement) -> None:
@@ -60,9 +61,9 @@ class Rest:
         return max(recorded.mean(0.0, self._seconds) + initial - listed, 0.0)
 
     @property
-    def node_counts(self) -> Floats:
+    def node_counts(self) -> Held:
         """Return the recorded numbers of nodes, or that of the snapshot."""
-        return (self._recorded(NODES) or Held.of([(0.0, len(self._loaded.of("Node")))])).values
+        return self._recorded(NODES) or Held.of([(0.0, len(self._loaded.of("Node")))])
 
     @cached_property
     def requested(self) -> dict[str, Requested]:
@@ -77,7 +78,7 @@ class Rest:
             peak = max(pods.values.max(), count, is_batch)
             gets_pods = bool(is_batch or name in released or peak > min(pods.values.min(), placed))
             mean = pods.mean(0.0, self._seconds)
-            found[name] = Requested(size, size * pods.values[0], size * mean, size * peak, gets_pods)
+            found[name] = Requested(size, size * pods.values[0], size * mean, size * peak, pods, gets_pods)
         return found | dict(self._one_off_pods())
 
     def _one_off_pods(self) -> Iterator[tuple[str, Requested]]:
@@ -86,12 +87,15 @@ class Rest:
             if isinstance(change, RunPod):
                 spans[change.template].append((max(change.at, 0.0), max(change.at + change.seconds, 0.0)))
         groups: dict[str, list[Floats]] = defaultdict(list)
+        lives: dict[str, list[tuple[float, float]]] = defaultdict(list)
         for template, (group, pod) in self._loaded.timeline.pods.items():
             size, pods = np.append(size_of(pod_of({}, at(pod.value, "spec"))), 1), Held.counting(spans[template])
             groups[group].append(np.outer([1, pods.values[0], pods.mean(0.0, self._seconds), pods.values.max()], size))
+            lives[group] += spans[template]
         for group, tables in groups.items():
             _, first, mean, peak = np.sum(tables, axis=0)
-            yield group, Requested(np.max(tables, axis=0)[0], first, mean, peak, gets_pods=True)
+            pods = Held.counting(lives[group])
+            yield group, Requested(np.max(tables, axis=0)[0], first, mean, peak, pods, gets_pods=True)
 
     @cached_property
     def uses(self) -> tuple[PoolUse, ...]:
@@ -116,7 +120,7 @@ class Rest:
                 costs[part] *= float(mean[part][:2] @ RATES / (first[part][:2] @ RATES))
         fixed = sum(offer.price for node, offer in self._loaded.node_offers.items() if node not in parts)
         estimate = sum(costs.values()) + fixed
-        has_scaled = bool(np.ptp(self.node_counts))
+        has_scaled = bool(np.ptp(self.node_counts.values))
         return tuple(
             PoolUse(
                 pool=name,
