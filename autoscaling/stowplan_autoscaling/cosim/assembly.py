@@ -57,7 +57,7 @@ from .broken_pods import NEVER_READY, BrokenPods
 from .components import Components
 from .diagnosis.availability import Availability
 from .faults import FaultPlayer
-from .initial import add_initial_nodes, create_objects, scaled_resources
+from .initial import add_initial_nodes, create_objects, enforce_quotas, scaled_resources
 from .load.applications import Applications
 from .load.containers import ContainerEvents
 from .load.engine import LoadEngine
@@ -349,6 +349,7 @@ class Assembly:
         if self.storage is not None:
             self.storage.create_objects()
         create_objects(self.world, without=() if has_settled else (HPA,))
+        enforce_quotas(self.world, self.admission.usages)
         if self.storage is not None:
             self.storage.start()
         self.broken.keep_pending(self.kubelets)

@@ -7,8 +7,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.cluster.admission.amounts import ZERO, masked, parse_amounts, texts
+from stowplan_autoscaling.cluster.admission.pod_usage import PodUsages, tracked_for_pods
+from stowplan_autoscaling.cluster.controllers.resource_quota import NamespaceUsage
 from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.cluster.objects.conditions import condition_of
+from stowplan_autoscaling.cluster.objects.quota import ResourceQuotaStatus
 from stowplan_autoscaling.cluster.pods import RUNNING, ClusterPod
 from stowplan_autoscaling.inputs.storage import STORAGE_KINDS
 from stowplan_autoscaling.kernel import whole_seconds
@@ -58,6 +62,23 @@ def create_objects(world: World, *, only: Collection[str] = (), without: Collect
             world.server.create(manifest.kind, obj)
         except ApiError as failure:
             world.event("FailedCreate", manifest.described, str(failure), kind="Warning")
+
+
+def enforce_quotas(world: World, usages: PodUsages) -> None:
+    """Give the dumped quotas their status. Without one, they would admit every pod until their controller has run."""
+    quotas = [
+        world.server.find("ResourceQuota", found.key) for found in world.simulation.of("ResourceQuota") if found.dumped
+    ]
+    namespaces = {quota.metadata.namespace: NamespaceUsage() for quota in quotas if quota is not None}
+    for key, pod in world.server.all("Pod").items():
+        if pod.metadata.namespace in namespaces:
+            namespaces[pod.metadata.namespace].set(key, pod, usages)
+    for quota in filter(None, quotas):
+        tracked = tracked_for_pods(quota.spec.hard or {})
+        used = dict.fromkeys(tracked, ZERO) | namespaces[quota.metadata.namespace].pods(quota, world.kernel.now)
+        hard = masked(parse_amounts(quota.spec.hard), tracked)
+        status = ResourceQuotaStatus(hard=texts(hard), used=texts(masked(used, tracked)))
+        world.server.update_status("ResourceQuota", replace(quota, status=status))
 
 
 def add_initial_nodes(simulation: LoadedSimulation, provider: Provider) -> None:
