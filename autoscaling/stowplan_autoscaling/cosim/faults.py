@@ -66,7 +66,8 @@ class FaultPlayer:
         self._provider, self._loop = provider, loop
         if self._world.spec.drill is not None and provider is not None:
             self._remove_surplus(provider)
-        if self._world.spec.supply.cluster_autoscaler and any(pool.drifted for pool in self._world.simulation.pools):
+        has_groups = self._world.spec.supply.cluster_autoscaler or self._world.spec.group_edits
+        if has_groups and any(pool.drifted for pool in self._world.simulation.pools):
             GroupUpdate(self._world, self._book, self._kubelets, provider).begin()
 
     def _remove_surplus(self, provider: Provider) -> None:

@@ -53,6 +53,15 @@ def assign(value: Object, steps: Sequence[str], text: str) -> None:
             holder[place] = _typed(text, old, steps)
 
 
+def words_of(text: str) -> list[str]:
+    """Return the values of a list that is written as a+b, or in YAML as [a, b]. Raises FieldError."""
+    value = _typed(text, [], ())
+    words = value.split("+") if isinstance(value, str) else value
+    if not isinstance(words, list) or not words or not all(isinstance(word, str) for word in words):
+        raise FieldError("", f"{shown(text)} must be one or more names, as in a+b or [a,b]")
+    return words
+
+
 def _place(holder: Any, step: str, path: str) -> Any:
     """Return the key in a mapping, or the index in a list."""
     if isinstance(holder, dict):

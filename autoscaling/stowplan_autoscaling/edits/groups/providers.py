@@ -81,13 +81,13 @@ class _Group:
             yield from self._restore()
             return
         if self.changed.keys() & {"min", "max"}:
-            yield from self._change_bounds()
+            yield from self._change_bounds() if self.is_autoscaled else self.set_size()
         if self.changed.keys() & {"instanceType", "capacityType"}:
             yield from self.replace()
 
     @property
     def is_autoscaled(self) -> bool:
-        return "min" in self.old
+        return "min" in self.old and not self.origin.is_fixed
 
     @property
     def takes_bounds(self) -> bool:
@@ -150,6 +150,10 @@ class _Group:
         if self.is_too_large:
             yield Note(f"First drain and remove all but {self.most} of the nodes of {self.name}, as the run did.")
         yield Note(f"Give {self.name} {bounds} in the tool that manages it.", is_limit=True)
+
+    def set_size(self) -> Iterator[Step]:
+        """Give another size to a group that no autoscaler scales."""
+        yield from self.resize()
 
     def replace(self) -> Iterator[Step]:
         yield Note(
@@ -263,6 +267,13 @@ class _Eks(_AutoScalingGroup):
         else:
             yield from self._scale(bounds)
 
+    def set_size(self) -> Iterator[Step]:
+        if self.new["max"] < self.old["max"]:
+            # No node can be removed while the group is at its minimum.
+            yield from self._scale(f"minSize={self.most}")
+        yield from self.size_check(self._desired_size)
+        yield from self._scale(f"minSize={self.most},maxSize={self.most},desiredSize={self.most}")
+
     def stop_growth(self) -> Iterator[Step]:
         if self.is_autoscaled:
             # The minimum keeps the autoscaler from removing a drained node and adding another. No maximum is below 1.
@@ -312,6 +323,11 @@ class _Gke(_Group):
             text = f"GKE adds no nodes only to reach the minimum of {self.name}"
             yield Note(f"{text}: use `gcloud container clusters resize`.", is_limit=True)
 
+    def set_size(self) -> Iterator[Step]:
+        yield Note("This size is per zone.")
+        pool = ("--node-pool", self.name, "--location", LOCATION)
+        yield command("gcloud container clusters resize", CLUSTER, *pool, "--num-nodes", self.most, "--quiet")
+
     def stop_growth(self) -> Iterator[Step]:
         if self.is_autoscaled and self.takes_bounds:
             yield Note("Keep this output for the undo: a snapshot does not show total limits.")
@@ -354,6 +370,9 @@ class _Aks(_Group):
         if self.changed.get("max") is not None:
             yield from self.size_check(self._command("show", "--query=count", "--output=tsv"))
         yield self._bounds("--update-cluster-autoscaler")
+
+    def set_size(self) -> Iterator[Step]:
+        yield self._command("scale", "--node-count", self.most)
 
     def _bounds(self, flag: str) -> Command:
         return self._command("update", flag, "--min-count", self.least, "--max-count", self.most)

@@ -10,9 +10,9 @@ from typing import Final
 from pydantic.alias_generators import to_camel
 
 from stowplan_autoscaling.edits.edit import Object
-from stowplan_autoscaling.edits.field_paths import NULL
-from stowplan_autoscaling.inputs.errors import AbsentError, FieldError, shown
-from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, is_group_object
+from stowplan_autoscaling.edits.field_paths import NULL, words_of
+from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, is_fixed_group, is_group_object
 from stowplan_autoscaling.supply.cluster_autoscaler.options import default_flags
 from stowplan_autoscaling.supply.pools import ON_DEMAND, SPOT
 
@@ -54,23 +54,39 @@ def unknown_key(value: Object, key: str) -> FieldError:
     return FieldError("", f"unknown key {shown(key)}; {hint}")
 
 
+def resizes_fixed_group(value: Object, key: str, text: str) -> bool:
+    """Return whether a setting gives another size to a group that no autoscaler scales. max=0 removes the group."""
+    return is_fixed_group(value) and key in {"min", "max"} and (key, text) != ("max", "0")
+
+
 def _bound(field: str, group: Object, name: str, text: str) -> None:
-    if "min" not in group["spec"] and (field, text) != ("max", "0"):
-        raise AbsentError("", "the Cluster Autoscaler does not scale this group; max=0 removes it")
+    spec = group["spec"]
+    earlier = spec["max"]
     set_count(field, group, name, text)
+    if not resizes_fixed_group(group, field, text):
+        return
+    if not spec[field]:
+        raise FieldError("", "no autoscaler scales this group, so min is its size; max=0 removes it")
+    if earlier not in {group["origin"]["nodes"], spec[field]}:
+        raise FieldError("", "no autoscaler scales this group, so min and max are both its size: set one of them")
+    spec["min"] = spec["max"] = spec[field]
 
 
 def _instance_type(group: Object, _: str, text: str) -> None:
-    if text == NULL or not re.fullmatch(r"[A-Za-z0-9][\w.-]{0,62}", text):
+    name, *others = words_of(text)
+    if others or text == NULL or not re.fullmatch(r"[A-Za-z0-9][\w.-]{0,62}", name):
         raise FieldError("", f"{shown(text)} must be one instance type, since the nodes of a group are all alike")
-    group["spec"]["instanceType"] = text
+    group["spec"]["instanceType"] = name
 
 
 def _capacity_type(group: Object, _: str, text: str) -> None:
+    text = "+".join(words_of(text))
     check_choice(text, (ON_DEMAND, SPOT))
     group["spec"]["capacityType"] = text
 
 
 def _flag(flag: str, autoscaler: Object, _: str, text: str) -> None:
+    if text.startswith("["):
+        text = "+".join(words_of(text))
     # Commas separate the alternatives of --set.
     autoscaler["spec"][flag] = default_flags()[flag] if text == NULL else text.strip("'\"").replace("+", ",")

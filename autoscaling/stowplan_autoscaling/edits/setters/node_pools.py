@@ -7,7 +7,7 @@ from functools import partial
 from typing import Final
 
 from stowplan_autoscaling.edits.edit import Object
-from stowplan_autoscaling.edits.field_paths import NULL, assign
+from stowplan_autoscaling.edits.field_paths import NULL, assign, words_of
 from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.supply.pools import CAPACITY_TYPE_LABEL, INSTANCE_TYPE_LABEL
 
@@ -35,7 +35,7 @@ def _instance_types(value: Object, _: str, text: str) -> None:
 
 
 def _capacity_type(value: Object, _: str, text: str) -> None:
-    for word in text.split("+"):
+    for word in words_of(text):
         check_choice(word, ("on-demand", "spot", "reserved"))
     _require(value, CAPACITY_TYPE_LABEL, text)
 
@@ -47,7 +47,7 @@ def _require(pool: Object, label: str, text: str) -> Object:
     index = next((index for index, rule in enumerate(rules) if rule.get("key") == label), len(rules))
     spec["requirements"] = [rule for rule in rules if rule.get("key") != label]
     if text != NULL:
-        spec["requirements"].insert(index, {"key": label, "operator": "In", "values": text.split("+")})
+        spec["requirements"].insert(index, {"key": label, "operator": "In", "values": words_of(text)})
     return spec
 
 

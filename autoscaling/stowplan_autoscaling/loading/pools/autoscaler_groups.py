@@ -81,14 +81,18 @@ class DumpedGroup(NamedTuple):
 def dumped_groups(
     objects: Sequence[Manifest], settings: ClusterSettings, flags: Mapping[str, str] | None
 ) -> Iterator[DumpedGroup]:
-    """Yield the node groups of a cluster that runs the Cluster Autoscaler. `flags` are those of `running_flags`."""
+    """Yield the node groups of a cluster. `flags` are those of `running_flags`."""
     limits = _limits(flags or {}, settings)
-    if not limits and flags is None:
-        return
+    scales_all = flags is not None and not limits
     for name, group in _groups(objects, settings, limits, whole=set()).items():
         if pool := _pool(name, group, limits, ()):
             size = 0 if group.empty_zone else len(group.nodes)
-            yield DumpedGroup(pool, group.label, group.ids, group.nodes[0], size, bool(group.ids) or not limits)
+            yield DumpedGroup(pool, group.label, group.ids, group.nodes[0], size, bool(group.ids) or scales_all)
+
+
+def runs_autoscaler(flags: Mapping[str, str] | None, settings: ClusterSettings) -> bool:
+    """Return whether a cluster runs the Cluster Autoscaler. `flags` are those of `running_flags`."""
+    return flags is not None or bool(_limits({}, settings))
 
 
 def flags_in_force(objects: Sequence[Manifest]) -> Mapping[str, str]:
@@ -155,9 +159,14 @@ def with_node_groups(
     flags = running_flags(objects)
     limits, dropped = _changed_limits(objects, base_objects, settings)
     own, edits = spec.supply.cluster_autoscaler, spec.group_edits or GroupEdits()
+    is_fixed = own is None and not limits and flags is None
     if own is None:
-        runs = bool(limits) or flags is not None
-        is_left_out = not runs or "supply" in spec.model_fields_set or bool(base.node_pools)
+        # Without an autoscaler, only the groups that are edited become pools.
+        is_left_out = (
+            (is_fixed and (not edits.groups or bool(edits.flags)))
+            or "supply" in spec.model_fields_set
+            or bool(base.node_pools)
+        )
         if spec.group_edits is not None and (is_left_out or not may_select):
             raise FieldError("spec.groupEdits", "this run has no Cluster Autoscaler, so its node groups cannot change")
         if is_left_out:
@@ -181,7 +190,7 @@ def with_node_groups(
         raise FieldError("spec.groupEdits.groups", message)
     for name, group in groups.items():
         # Where limits are known, a group without any is not autoscaled. Nor is it beside hand-written pools.
-        is_autoscaled = group.ids or name in pools or not (limits or base.node_pools)
+        is_autoscaled = group.ids or name in pools or not (is_fixed or limits or base.node_pools)
         if is_autoscaled or name in edits.groups:
             pool = _pool(name, group, limits, priorities)
             if pool is None and name not in pools:
@@ -198,13 +207,16 @@ def with_node_groups(
                 pools[name] = with_provider_marks(before, pools[name], group.nodes[0])
             members |= {node.name: name for node in nodes}
     warnings += _doubts(groups, limits, given={*edits.groups, *(pool.name for pool in spec.node_pools)}, pools=pools)
+    objects = [_in_pool(manifest, members, outdated) for manifest in objects]
+    if is_fixed:
+        return spec.model_copy(update={"node_pools": tuple(pools.values())}), objects, warnings
     if flags is None and "supply" not in spec.model_fields_set:
         warnings.append(
             "the Cluster Autoscaler's Deployment is not in the snapshot, as on GKE and AKS: default flags are assumed; "
             "set others in spec.supply.clusterAutoscaler"
         )
     update = {"supply": SupplySpec(cluster_autoscaler=autoscaler), "node_pools": tuple(pools.values())}
-    return spec.model_copy(update=update), [_in_pool(each, members, outdated) for each in objects], warnings
+    return spec.model_copy(update=update), objects, warnings
 
 
 def not_simulated(spec: SimulationSpec, objects: Sequence[Manifest], settings: ClusterSettings) -> Iterator[str]:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 from fnmatch import fnmatchcase
+from itertools import zip_longest
 from typing import Any, Final
 
 from stowplan_autoscaling.ecosystem.clouds import service_of_group
@@ -19,6 +21,7 @@ from stowplan_autoscaling.spec.group_edits import GroupEdit
 from stowplan_autoscaling.spec.node_pools import NodePool
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.pools import SPOT, Pool
+from stowplan_scheduler.names import ZONE_LABEL
 
 from .instance_types import InstanceTypes
 from .members import offering_of
@@ -73,8 +76,16 @@ def outdated_members(before: NodePool, after: NodePool, nodes: Sequence[Manifest
     if _buys_others(before, after):
         staying = [node for node in staying if _is_wanted(node, after)]
     if after.max is not None and (before.max is None or after.max < before.max):
-        staying = staying[: after.max]
+        staying = _zones_in_turn(staying)[: after.max]
     return {node.name for node in nodes} - {node.name for node in staying}
+
+
+def _zones_in_turn(nodes: Sequence[Manifest]) -> list[Manifest]:
+    """Return the nodes with one from each zone in turn, since a group that shrinks keeps its zones balanced."""
+    by_zone: dict[str, list[Manifest]] = defaultdict(list)
+    for node in nodes:
+        by_zone[labels_of_node(node).get(ZONE_LABEL, "")].append(node)
+    return [node for turn in zip_longest(*by_zone.values()) for node in turn if node is not None]
 
 
 def _buys_others(before: NodePool, after: NodePool) -> bool:

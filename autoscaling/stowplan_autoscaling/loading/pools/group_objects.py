@@ -20,7 +20,7 @@ from stowplan_autoscaling.supply.cluster_autoscaler.options import default_flags
 from stowplan_scheduler.names import REGION_LABEL
 
 from .autoscaler_flags import is_autoscaler, running_flags
-from .autoscaler_groups import DumpedGroup, dumped_groups, flags_in_force, pool_name_of
+from .autoscaler_groups import DumpedGroup, dumped_groups, flags_in_force, pool_name_of, runs_autoscaler
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -55,6 +55,8 @@ class GroupOrigin(msgspec.Struct, frozen=True, kw_only=True):
     groups: int = 0
     """The cluster has this many node groups, of which `system_groups` are system pools. Zones do not count apart."""
     system_groups: int = 0
+    is_fixed: bool = False
+    """Whether no autoscaler scales it, so that its minimum and its maximum are both its size."""
 
 
 class AutoscalerOrigin(msgspec.Struct, frozen=True, kw_only=True):
@@ -73,8 +75,13 @@ def is_group_object(value: Mapping[str, Any]) -> bool:
     return value.get("apiVersion") == VERSION
 
 
+def is_fixed_group(value: Mapping[str, Any]) -> bool:
+    """Return whether an object stands for a node group that no autoscaler scales."""
+    return is_group_object(value) and bool(value["origin"].get("is_fixed"))
+
+
 def group_objects(manifests: Sequence[Manifest]) -> list[Object]:
-    """Return an object for the autoscaler and for each node group, or none unless a run simulates that autoscaler."""
+    """Return an object for each node group and for their autoscaler, or none if the cluster runs Karpenter."""
     if any(manifest.kind == "NodePool" and manifest.api_version.startswith("karpenter.sh/") for manifest in manifests):
         return []
     settings = ClusterSettings()
@@ -86,6 +93,8 @@ def group_objects(manifests: Sequence[Manifest]) -> list[Object]:
         return []
     taken = {manifest.name for manifest in manifests if manifest.kind == GROUP}
     pools = [value for value in _pools(groups, flags) if value["metadata"]["name"] not in taken]
+    if not runs_autoscaler(flags, settings):
+        return pools
     in_force = flags_in_force(manifests)
     present = {name: in_force.get(name, default) for name, default in default_flags().items()}
     return [*pools, _object(AUTOSCALER, AUTOSCALER_NAME, present, _autoscaler_origin(manifests, _service(groups[0])))]
@@ -103,8 +112,7 @@ def _pools(groups: Sequence[DumpedGroup], flags: Mapping[str, str] | None) -> It
     for group in groups:
         pool = group.pool
         spec: Object = {"instanceType": pool.instance_types[0], "capacityType": pool.capacity_types[0]}
-        if group.is_autoscaled:
-            spec |= {"min": pool.min, "max": pool.max}
+        spec |= {"min": pool.min, "max": pool.max} if group.is_autoscaled else {"min": group.size, "max": group.size}
         sizes = {other.pool.name: other.size for other in groups if other.label == group.label}
         zones = tuple(sizes)
         origin = GroupOrigin(
@@ -118,6 +126,7 @@ def _pools(groups: Sequence[DumpedGroup], flags: Mapping[str, str] | None) -> It
             is_system=group.label in systems,
             groups=len(labels),
             system_groups=len(systems),
+            is_fixed=not group.is_autoscaled,
         )
         yield _object(GROUP, pool.name, spec, msgspec.structs.replace(origin, is_one_zone=len(zones) > 1))
         if len(zones) > 1 and pool.name == zones[0]:
@@ -150,9 +159,15 @@ def _autoscaler_origin(manifests: Sequence[Manifest], service: str) -> Autoscale
     return AutoscalerOrigin(service=service if running_flags(manifests) is None else "")
 
 
+def group_names(manifests: Sequence[Manifest]) -> tuple[str, ...]:
+    """Return the names of the node groups."""
+    return tuple(value["metadata"]["name"] for value in group_objects(manifests) if value["kind"] == GROUP)
+
+
 def editable_groups(manifests: Sequence[Manifest]) -> dict[str, str]:
-    """Map each node group of a run to the object to edit for it. For a zone of a GKE pool, that is the whole pool."""
-    pools = {value["metadata"]["name"]: value["origin"] for value in group_objects(manifests) if value["kind"] == GROUP}
+    """Map each autoscaled group to the object to edit for it. For a zone of a GKE pool, that is the whole pool."""
+    groups = (value for value in group_objects(manifests) if value["kind"] == GROUP and not is_fixed_group(value))
+    pools = {value["metadata"]["name"]: value["origin"] for value in groups}
     return {name: name for name in pools} | {zone: name for name, origin in pools.items() for zone in origin["zones"]}
 
 

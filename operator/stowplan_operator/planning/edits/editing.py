@@ -11,6 +11,7 @@ from stowplan_autoscaling.ecosystem.workloads import simulated_kind
 from stowplan_autoscaling.edits.edit import Identity, ObjectEdit, written_key
 from stowplan_autoscaling.edits.field_paths import parse_path
 from stowplan_autoscaling.edits.fields import FieldEdit, with_field
+from stowplan_autoscaling.edits.setters.node_groups import resizes_fixed_group
 from stowplan_autoscaling.edits.setters.relative import factor_of, set_amount
 from stowplan_autoscaling.fitting.snapshot import Object, key_of
 from stowplan_autoscaling.inputs.errors import AbsentError, FieldError, InputError, shown
@@ -23,6 +24,7 @@ from stowplan_autoscaling.loading.checks.api_fields import check_fields
 from stowplan_autoscaling.loading.fields import RULES
 from stowplan_autoscaling.loading.kinds import kind_of
 from stowplan_autoscaling.loading.owners import RECORDED_POD, at, controller_in, target_in
+from stowplan_autoscaling.loading.pools.group_objects import is_fixed_group
 from stowplan_autoscaling.loading.showing import is_stored
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_operator.planning.base import is_read
@@ -186,13 +188,19 @@ class Editor:
             self._warnings.append(
                 f"--set leaves out {some_of(list(dict.fromkeys(skipped)))}, where {assignment.key} is not set"
             )
-        if not changed:
+        # The min and the max of a fixed group are one setting, which either key may have made already.
+        is_repeat = (
+            len(selected) == 1 and is_fixed_group(selected[0]) and self._open(selected[0], assignment.option).assigned
+        )
+        if not changed and not is_repeat:
             self.idle.append(assignment)
         if "spec.replicas" in changed:
             self._warn_if_scaled(selected)
 
     def _assign_to(self, live: Object, assignment: Assignment) -> set[str]:
         """Make an assignment to one object, and return the paths of the changed fields."""
+        if not isinstance(assignment.target, Reference) and resizes_fixed_group(live, assignment.key, assignment.value):
+            raise AbsentError("", "no autoscaler scales this group: name it alone to change its size")
         edit = self._open(live, assignment.option)
         # Unlike deepcopy, this separates the parts that a YAML anchor shares.
         new = json.loads(json.dumps(edit.new, default=str))

@@ -10,6 +10,7 @@ from fnmatch import translate
 from functools import cached_property
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.ecosystem import clouds
 from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS
 from stowplan_autoscaling.edits.edit import Identity, written_key
 from stowplan_autoscaling.fitting.snapshot import Object
@@ -243,6 +244,10 @@ class Lookup:
 
     def _hint(self, wanted: Reference) -> str:
         editable = self._editable
+        labels = (at(value, "metadata", "labels") for value in editable if value["kind"] == "Node")
+        has_karpenter = any(Identity.of(value).group == "karpenter.sh" for value in editable)
+        if wanted.kind == GROUP and has_karpenter and wanted.name in map(clouds.group_of, labels):
+            return "; a node group beside Karpenter keeps its size in a run, and cannot be changed"
         of_kind = [value for value in editable if value["kind"] == wanted.kind]
         close = get_close_matches(wanted.name, {written_key(value).name for value in of_kind})
         meant = [value for name in close for value in of_kind if written_key(value).name == name]
@@ -253,8 +258,10 @@ class Lookup:
         namesakes = [value for value in editable if written_key(value).name == wanted.name]
         if others := [*map(spelled, namesakes), *sorted(map(spelled, of_kind))]:
             return f"; it has {some_of(others, 5)}"
-        if wanted.kind in {AUTOSCALER, GROUP}:
-            return "; node groups and their flags can be changed only where the Cluster Autoscaler is simulated"
+        if wanted.kind == GROUP:
+            return "; no node has the labels of a node group and an instance type"
+        if wanted.kind == AUTOSCALER:
+            return "; its flags can be changed only where the Cluster Autoscaler is simulated"
         return f", and no other {wanted.kind}"
 
 
