@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.changes.memory_metrics import off_memory
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.owners import at, entries, template_of
 from stowplan_autoscaling.loading.run_times import RUN_TIME, without_run_time
@@ -90,6 +91,8 @@ def _of_workloads(change: Changes, loaded: LoadedSimulation) -> Iterator[str]:
             f"The pods of {some_of(guessed)} are assumed to run for a minute, and the cost depends on that; "
             f"state the real time with the annotation {RUN_TIME}."
         )
+    if flat := [name for gap in loaded.gaps for name in off_memory(gap, change, loaded)]:
+        yield f"Each pod of {some_of(flat)} uses as much memory as today, however many replicas share the load."
     if unsized := _without_requests(change, loaded):
         yield f"The new pods of {some_of(unsized)} have no requests, so they take no room and cost nothing in the run."
     if change.releases and loaded.spec.recording is not None:

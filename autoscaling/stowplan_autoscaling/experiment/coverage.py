@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.changes.effects import Changes, changes_between
 from stowplan_autoscaling.changes.headroom import without_unused_headroom
+from stowplan_autoscaling.changes.memory_metrics import off_memory
 from stowplan_autoscaling.loading.changed_fields import is_running
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage, GapReport, LoadCoverage
@@ -85,7 +86,9 @@ def coverage_of(
         own += _poor_fit(poor, recording.max_error_percent)
         own += _poor_fit(nodes, max(recording.max_error_percent, _SAVING_ERROR))
         for gap in dict.fromkeys((*own, *common)):
-            blocked.setdefault(gap, []).extend([name] * change.is_affected_by(gap))
+            blocked.setdefault(gap, [])
+            if change.is_affected_by(gap) and not off_memory(gap, change, loaded):
+                blocked[gap].append(name)
     if backtest is not None and backtest.missed_waits:
         gap = wait_gap(backtest.missed_waits)
         blocked[gap] = [
