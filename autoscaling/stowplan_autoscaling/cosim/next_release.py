@@ -102,8 +102,7 @@ class ReleaseRehearsal(NullSink):
             self._holdups.pop(str(workload), None)
 
         template = found.spec.template
-        annotations = {**template.metadata.annotations, RESTARTED_AT: "next release"}
-        self._set_template(workload, replace(template, metadata=replace(template.metadata, annotations=annotations)))
+        self._begin_rollout(workload)
         after = self._wait(workload)
         holdup = self._holdups.get(str(workload))
         hangs = after.old > 0 or after.available < min(before.available, after.wanted)
@@ -118,6 +117,11 @@ class ReleaseRehearsal(NullSink):
         if holdup is None or (got_node and not hangs and not holdup.is_refused):
             return None
         return holdup._replace(hangs=hangs)
+
+    def _begin_rollout(self, workload: Key) -> None:
+        template = self._server.get(workload.kind, workload.path).spec.template
+        annotations = {**template.metadata.annotations, RESTARTED_AT: "next release"}
+        self._set_template(workload, replace(template, metadata=replace(template.metadata, annotations=annotations)))
 
     def _set_template(self, workload: Key, template: PodTemplateSpec) -> None:
         found = self._server.get(workload.kind, workload.path)

@@ -11,7 +11,7 @@ from stowplan_autoscaling.changes.view import diff_of, with_workloads
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage
 from stowplan_autoscaling.results.report import KUBERNETES
-from stowplan_autoscaling.results.review import ObjectChange, Review, count_edits
+from stowplan_autoscaling.results.review import ObjectChange, RehearsedRollout, Review, count_edits
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_scheduler import __version__
@@ -62,6 +62,7 @@ def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], fo
         if cell.seed == plan.seeds[0]
     }
     findings, slowed = list(review.findings), []
+    compared: list[RehearsedRollout] = []
     for name, changes in changed.items():
         # Pods that fail a static check would only fail again.
         if not any(finding.candidate == name for finding in review.findings):
@@ -71,7 +72,8 @@ def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], fo
             rollouts = plan.rehearsed[inputs]
             findings += rollouts.hanging
             slowed += rollouts.slowed
-    return msgspec.structs.replace(review, findings=tuple(findings), slowed=tuple(slowed))
+            compared += rollouts.compared
+    return msgspec.structs.replace(review, findings=tuple(findings), slowed=tuple(slowed), rehearsed=tuple(compared))
 
 
 def rehearsal_gaps(plan: Plan, candidate: str) -> list[Gap]:

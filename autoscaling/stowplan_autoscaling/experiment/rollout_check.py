@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from stowplan_autoscaling.cluster.controllers.deployment.arithmetic import canary_surge
 from stowplan_autoscaling.cosim.next_release import CongestedError, Holdup, ReleaseRehearsal
+from stowplan_autoscaling.cosim.rollout_course import MeasuredRehearsal
 from stowplan_autoscaling.inputs.converters import CONVERTERS
 from stowplan_autoscaling.loading.changed_fields import is_lower
 from stowplan_autoscaling.loading.checks.pool_use import pod_of, problem_of
 from stowplan_autoscaling.loading.limits import rolls_out
 from stowplan_autoscaling.loading.owners import at, template_of
 from stowplan_autoscaling.loading.rebuilding import replicas_of
-from stowplan_autoscaling.results.review import StaticFinding
+from stowplan_autoscaling.results.review import RehearsedRollout, RolloutCourse, StaticFinding
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_scheduler.objects import Affinity, claim_keys
@@ -33,6 +34,8 @@ if TYPE_CHECKING:
 
 _MOST_REHEARSED: Final = 20
 """Rollouts are rehearsed one after another, so this bounds the time that the check takes."""
+_MOST_COMPARED: Final = 3
+_STRATEGY: Final = ("strategy", "updateStrategy", "minReadySeconds")
 
 
 class RolloutFindings(NamedTuple):
@@ -46,6 +49,7 @@ class RolloutFindings(NamedTuple):
     """The workloads whose rehearsal congestion cut short, with the change or without it."""
     gaps: list[Gap]
     """What the rehearsed workloads' real rollouts need and the simulated ones do not."""
+    compared: Sequence[RehearsedRollout] = ()
 
 
 class Releases:
@@ -81,6 +85,16 @@ class Releases:
         surge, unavailable = (_pods(strategy, field, replicas) for field in ("maxSurge", "maxUnavailable"))
         # Without a surge, the controller takes down at least one pod.
         return unavailable >= replicas or (not surge and replicas == 1)
+
+    def strategy(self, name: str) -> list[object]:
+        """Return the settings of a workload that only a rollout shows."""
+        return [at(self.workloads[name].value, "spec").get(field) for field in _STRATEGY]
+
+    def course(self, name: str) -> RolloutCourse | None:
+        """Return how a rollout goes at the workload's usual size, or None if that cannot be rehearsed."""
+        with suppress(CongestedError):
+            return MeasuredRehearsal(self.loaded, self.usual).course(self.workloads[name].ref)
+        return None
 
     def rehearse(self, names: Sequence[str]) -> dict[str, Holdup | None]:
         """Return what holds up the next rollout of each workload. Those that congestion left no time for are absent."""
@@ -125,7 +139,16 @@ def rollout_findings(before: Releases, after: Releases, changed: Sequence[str]) 
     for name in changed:
         if before.usual.get(name) and after.stops_all_pods(name) and not before.stops_all_pods(name):
             findings.slowed.append(_downtime(after, name))
-    return findings
+    return findings._replace(compared=list(_compared(before, after, changed)))
+
+
+def _compared(before: Releases, after: Releases, changed: Sequence[str]) -> Iterator[RehearsedRollout]:
+    """Yield the rollouts of the largest workloads whose strategy changes, under both strategies."""
+    kept = (name for name in changed if name in before.workloads and name in after.workloads)
+    names = [name for name in kept if before.strategy(name) != after.strategy(name)]
+    for name in sorted(names, key=lambda name: -after.usual.get(name, 0))[:_MOST_COMPARED]:
+        if (old := before.course(name)) and (new := after.course(name)):
+            yield RehearsedRollout(candidate=after.loaded.candidate, workload=name, before=old, after=new)
 
 
 def _left_out(loaded: LoadedSimulation, names: Collection[str]) -> Iterator[Gap]:

@@ -70,6 +70,25 @@ class StaticFinding(ReportPart, frozen=True, kw_only=True):
     """Whether each rollout leaves the workload without a ready pod."""
 
 
+class RolloutCourse(ReportPart, frozen=True, kw_only=True):
+    """How a rehearsed rollout went. `seconds` lasts until the last old pod is gone."""
+
+    replicas: int
+    seconds: float
+    fewest_available: int
+    new_nodes: int
+    hangs: bool
+
+
+class RehearsedRollout(ReportPart, frozen=True, kw_only=True):
+    """The next rollout of a workload, before and after a candidate changes its strategy."""
+
+    candidate: str
+    workload: str
+    before: RolloutCourse
+    after: RolloutCourse
+
+
 class Review(ReportPart, frozen=True, kw_only=True):
     """The review of a change. Unless `stage` is "runs", the comparison has no seeds, runs, metrics or backtest.
 
@@ -87,6 +106,7 @@ class Review(ReportPart, frozen=True, kw_only=True):
     """The rollouts that now have to wait for quota or room, and still finish."""
     unapplied_edits: int | None = None
     """The number of fields and whole objects in which the candidates differ from the cluster, if that is known."""
+    rehearsed: tuple[RehearsedRollout, ...] = ()
 
     def diff_of(self, candidate: str) -> tuple[ObjectChange, ...]:
         """Return what a candidate changes, however the change was given."""
