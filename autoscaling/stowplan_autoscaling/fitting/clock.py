@@ -40,6 +40,16 @@ def taken_at(objects: Sequence[Object]) -> int:
     return max(_times(noted), default=0) or max(_times(_timestamps(objects)), default=0)
 
 
+def is_dated(objects: Sequence[Object]) -> bool:
+    """Return whether `taken_at` is the snapshot's time, rather than that of the last change of an object."""
+    for value in objects:
+        if at(value, "metadata").get("name") == SNAPSHOT and at(value, "data").get(TAKEN_AT):
+            return True
+        if any(condition.get("lastHeartbeatTime") for condition in entries(at(value, "status"), "conditions")):
+            return True
+    return False
+
+
 def _timestamps(objects: Sequence[Object]) -> Iterator[object]:
     """Yield the objects' timestamps, which date a kubectl dump. Kubelets report at least every five minutes."""
     for each in objects:

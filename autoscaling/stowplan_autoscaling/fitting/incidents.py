@@ -23,7 +23,7 @@ _LEAKED: Final = 0.1
 """Steady growth counts as a leak once it adds up to this share of the largest working set."""
 _FEWEST_STEPS: Final = 3
 _STATUSES: Final = ("containerStatuses", "initContainerStatuses")
-_NO_HISTORY: Final = History(start=0, end=0, step=1, coarse_step=1, rate_window=1)
+NO_HISTORY: Final = History(start=0, end=0, step=1, coarse_step=1, rate_window=1)
 
 
 def oom_kills(objects: Sequence[Object], history: History) -> Counter[tuple[Key, str]]:
@@ -68,7 +68,7 @@ def _evictions(objects: Sequence[Object], history: History, owners: Owners) -> C
 
 def incidents(objects: Sequence[Object], history: History | None) -> list[dict[str, Any]]:
     """Return one entry for each container that was OOM-killed, or often throttled, and for evicted pods."""
-    history = history or _NO_HISTORY
+    history = history or NO_HISTORY
     found: dict[tuple[Key, str], dict[str, Any]] = {
         key: {"oomKills": count} for key, count in oom_kills(objects, history).items()
     }

@@ -56,7 +56,10 @@ def measure_replayed(
     cpu = 1 - sum(missing.values()) / (total or 1.0)
     shares = [each[True] / each.total() for each in requested.values() if each.total() and history.of(Signal.REQUESTS)]
     out.replayed(cpu=cpu, requests=min(shares, default=cpu))
-    for key in sorted(missing, key=lambda key: (-missing[key], key)) if cpu <= 0.99 else ():
+    # Static pods belong to their node, and no change of a workload moves them.
+    missing = {key: seconds for key, seconds in missing.items() if key.kind != "Node"}
+    share = sum(missing.values()) / (total or 1.0)
+    for key in sorted(missing, key=lambda key: (-missing[key], key)) if share >= 0.01 else ():
         out.warn(
-            f"history: {1 - cpu:.0%} of the recorded CPU is not replayed: {{}} are frozen, or not in the snapshot", key
+            f"history: {share:.0%} of the recorded CPU is not replayed: {{}} are frozen, or not in the snapshot", key
         )

@@ -24,7 +24,7 @@ from stowplan_autoscaling.loading.pools.objects import is_pool_kind
 from stowplan_autoscaling.loading.rebuilding import LACKING
 from stowplan_autoscaling.loading.recording import COST, NODES, SECONDS
 from stowplan_autoscaling.loading.running_schedulers import snapshot_data
-from stowplan_autoscaling.results.survey import SURVEY_FILE
+from stowplan_autoscaling.results.survey import SURVEY_FILE, SYMPTOMS_FILE
 from stowplan_autoscaling.spec.merging import merged
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 from stowplan_autoscaling.spec.recording import Gap
@@ -61,6 +61,7 @@ from .replayed import measure_replayed
 from .rewind import no_longer_rebuilt, pinned_nodes, rewound
 from .snapshot import Object, Owners, dig, key_of
 from .startups import SANDBOX, kubelet_spec, provider_spec, recorded_starts
+from .symptoms import symptoms_of
 from .timeline import timeline_spec
 from .trust import check_history, check_version, trimmed
 from .usage import usage_entries
@@ -208,6 +209,8 @@ def fit(
     report("reading the snapshot", 0, 0)
     snapshot = cache(partial(load_snapshot, spec, dict(out.files), settings))
     survey = {}
+    if symptoms := symptoms_of(objects, history):
+        survey[SYMPTOMS_FILE] = msgspec.json.encode(symptoms)
     if settings.surveys_nodes and change is None:
         survey[SURVEY_FILE] = msgspec.json.encode(survey_nodes(snapshot(), taken_at(objects) or snapshot().spec.start))
     if history is None:

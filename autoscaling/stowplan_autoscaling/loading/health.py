@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_scheduler.timestamps import parse_time
@@ -23,7 +23,14 @@ _STUCK: Final = (
 )
 _RESTARTS: Final = 3
 """A container that has just failed, after this many restarts, is about to back off again."""
-_LONGEST_START: Final = 20 * MINUTE
+LONGEST_START: Final = 20 * MINUTE
+
+
+class ContainerFailure(NamedTuple):
+    """A container that cannot start or keeps crashing, with the kubelet's reason."""
+
+    container: str
+    reason: str
 
 
 def broken_pods(objects: Sequence[Manifest]) -> set[str]:
@@ -39,7 +46,7 @@ def broken_pods(objects: Sequence[Manifest]) -> set[str]:
         spec = at(pod.value, "spec")
         if pod.kind != "Pod" or spec.get("nodeName") in lost_nodes or spec.get("restartPolicy", "Always") != "Always":
             continue
-        if _is_failing(pod) or 0 < _time(_ready(pod)) < taken - _LONGEST_START:
+        if container_failure(pod.value) or 0 < _time(_ready(pod)) < taken - LONGEST_START:
             broken.add(pod.key)
     return broken
 
@@ -54,12 +61,13 @@ def _time(condition: dict[str, Any]) -> int:
     return parse_time(text) if isinstance(text, str) and text else 0
 
 
-def _is_failing(pod: Manifest) -> bool:
-    status = at(pod.value, "status")
+def container_failure(pod: dict[str, Any]) -> ContainerFailure | None:
+    """Return the first failing container of a pod, if it has one."""
+    status = at(pod, "status")
     for each in (*entries(status, "initContainerStatuses"), *entries(status, "containerStatuses")):
-        if at(each, "state", "waiting").get("reason") in _STUCK:
-            return True
-        restarts = each.get("restartCount")
-        if at(each, "state", "terminated").get("exitCode") and isinstance(restarts, int) and restarts >= _RESTARTS:
-            return True
-    return False
+        if (reason := at(each, "state", "waiting").get("reason")) in _STUCK:
+            return ContainerFailure(str(each.get("name")), reason)
+        restarts, code = each.get("restartCount"), at(each, "state", "terminated").get("exitCode")
+        if code and isinstance(restarts, int) and restarts >= _RESTARTS:
+            return ContainerFailure(str(each.get("name")), f"exit code {code}")
+    return None

@@ -1,4 +1,4 @@
-"""The name and the real nodes of a cluster, which commands store beside their Simulation. A run has other nodes."""
+"""The name, real nodes and symptoms of a cluster, which commands store beside their Simulation."""
 
 from __future__ import annotations
 
@@ -7,9 +7,10 @@ from typing import Final, Literal
 
 import msgspec
 
-from .report import ReportPart
+from .report import Finding, ReportPart
 
 SURVEY_FILE: Final = "data/nodes.json"
+SYMPTOMS_FILE: Final = "data/symptoms.json"
 NAME_FILE: Final = "data/cluster-name.txt"
 
 NodeState = Literal["spare", "replaceable", "needed", "unmanaged", "not-ready"]
@@ -45,6 +46,14 @@ def read_survey(source: str) -> tuple[SurveyedNode, ...]:
     """Return the nodes that are stored beside a Simulation file, if there are any."""
     try:
         return msgspec.json.decode((Path(source).parent / SURVEY_FILE).read_bytes(), type=tuple[SurveyedNode, ...])
+    except (OSError, msgspec.DecodeError):
+        return ()
+
+
+def read_symptoms(source: str) -> tuple[Finding, ...]:
+    """Return the symptoms that are stored beside a Simulation file, if there are any."""
+    try:
+        return msgspec.json.decode((Path(source).parent / SYMPTOMS_FILE).read_bytes(), type=tuple[Finding, ...])
     except (OSError, msgspec.DecodeError):
         return ()
 

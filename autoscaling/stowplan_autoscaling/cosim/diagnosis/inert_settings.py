@@ -13,6 +13,8 @@ from stowplan_scheduler.objects import Affinity
 from stowplan_scheduler.quantity import parse_quantity
 from stowplan_scheduler.selectors import LabelQuery
 
+from .missing_targets import missing_targets
+
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.assembly import Assembly
     from stowplan_autoscaling.cosim.world import World
@@ -31,6 +33,7 @@ _OF_LIMIT: Final = 0.8
 def inert_settings(assembly: Assembly, autoscalers: Sequence[ReplicaRules]) -> Iterator[Finding]:
     """Yield the findings about the settings of the autoscalers and the placement rules of the workloads."""
     pods = _pod_of_each_workload(assembly)
+    yield from missing_targets(assembly.world.simulation)
     yield from _expander(assembly.world)
     for rules in autoscalers:
         yield from _cooldown(rules)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
-from typing import Final, TypeVar
+from typing import Final, TypeVar, cast
 
 from msgspec.structs import replace
 
@@ -12,7 +12,10 @@ from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.report import Finding, FindingCost
 
 from .codes import CODES
+from .symptoms import CODES as _OF_SNAPSHOTS
 from .wording import render
+
+cast("dict[str, object]", CODES).update(_OF_SNAPSHOTS)
 
 _Found = TypeVar("_Found", bound=Finding)
 
@@ -21,7 +24,17 @@ _ORDER: Final = {code: place for place, code in enumerate(CODES)}
 _MOST_PER_CODE: Final = 2
 _HARMFUL: Final = frozenset({"oom-killed", "recorded-throttling", "recorded-evictions", "pods-killed", "pods-evicted"})
 """Harm that has no figure in a finding's cost."""
-_BROKEN: Final = frozenset({"hpa-failing", "hpa-at-max", "jobs-failed", "recorded-oom-kills", "setting-without-effect"})
+_BROKEN: Final = frozenset(
+    {
+        "broken-in-snapshot",
+        "hpa-target-missing",
+        "hpa-failing",
+        "hpa-at-max",
+        "jobs-failed",
+        "recorded-oom-kills",
+        "setting-without-effect",
+    }
+)
 
 
 def finding(

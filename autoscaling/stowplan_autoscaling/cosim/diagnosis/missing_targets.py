@@ -1,0 +1,75 @@
+"""Find the autoscalers whose workload does not exist, and the workload that each was probably meant for."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from difflib import get_close_matches
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.inputs.keys import CONVERTED, Key
+from stowplan_autoscaling.loading.owners import at, controller_ref, entries, target_of
+from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.report import Finding, FixEdit
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.loading.manifests import Manifest
+
+_CODE: Final = "hpa-target-missing"
+_SCALABLE: Final = ("Deployment", "StatefulSet", *CONVERTED)
+_SIMILAR: Final = 0.8
+
+
+def missing_targets(loaded: LoadedSimulation) -> Iterator[Finding]:
+    """Yield a finding for each autoscaler of a snapshot that scales nothing."""
+    scalers = [found for found in loaded.written if found.kind in {"HorizontalPodAutoscaler", "ScaledObject"}]
+    workloads = [found for found in loaded.written if found.kind in _SCALABLE]
+    known = {found.described for found in (*loaded.written, *loaded.of(*_SCALABLE))}
+    scaled = set(map(target_of, scalers))
+    for scaler in scalers:
+        if not scaler.dumped or target_of(scaler) in known or controller_ref(scaler).get("kind") == "ScaledObject":
+            continue
+        target = Key.parse(target_of(scaler))
+        neighbours = [workload for workload in workloads if workload.namespace == scaler.namespace]
+        meant = _meant(scaler, target, [workload for workload in neighbours if workload.described not in scaled])
+        # A dump may lack a whole kind, so the cluster's own verdict comes first.
+        is_found = _finds_target(scaler)
+        if is_found or target.kind not in _SCALABLE:
+            continue
+        if meant is not None:
+            objects = scaler.described, str(meant.ref.simulated)
+            named = f"the {target.kind} {target.name}"
+            found = finding(_CODE, objects, cause="misnamed", target=named, meant=meant.described)
+            yield replace(found, edits=_edits(scaler, target, meant))
+        elif is_found is False or any(workload.kind == target.kind for workload in neighbours):
+            yield finding(_CODE, [scaler.described], cause="absent", target=f"the {target.kind} {target.name}")
+
+
+def _finds_target(scaler: Manifest) -> bool | None:
+    """Return whether the real controller could read the target's scale, or None if the status does not say."""
+    for condition in entries(at(scaler.value, "status"), "conditions"):
+        if condition.get("type") in {"AbleToScale", "Ready"}:
+            return bool(condition.get("status") == "True")
+    return None
+
+
+def _meant(scaler: Manifest, target: Key, unscaled: Sequence[Manifest]) -> Manifest | None:
+    """Return the workload whose name is, or is close to, that of the target or of the autoscaler."""
+    by_name = {workload.name: workload for workload in unscaled}
+    names = target.name, scaler.name, *get_close_matches(target.name, by_name, n=1, cutoff=_SIMILAR)
+    return next((by_name[name] for name in names if name in by_name), None)
+
+
+def _edits(scaler: Manifest, target: Key, meant: Manifest) -> tuple[FixEdit, ...]:
+    if controller_ref(scaler):
+        # Its operator would undo the edit.
+        return ()
+    values = {} if meant.name == target.name else {"name": meant.name}
+    if meant.kind != target.kind:
+        values |= {"kind": meant.kind, "apiVersion": meant.api_version}
+    return tuple(
+        FixEdit(object=scaler.described, key=f"spec.scaleTargetRef.{field}", value=value)
+        for field, value in values.items()
+    )

@@ -1,0 +1,185 @@
+"""Find what the statuses in a snapshot show as broken. `incidents` does the same for the history."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.health import LONGEST_START, container_failure
+from stowplan_autoscaling.loading.owners import at, entries
+from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.findings.symptoms import SYMPTOM
+from stowplan_autoscaling.results.report import Finding
+from stowplan_autoscaling.results.supply_findings import STUCK
+from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
+from stowplan_scheduler.quantity import NANOS
+
+from .clock import is_dated, taken_at
+from .history import History
+from .incidents import NO_HISTORY
+from .snapshot import Object, Owners, controller_key, dig, key_of, seconds_of, target_key
+
+_HPA: Final = "HorizontalPodAutoscaler"
+
+
+class _BadCondition(NamedTuple):
+    """A condition that is a symptom unless it has the `healthy` status. With `reason`, only that reason counts."""
+
+    type: str
+    healthy: str
+    cause: str
+    reason: str = ""
+
+
+_BAD_CONDITIONS: Final = {
+    "Deployment": (
+        _BadCondition("ReplicaFailure", "False", "not-created"),
+        _BadCondition("Progressing", "True", "rollout", reason="ProgressDeadlineExceeded"),
+    ),
+    _HPA: (
+        _BadCondition("AbleToScale", "True", "autoscaler"),
+        _BadCondition("ScalingActive", "True", "autoscaler"),
+        _BadCondition("ScalingLimited", "False", "at-max", reason="TooManyReplicas"),
+    ),
+    "ScaledObject": (_BadCondition("Ready", "True", "autoscaler"),),
+    "ScaledJob": (_BadCondition("Ready", "True", "autoscaler"),),
+    "PodDisruptionBudget": (_BadCondition("DisruptionAllowed", "True", "budget", reason="SyncFailed"),),
+    "NodePool": (_BadCondition("Ready", "True", "pool"),),
+    "NodeClaim": tuple(_BadCondition(step, "True", "launch") for step in ("Launched", "Registered", "Initialized")),
+    "Node": (
+        _BadCondition("Ready", "True", "node"),
+        *(_BadCondition(f"{resource}Pressure", "False", "node") for resource in ("Memory", "Disk", "PID")),
+    ),
+}
+_INTENDED: Final = frozenset({"ScalingDisabled", "ScaledObjectPaused", "ScaledJobPaused"})
+"""The reasons of an autoscaler that is paused, or whose workload is scaled to zero."""
+
+
+class _Symptom(NamedTuple):
+    cause: str
+    detail: str = ""
+
+
+def symptoms_of(objects: Sequence[Object], history: History | None = None) -> list[Finding]:
+    """Return at most one finding for each broken workload, autoscaler, budget, pool and node."""
+    snapshot = _Snapshot(objects)
+    of_pods = list(snapshot.pod_findings(Owners(objects, history or NO_HISTORY)))
+    return [*of_pods, *snapshot.condition_findings(skipped={found.objects[0] for found in of_pods})]
+
+
+class _Snapshot:
+    def __init__(self, objects: Sequence[Object]) -> None:
+        self._objects = [value for value in objects if not dig(value, "metadata", "deletionTimestamp")]
+        self._now = taken_at(objects) / NANOS if is_dated(objects) else None
+        self._lost_nodes = {key_of(node).name for node in self._of("Node") if _is_unready(node)}
+        # A claim that waits for its first consumer is Pending only because its pod is.
+        lazy = {
+            key_of(storage).name
+            for storage in self._of("StorageClass")
+            if storage.get("volumeBindingMode") == "WaitForFirstConsumer"
+        }
+        self._unbound_claims = {
+            key_of(claim)
+            for claim in self._of("PersistentVolumeClaim")
+            if dig(claim, "status", "phase") in ("Pending", "Lost")
+            if str(dig(claim, "spec", "storageClassName")) not in lazy
+        }
+
+    def _of(self, kind: str) -> Iterator[Object]:
+        return (value for value in self._objects if value["kind"] == kind)
+
+    def _has_lasted(self, since: object, seconds: float = STUCK) -> bool:
+        """Return whether a state began that long before the snapshot. A state of unknown age counts as lasting."""
+        begin = seconds_of(since)
+        return self._now is None or begin is None or self._now - begin >= seconds
+
+    def pod_findings(self, owners: Owners) -> Iterator[Finding]:
+        """Yield the most common symptom among the pods of each workload."""
+        by_workload: dict[Key, list[_Symptom]] = defaultdict(list)
+        for pod in self._of("Pod"):
+            if symptom := self._pod_symptom(pod):
+                owner = controller_key(pod)
+                by_workload[owners.top(owner) if owner and owner.kind != "Node" else key_of(pod)].append(symptom)
+        for workload, symptoms in sorted(by_workload.items()):
+            cause, detail = max(sorted(set(symptoms)), key=symptoms.count)
+            pods = sum(symptom.cause == cause for symptom in symptoms)
+            yield finding(SYMPTOM, [str(workload)], cause=cause, detail=detail, pods=pods)
+
+    def _pod_symptom(self, pod: Object) -> _Symptom | None:
+        node = dig(pod, "spec", "nodeName")
+        if dig(pod, "status", "phase") not in ("Pending", "Running") or str(node) in self._lost_nodes:
+            return None
+        if not node:
+            return self._why_pending(pod) if self._has_lasted(dig(pod, "metadata", "creationTimestamp")) else None
+        if failure := container_failure(pod):
+            cause = "image" if "Image" in failure.reason else "crash"
+            return _Symptom(cause, f"container {failure.container}: {failure.reason}")
+        since = _condition(pod, "Ready").get("lastTransitionTime")
+        if _runs_for_good(pod) and _is_unready(pod) and self._has_lasted(since, LONGEST_START / NANOS):
+            return _Symptom("unready")
+        return None
+
+    def _why_pending(self, pod: Object) -> _Symptom | None:
+        """Return the symptom of a pod without a node. Placeholders and the gated pods of a job queue may wait."""
+        spec = at(pod, "spec")
+        if isinstance(priority := spec.get("priority"), int) and priority < 0:
+            return None
+        if gates := entries(spec, "schedulingGates"):
+            return _Symptom("gated", str(gates[0].get("name"))) if _runs_for_good(pod) else None
+        scheduler = spec.get("schedulerName") or DEFAULT_SCHEDULER_NAME
+        if scheduler != DEFAULT_SCHEDULER_NAME:
+            return _Symptom("scheduler", str(scheduler))
+        for volume in entries(spec, "volumes"):
+            name = str(dig(volume, "persistentVolumeClaim", "claimName"))
+            if Key("PersistentVolumeClaim", key_of(pod).namespace, name) in self._unbound_claims:
+                return _Symptom("claim", name)
+        return _Symptom("pending")
+
+    def condition_findings(self, skipped: Collection[str]) -> Iterator[Finding]:
+        """Yield a finding for each object with a bad condition. Those without a namespace share one by symptom."""
+        shared: dict[_Symptom, list[str]] = defaultdict(list)
+        symptoms = [(value, symptom) for value in self._objects if (symptom := self._symptom(value))]
+        broken = {key_of(value) for value, _ in symptoms}
+        for value, symptom in sorted(symptoms, key=lambda pair: key_of(pair[0])):
+            key = key_of(value)
+            if key.kind in {"Node", "NodePool", "NodeClaim"}:
+                shared[symptom].append(f"{key.kind} {key.name}")
+            elif str(key) not in skipped and controller_key(value) not in broken:
+                keys = [key, target_key(value)] if at(value, "spec", "scaleTargetRef") else [key]
+                yield finding(SYMPTOM, map(str, keys), cause=symptom.cause, detail=symptom.detail)
+        for symptom, names in shared.items():
+            yield finding(SYMPTOM, names, cause=symptom.cause, detail=symptom.detail)
+
+    def _symptom(self, value: Object) -> _Symptom | None:
+        spec, kind = at(value, "spec"), key_of(value).kind
+        for bad in _BAD_CONDITIONS.get(kind, ()):
+            condition = _condition(value, bad.type)
+            status, reason = condition.get("status", bad.healthy), str(condition.get("reason") or "")
+            if str(status) == bad.healthy or reason in _INTENDED or bad.reason not in {"", reason}:
+                continue
+            is_pinned = bad.cause == "at-max" and spec.get("minReplicas", 1) == spec.get("maxReplicas")
+            if not is_pinned and self._has_lasted(condition.get("lastTransitionTime")):
+                state = f"{bad.type} is {status}"
+                return _Symptom(bad.cause, f"{state}: {reason}" if reason else state)
+        return _Symptom("cordoned") if kind == "Node" and self._is_left_cordoned(value) else None
+
+    def _is_left_cordoned(self, node: Object) -> bool:
+        """Return whether a node has been cordoned for long, and not by an autoscaler that is removing it."""
+        taints = {str(taint.get("key")): taint for taint in entries(at(node, "spec"), "taints")}
+        if not dig(node, "spec", "unschedulable") or "ToBeDeletedByClusterAutoscaler" in taints:
+            return False
+        return self._has_lasted(dig(taints, "node.kubernetes.io/unschedulable", "timeAdded"))
+
+
+def _condition(value: Object, name: str) -> Object:
+    return next((found for found in entries(at(value, "status"), "conditions") if found.get("type") == name), {})
+
+
+def _is_unready(value: Object) -> bool:
+    return str(_condition(value, "Ready").get("status", "True")) != "True"
+
+
+def _runs_for_good(pod: Object) -> bool:
+    return dig(pod, "spec", "restartPolicy") in (None, "Always")

@@ -1,0 +1,60 @@
+"""The findings about what a snapshot shows as broken."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from .codes import Cause, Code
+
+SYMPTOM: Final = "broken-in-snapshot"
+
+_PODS: Final = "{object} has {pods:pod}"
+_RUN_DIFFERS: Final = "; the simulation does not reproduce this"
+_EVENTS: Final = "read the cause in `kubectl describe`, whose events a snapshot lacks"
+
+CODES: Final = {
+    SYMPTOM: Code(
+        when="The snapshot of `stowplan plan` shows a failing container, a pod that has been unready for 20 minutes, "
+        "or another of these states that has lasted ten minutes, and no finding of the run explains it. Only the "
+        "baseline has this finding.",
+        message="in the snapshot, {cause}",
+        causes={
+            "pending": Cause(_PODS + " stuck in Pending" + _RUN_DIFFERS, _EVENTS),
+            "scheduler": Cause(
+                _PODS + " stuck in Pending with the schedulerName {detail}" + _RUN_DIFFERS,
+                "check that a scheduler of that name is running",
+            ),
+            "gated": Cause(
+                _PODS + " stuck in Pending behind the scheduling gate {detail}",
+                "check the controller that should remove it from schedulingGates",
+            ),
+            "claim": Cause(_PODS + " stuck in Pending, and the PersistentVolumeClaim {detail} is not bound", _EVENTS),
+            "image": Cause(
+                _PODS + " whose image cannot be pulled ({detail})" + _RUN_DIFFERS,
+                "check the image's name and the pull secret",
+            ),
+            "crash": Cause(_PODS + " with a failing container ({detail})" + _RUN_DIFFERS, _EVENTS),
+            "unready": Cause(_PODS + " stuck without becoming Ready" + _RUN_DIFFERS, _EVENTS),
+            "not-created": Cause("the API server refuses the pods of {object} ({detail})" + _RUN_DIFFERS, _EVENTS),
+            "rollout": Cause("the rollout of {object} is past its progress deadline" + _RUN_DIFFERS, _EVENTS),
+            "autoscaler": Cause("{object} does not scale ({detail})", _EVENTS),
+            "at-max": Cause("{object} asks for more than its maxReplicas" + _RUN_DIFFERS, "raise maxReplicas"),
+            "budget": Cause("{object} cannot count its pods, and so allows no eviction ({detail})", _EVENTS),
+            "pool": Cause("{objects} cannot launch nodes ({detail})", _EVENTS),
+            "launch": Cause("{objects} did not become a usable node ({detail})", _EVENTS),
+            "node": Cause("new pods are kept off {objects} ({detail})", _EVENTS),
+            "cordoned": Cause(
+                "{objects} cannot take new pods (cordoned: spec.unschedulable is true)",
+                "run `kubectl uncordon` if the maintenance is over",
+            ),
+        },
+    ),
+    "hpa-target-missing": Code(
+        when="The scaleTargetRef of an HPA or a ScaledObject names a workload that the cluster does not have.",
+        message="{object} scales nothing: its scaleTargetRef names {target}, {cause}",
+        causes={
+            "misnamed": Cause("which does not exist, and {meant} has no autoscaler", "point it at {meant}"),
+            "absent": Cause("which does not exist", "delete the autoscaler if its workload is gone for good"),
+        },
+    ),
+}
