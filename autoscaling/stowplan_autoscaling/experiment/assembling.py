@@ -11,9 +11,10 @@ from msgspec.structs import replace
 from stowplan_autoscaling.changes.effects import Changes
 from stowplan_autoscaling.edits.origins import rollouts_of
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.pools.group_objects import group_names
 from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.results.report import KUBERNETES
-from stowplan_autoscaling.results.survey import read_survey
+from stowplan_autoscaling.results.survey import read_survey, read_symptoms
 from stowplan_autoscaling.results.undo import read_undo
 from stowplan_autoscaling.spec.candidates import Goal
 from stowplan_autoscaling.spec.measures import (
@@ -63,6 +64,7 @@ from .plan import Plan
 from .pricing.loaded_price import SmallChanges
 from .reviewing import rehearsal_gaps, review_of, rulings_of, with_rollouts
 from .settings import Settings, changes, effects_of, settings_of_all, settings_report
+from .symptoms import with_symptoms
 from .unknown_effects import UnknownEffects
 from .wording.sizes import requests_sentence
 from .wording.summary import verdict
@@ -201,6 +203,7 @@ def report_of(
         has_own_goals=bool(own),
         only=plan.only,
         rollouts=rollouts_of(plan.loaded.values()),
+        node_groups=group_names(whole.first.written),
         nodes=read_survey(plan.source) if spec.recording else (),
         rulings=tuple(ruling for each in decisions.values() for ruling in each.rulings),
         needs_more_seeds=any(each.needs_more_seeds for each in decisions.values()),
@@ -432,6 +435,8 @@ def _candidate(
     findings = findings_of(by_seed)
     if candidate.name == plan.baseline and plan.first.recording is None:
         findings = (*findings, *shrinkage(by_seed))
+    if candidate.name == plan.baseline and plan.first.spec.recording is not None and runs:
+        findings = with_symptoms(findings, read_symptoms(plan.whole.source), plan.seeds)
     return CandidateReport(
         name=candidate.name,
         description=candidate.description,

@@ -14,7 +14,7 @@ from stowplan_autoscaling.spec.timeline import LoseNode
 
 from .judging.outcomes import FOOTPRINT
 from .placeholders import placeholders_of
-from .wording import seconds, sentence, share_of
+from .wording import extrapolation, seconds, sentence, share_of
 
 if TYPE_CHECKING:
     from .judging.ranking import Bands
@@ -40,7 +40,7 @@ def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[str]:
     yield from _unpaid_savings(plan, bands)
     if is_estimate:
         yield "Prices are estimates; use your own with plan --prices or spec.prices.file."
-    if frozen := plan.first.frozen:
+    if (frozen := plan.first.frozen) and frozen.is_notable:
         yield (
             f"{frozen.cpu_share:.1%} of CPU requests and {frozen.memory_share:.1%} of memory requests are frozen: they "
             "keep their replicas in every run; the warning says why."
@@ -53,7 +53,7 @@ def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[str]:
         yield from _boot_time(plan, bands)
         yield from map(sentence, (*spec.recording.warnings, *spec.recording.assumptions))
     if plan.first.has_prices and spec.duration < _DAY * 1e9:
-        yield f"Monthly costs are extrapolated from {seconds(spec.duration / 1e9)}; simulate a whole day to check them."
+        yield extrapolation(spec.duration / 1e9)
     if placeholders:
         yield f"Placeholder pods count neither as waiting nor as down: {some_of(sorted(placeholders))}."
 

@@ -15,6 +15,7 @@ from .cell import COMPLETE, FAILED, Cell, folder_of
 from .comparison import COMPARISON_FILE, ComparisonReport, Ruling
 from .directory import claimed
 from .executor import Executor, Listener, Silent
+from .fix_patches import write_fix_patches
 from .local import LocalExecutor
 from .measuring import Measures
 from .plan import BACKTEST, Plan
@@ -70,6 +71,7 @@ def compare(
             checked = [each for name in plan.loaded if name != plan.baseline for each in more_rulings(name)]
             report = report_of(plan, runner.found, None, report.backtest, checked=checked)
             write_comparison(report, root)
+        write_fix_patches(report, plan.first, root)
         return report
 
 

@@ -358,6 +358,8 @@ class ComparisonReport(ReportPart, frozen=True, kw_only=True):
     """Whether something that bears on the verdict is undecided."""
     nodes: tuple[SurveyedNode, ...] = ()
     """The real nodes of the snapshot, in the result of `stowplan plan` without a change."""
+    node_groups: tuple[str, ...] = ()
+    """The snapshot's node groups. The other fields call them NodePools."""
     has_own_goals: bool = False
     """Whether `goals` are the user's, rather than the default outcomes."""
     only: tuple[str, ...] = ()

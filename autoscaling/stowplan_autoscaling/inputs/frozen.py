@@ -14,6 +14,9 @@ RESOURCE_CLAIMS: Final = "resource-claims"
 SCHEDULE: Final = "schedule"
 RUN_TIME: Final = "run-time"
 
+LEAST_SHOWN: Final = 0.0005
+"""A smaller share would be printed as 0.0%."""
+
 _HEADINGS: Final = {
     AUTOSCALER: "autoscalers that cannot be modelled are left out",
     NO_CONTROLLER: "pods without their controller",
@@ -70,6 +73,11 @@ class Frozen(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     workloads: tuple[FrozenWorkload, ...]
 
     @property
+    def is_notable(self) -> bool:
+        """Return whether its share of the requests is large enough to state."""
+        return max(self.cpu_share, self.memory_share) >= LEAST_SHOWN
+
+    @property
     def summary(self) -> str:
         """One line: how much is frozen, and the largest workloads for each reason."""
         causes = []
@@ -80,6 +88,8 @@ class Frozen(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
                 names = [first.object + f" ({first.detail})" * bool(first.detail), *(each.object for each in others)]
                 more = len(found) - len(names)
                 causes.append(f"{heading}, {', '.join(names)}" + f" and {more:,} more" * bool(more))
+        if not self.is_notable:
+            return f"frozen: {'; '.join(causes)}"
         return (
             f"frozen: {self.cpu_share:.1%} of the cluster's CPU requests and {self.memory_share:.1%} of its memory "
             f"requests keep their replicas and their room: {'; '.join(causes)}"

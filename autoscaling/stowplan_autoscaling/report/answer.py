@@ -12,6 +12,7 @@ from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, Lis
 from .markup import Child, Markup, chip, table, tag
 
 _ROWS: Final = 25
+_MOST_FOLDS: Final = 3
 _CHIPS: Final = {"": "", "good": "good", "doubtful": "bad", "bad": "bad"}
 _OUTCOMES: Final = {"good": "better", "bad": "worse"}
 
@@ -33,12 +34,21 @@ def answer_section(
         [_unfolded(each, dots) for each in top],
         tag("div", left, chart, class_="beside"),
         [_unfolded(each, dots) for each in blocks[len(top) + len(lists) :]],
-        [folded(each.title, size_of(each), _content(each, dots)) for each in answer.folded],
+        _details(answer.folded, dots),
         more,
         id=identity,
         class_="answer",
         aria_labelledby=f"{identity}-title",
     )
+
+
+def _details(blocks: Sequence[Listing | Table], colours: Mapping[str, str]) -> Child:
+    """Return a fold for each block, or one fold for all of them if they are many."""
+    if len(blocks) <= _MOST_FOLDS:
+        return [folded(block.title, size_of(block), _content(block, colours)) for block in blocks]
+    titles = dict.fromkeys(block.title.partition(":")[0] for block in blocks)
+    parts = [[tag("h3", block.title), _content(block, colours)] for block in blocks]
+    return tag("details", tag("summary", f"Details: {'; '.join(titles)}"), parts)
 
 
 def folded(title: str, count: int, content: Child) -> Child:

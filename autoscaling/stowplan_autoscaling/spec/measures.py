@@ -179,7 +179,7 @@ _LISTED: Final[tuple[Measure, ...]] = (
     Measure("longestWait", "longest wait of job pods", _WAIT, SECONDS, LOWER, "The longest of these waits."),
     Measure(
         "capacityWait",
-        "capacity wait",
+        "wait for more pods",
         _WAIT,
         SECONDS,
         LOWER,
@@ -201,7 +201,7 @@ _LISTED: Final[tuple[Measure, ...]] = (
     ),
     Measure(
         "notRunning",
-        "missing pod-hours",
+        "time of unready pods",
         _WAIT,
         "h",
         LOWER,

@@ -209,7 +209,7 @@ def stuck(workload, code="pods-pending"):
 @pytest.mark.parametrize(
     ("before", "after", "title"),
     [
-        ([stuck(WEB)], [], "No longer a problem"),
+        ([stuck(WEB)], [], "Fixed"),
         ([stuck(WEB)], [stuck(WEB)], "Still a problem"),
         pytest.param([stuck(WEB)], [stuck(WEB, "replicas-not-ready")], "Still a problem", id="another symptom"),
         pytest.param([stuck(API)], [], "Change", id="gone elsewhere"),

@@ -62,7 +62,7 @@ def test_a_group_follows_its_settings(tmp_path, settings, nodes):
     text = plan(tmp_path, two_groups(), *(f"--set=nodegroup/work-a:{setting}" for setting in settings))
     assert nodes_paid(tmp_path) == [4, nodes]
     assert "No harm found" in text
-    assert "- NodePool work-a: " in text
+    assert "- node group work-a: " in text
 
 
 @pytest.mark.parametrize(

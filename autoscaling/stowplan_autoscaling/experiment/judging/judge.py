@@ -295,6 +295,18 @@ def _repairs(case: Case, found: _Weighed) -> bool:
 # ---- rulings ---------------------------------------------------------------------------------------------------------
 
 
+def _shortage(metric: MetricReport, workload: str, before: float, after: float) -> str:
+    """Return what a workload lacks and for how long, or "" for a metric that is not about missing pods."""
+    family = family_of(metric.name)
+    if not workload or family not in {"capacityWait", "notRunning"}:
+        return ""
+    time = amount(after, metric.unit)
+    if family == "notRunning":
+        time += " summed over the missing pods"
+    today = f" (today {amount(before, metric.unit)})" if before else ""
+    return f"{workload} with fewer ready pods than it needs, for {time}{today}"
+
+
 def _ruling(case: Case, found: _Weighed, metric: MetricReport, *, is_price: bool) -> Ruling:
     kind: RulingKind = "price" if is_price else "harm"
     if found.weight is not Weight.REAL:
@@ -314,6 +326,8 @@ def _ruling(case: Case, found: _Weighed, metric: MetricReport, *, is_price: bool
         and (name := case.workload_of(metric.name)) in case.no_smaller
     ):
         text = f"leaves the autoscaler of {name} wanting more replicas than it may add, for {shown(after, metric.unit)}"
+    elif after > before and (shortage := _shortage(metric, case.workload_of(metric.name), before, after)):
+        text = f"{'may leave' if kind == 'undecided' else 'leaves'} {shortage}{why}"
     return Ruling(
         candidate=case.candidate,
         kind=kind,

@@ -112,3 +112,8 @@ def _plain(value: float) -> str:
 def sentence(clause: str) -> str:
     """Return a warning as a sentence."""
     return f"{clause[:1].upper()}{clause[1:].rstrip('.')}."
+
+
+def extrapolation(duration: float) -> str:
+    """Return the assumption behind the monthly cost of a run that is shorter than a day."""
+    return f"Monthly costs are extrapolated from {seconds(duration)}; simulate a whole day to check them."

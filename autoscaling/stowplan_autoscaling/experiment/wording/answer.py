@@ -13,17 +13,21 @@ from stowplan_autoscaling.answers.blocks import Answer, Block, Listing, Paragrap
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding, Ruling
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.results.findings import identity, is_harmful, rank
+from stowplan_autoscaling.results.findings import identity, is_harmful, merged, rank
+from stowplan_autoscaling.results.findings.symptoms import SYMPTOM
+from stowplan_autoscaling.results.findings.wording import kept_by
+from stowplan_autoscaling.results.report import FindingCost
 from stowplan_autoscaling.spec.measures import family_of
 
 from . import cost_tables, counted, parts, seconds, sentence
 from .changes import change_blocks
-from .cluster_answer import cluster_answer, is_about_cluster
+from .cluster_answer import Patches, cluster_answer, is_about_cluster
+from .effect import mean_nodes, rollout_lines
 from .explanations import change_explanations
 from .growth import first_limits, growth_headline, limit_listing
 from .headline import cost_sentence, headline, rulings_to_list
 from .jobs import job_table
-from .labels import labels_of, with_labels
+from .labels import labels_of, with_group_names, with_labels
 from .narrowing import narrowed
 from .payback import payback_blocks
 from .sizes import alternative_blocks, workload_blocks
@@ -50,16 +54,23 @@ _USUAL_FIXES: Final = {
 
 
 def answer_of(
-    report: ComparisonReport, *, with_costs: bool = True, options: Sequence[str] = (), details: bool = False
+    report: ComparisonReport,
+    *,
+    with_costs: bool = True,
+    options: Sequence[str] = (),
+    details: bool = False,
+    patches: Patches | None = None,
 ) -> Answer:
     """Return the answer. Without `with_costs`, it has no tables of who costs what.
 
     `options` are those that a suggested command must repeat. With `details`, all blocks will be shown beside a table
-    of all metrics, so those that only sum up others are left out.
+    of all metrics, so those that only sum up others are left out. `patches` stand in for long fixes in commands.
     """
     report = RealNames(report.rollouts).view(report)
     if is_about_cluster(report):
-        return cluster_answer(narrowed(report), options, with_costs=with_costs)
+        return with_group_names(
+            cluster_answer(narrowed(report), options, with_costs=with_costs, patches=patches), report.node_groups
+        )
     current, *others = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
     verdict = growth_headline(report) or headline(report)
     if report.review is not None and (doubt := parts.poor_replay(report.backtest)):
@@ -74,14 +85,20 @@ def answer_of(
         told = [finding for own in causes.values() for finding in own]
         remaining = {subject.candidate.name: _remaining(subject, told) for subject in subjects}
         told += [finding for own in remaining.values() for finding in own]
-        fixed = {subject.candidate.name: [finding.message for finding in subject.fixed()] for subject in subjects}
+        fixed = {
+            subject.candidate.name: [_fixed_line(subject, found) for found in subject.fixed()] for subject in subjects
+        }
         left = {name: [finding.text for finding in own] for name, own in remaining.items()}
         leading = [
             *_harm(report, verdict, causes),
-            Listing("No longer a problem", parts.by_candidate(fixed), most=2),
+            Listing("Fixed", parts.by_candidate(fixed), most=2),
             Listing("Still a problem", parts.by_candidate(left), most=2),
         ]
-        following = [*_consequences(report, verdict, subjects)]
+        rollouts = {
+            other.name: [line for line in rollout_lines(report, other.name) if line not in verdict.text]
+            for other in others
+        }
+        following = [Listing("Next rollout", parts.by_candidate(rollouts)), *_consequences(report, verdict, subjects)]
         if len(others) == 1:
             following.append(change_explanations(others[0], subjects[0].objects))
     changes = change_blocks(report, details=details)
@@ -104,7 +121,8 @@ def answer_of(
     if report.review and report.review.undo and len(others) == 1:
         blocks = payback_blocks(report, report.review.undo, blocks)
         rows += _PAYBACK_LINES
-    return with_labels(Answer(report.name, blocks, lines=_LINES + rows), labels_of(report))
+    answer = with_labels(Answer(report.name, blocks, lines=_LINES + rows), labels_of(report))
+    return with_group_names(answer, report.node_groups)
 
 
 def _figures(
@@ -158,7 +176,10 @@ def _harm(report: ComparisonReport, verdict: Paragraph, causes: dict[str, list[F
     harms = {name: _ruling_lines(report, name, report.rulings_of(name, "harm"), verdict) for name in causes}
     checks = report.review.findings if report.review else ()
     for name, lines in harms.items():
-        lines[:0] = [f"{check.message}. Fix: {check.fix}" for check in checks if check.candidate == name]
+        failed = [check for check in checks if check.candidate == name]
+        # Harm in the run comes before harm to the next rollout.
+        place = len(lines) if causes[name] and all(check.check == "rollout" for check in failed) else 0
+        lines[place:place] = [f"{check.message}. Fix: {check.fix}" for check in failed]
     limits = first_limits(report, causes)
     found = {name: [finding.text for finding in own if finding != limits.get(name)] for name, own in causes.items()}
     fixes = {name: [] if own else _usual_fixes(report.rulings_of(name, "harm")) for name, own in causes.items()}
@@ -204,6 +225,21 @@ def _ruling_lines(report: ComparisonReport, name: str, rulings: list[Ruling], ve
     return lines
 
 
+def _fixed_line(subject: Subject, found: Finding) -> str:
+    """Return a problem that a change ends. The cost of its spare capacity is left out, as it is not the saving."""
+    if found.code != "node-kept":
+        return (
+            merged([msgspec.structs.replace(found, cost=FindingCost())]).message
+            if found.cost.monthly
+            else found.message
+        )
+    kept, freed = int(found.evidence["nodes"]), round(mean_nodes(subject.baseline) - mean_nodes(subject.candidate))
+    nodes = "nodes were"
+    if kept <= freed:
+        nodes = "1 node was" if kept == 1 else f"{kept:,} nodes were"
+    return f"{nodes} kept by {kept_by(found.cause, found.objects, str(found.evidence.get('detail', '')))}"
+
+
 def _remaining(subject: Subject, told: Sequence[Finding]) -> list[Finding]:
     """Return the problems that a change leaves, unless the harm that it does is the news."""
     if subject.report.rulings_of(subject.candidate.name, "harm"):
@@ -215,10 +251,19 @@ def _remaining(subject: Subject, told: Sequence[Finding]) -> list[Finding]:
 def _remaining_harm(report: ComparisonReport) -> dict[str, list[Finding]]:
     """Return the real cluster's harm that each harmless change leaves, so that "no harm" does not read as healthy."""
     return {
-        candidate.name: [finding for finding in candidate.findings if finding.code in _RECORDED_HARM]
+        candidate.name: [
+            *_symptoms(Subject(report, candidate)),
+            *(finding for finding in candidate.findings if finding.code in _RECORDED_HARM),
+        ]
         for candidate in report.candidates
         if not candidate.is_baseline and not any(ruling.blocks for ruling in report.rulings_of(candidate.name))
     }
+
+
+def _symptoms(subject: Subject) -> list[Finding]:
+    """Return what the snapshot shows as broken in the objects that a change reaches."""
+    symptoms = (found for found in subject.baseline.findings if found.code == SYMPTOM)
+    return [found for found in symptoms if subject.is_cluster_wide or not subject.objects.isdisjoint(found.objects)]
 
 
 def _background(report: ComparisonReport, told: Sequence[Finding], *, with_costs: bool) -> list[Block]:

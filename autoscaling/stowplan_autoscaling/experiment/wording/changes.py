@@ -50,14 +50,23 @@ def _harmful_first(report: ComparisonReport, candidate: str, diff: Sequence[Obje
 
 def _is_cut(diff: Sequence[ObjectChange]) -> bool:
     """Return whether the short lines leave out an object or a field."""
-    if _similar(diff) or any(len(objects) > 2 for objects in _grouped(diff).values()):
+    if _incidental(diff) or _similar(diff) or any(len(objects) > 2 for objects in _grouped(diff).values()):
         return True
     return any(
         _shown_phrases(phrases_of(change)) != [field_text(change, field) for field in change.fields] for change in diff
     )
 
 
+def _incidental(diff: Sequence[ObjectChange]) -> list[ObjectChange]:
+    """Return the added objects that do not affect capacity, if there are several and another object does."""
+    added = [change for change in diff if change.bearing == "none" and change.action == "added"]
+    return added if len(added) > 1 and any(change.bearing == "capacity" for change in diff) else []
+
+
 def _short_lines(diff: Sequence[ObjectChange]) -> list[str]:
+    if incidental := _incidental(diff):
+        rest = _short_lines([change for change in diff if change not in incidental])
+        return [*rest, f"{len(incidental):,} more objects are added, which do not affect capacity"]
     groups = _similar(diff)
     summed = {id(change) for group in groups for change in group}
     others = _grouped([change for change in diff if id(change) not in summed])

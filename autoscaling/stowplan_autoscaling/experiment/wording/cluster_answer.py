@@ -4,29 +4,38 @@ from __future__ import annotations
 
 import shlex
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding
+from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.findings import is_broken, top
+from stowplan_autoscaling.results.findings.symptoms import CODES as SYMPTOM_CODES
 from stowplan_autoscaling.results.findings.wording import kept_by
+from stowplan_autoscaling.results.report import FixEdit
 from stowplan_autoscaling.results.survey import NodeBlocker, NodeState, SurveyedNode
 from stowplan_autoscaling.spec.errors import some_of
 
-from . import cost_tables, counted, money, parts
+from . import cost_tables, counted, extrapolation, money, parts
 from .explanations import cluster_explanations
 from .jobs import job_sentence
 from .narrowing import selection_sentence
 from .transitions import present_cost
 
+Patches = Mapping[tuple[FixEdit, ...], str]
+"""The path of a patch, by the edits that it makes."""
+
 _FINDINGS: Final = 5
 _FOR_MONEY: Final = 2
 """Findings about money keep this many of the first places, however much harm there is."""
+_FOR_SYMPTOMS: Final = 2
 _MINOR: Final = 0.01
 """An amount below this share of the cluster's cost is worth less than any other finding."""
 _NO_SAVING: Final = "The cost of spare capacity is not a saving: plan the fix to see what it saves."
+_PASSING: Final = frozenset({"single-replica-moved"})
+"""Most clusters with a node autoscaler have this finding, so it makes no headline."""
 _LINES: Final = 50
 _MONTH: Final = 730 * 3600
 _MOSTLY_IDLE: Final = 0.5
@@ -45,25 +54,35 @@ def is_about_cluster(report: ComparisonReport) -> bool:
     return bool(report.nodes) and len(report.candidates) == 1 and bool(report.candidates[0].metrics)
 
 
-def cluster_answer(report: ComparisonReport, options: Sequence[str] = (), *, with_costs: bool = True) -> Answer:
+def cluster_answer(
+    report: ComparisonReport, options: Sequence[str] = (), *, with_costs: bool = True, patches: Patches | None = None
+) -> Answer:
     """Return the answer. `options` name the cluster and its history, and each suggested command repeats them."""
     findings = cluster_findings(report)
     costs = [replace(table, digest="") for table in cost_tables.blocks_of(report)]
-    sentences = _headline(report), selection_sentence(report), parts.poor_replay(report.backtest)
+    sentences = (
+        _broken_sentence(findings),
+        _headline(report),
+        selection_sentence(report),
+        parts.poor_replay(report.backtest),
+    )
     problems = Listing(
-        "Findings of the simulation",
+        "Findings",
         [_finding_line(found, report) for found in findings],
-        commands=[_command(found, options) for found in findings],
+        commands=[_command(found, options, patches or {}) for found in findings],
         most=_FINDINGS,
         least=_FINDINGS,
     )
     why = cluster_explanations(report)
     is_urgent = any(map(is_broken, findings))
+    assumptions, extrapolated = parts.assumptions(report), extrapolation(report.duration)
+    cost_notes = [extrapolated] if extrapolated in assumptions else []
+    if any(found.cost.monthly for found in findings):
+        cost_notes.append(_NO_SAVING)
     blocks: list[Block] = [
         parts.incomplete(report),
         Paragraph(" ".join(filter(None, sentences)), "headline"),
         *([problems, why] if is_urgent else [why, problems]),
-        Paragraph(_NO_SAVING if any(found.cost.monthly for found in findings) else "", "note"),
         Paragraph(_fullness(report), is_apart=bool(findings or report.only)),
         Paragraph(_gpus(report)),
         Paragraph(job_sentence(report.candidates[0])),
@@ -71,12 +90,22 @@ def cluster_answer(report: ComparisonReport, options: Sequence[str] = (), *, wit
         Paragraph(parts.backtest_sentence(report.backtest), "note", link=("See the curves", "backtest")),
         *cost_tables.who_pays(report),
         Listing("Coverage", _coverage(report)),
-        Listing("Assumptions", parts.assumptions(report), most=3),
+        Listing("Assumptions", [text for text in assumptions if text != extrapolated], most=3),
+        Listing("How to read the costs", cost_notes, is_folded=True),
         _node_table(report),
         *(costs if with_costs else ()),
         Listing("Warnings", parts.warnings(report), is_folded=True),
     ]
     return Answer(report.name, blocks, lines=_LINES)
+
+
+def _broken_sentence(findings: Sequence[Finding]) -> str:
+    """Name the objects that do not work today, or return "" if all do."""
+    broken = (found for found in findings if found.objects and is_broken(found) and found.code not in _PASSING)
+    # An autoscaler usually has the name of its workload.
+    keys = (Key.parse(found.objects[0]) for found in broken)
+    names = list(dict.fromkeys(key.path if key.namespace else str(key) for key in keys))
+    return f"Something is wrong with {some_of(names, 2)}." if names else ""
 
 
 def _headline(report: ComparisonReport) -> str:
@@ -121,7 +150,7 @@ def _spare_nodes(nodes: Sequence[SurveyedNode]) -> str:
     text = f"The snapshot has {counted(len(nodes), 'node')}"
     if spare := [node.name for node in nodes if node.state == "spare"]:
         text += f", and its pods would fit without {some_of(spare, 2)}"
-    return f"{text}. The details say what keeps each."
+    return f"{text}; --details says what keeps each." if spare else f"{text}."
 
 
 def _coverage(report: ComparisonReport) -> list[str]:
@@ -141,10 +170,14 @@ def cluster_findings(report: ComparisonReport) -> list[Finding]:
     least = _MINOR * monthly.median if monthly else 0.0
     major = [found for found in findings if not 0 < found.cost.monthly < least]
     costly = top((found for found in major if found.cost.monthly), _FOR_MONEY)
-    broken = top((found for found in major if is_broken(found) and found not in costly), _FINDINGS - len(costly))
+    of_snapshot = top((found for found in major if found.code in SYMPTOM_CODES), _FOR_SYMPTOMS)
+    of_run = (found for found in major if is_broken(found) and found not in (*costly, *of_snapshot))
+    broken = [*of_snapshot, *top(of_run, _FINDINGS - len(costly) - len(of_snapshot))]
     risks = (found for found in major if not is_broken(found) and found not in costly)
     leading = [*costly, *broken, *top(risks, _FINDINGS - len(costly) - len(broken))]
-    return sorted(findings, key=lambda found: (found not in leading, not is_broken(found)))
+    return sorted(
+        findings, key=lambda found: (found not in leading, not is_broken(found), found.code not in SYMPTOM_CODES)
+    )
 
 
 def _finding_line(found: Finding, report: ComparisonReport) -> str:
@@ -153,12 +186,14 @@ def _finding_line(found: Finding, report: ComparisonReport) -> str:
     return found.text
 
 
-def _command(found: Finding, options: Sequence[str]) -> str:
+def _command(found: Finding, options: Sequence[str], patches: Patches) -> str:
     from stowplan_autoscaling.results.findings.edits import set_argument
 
     if not found.edits:
         return ""
     words = ["stowplan", "plan", *options]
+    if found.edits in patches:
+        return shlex.join([*words, "--patch", patches[found.edits]])
     for edit in found.edits:
         words += ["--set", set_argument(edit)]
     return shlex.join(words)

@@ -12,6 +12,7 @@ from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
 
 from . import amount, counted, money, parts, percent, share_of
+from .effect import has_same_runs, mean_nodes, no_effect_sentence, rollout_lines, saving_source
 from .sizes import requests_sentence
 from .small_changes import is_priced_rise, pricing_remark
 from .subject import Subject
@@ -33,6 +34,9 @@ def headline(report: ComparisonReport) -> Paragraph:
                 return Paragraph(text, "headline", badge=_recommendation(report))
         if report.is_complete and any(_is_harmful(report, candidate.name) for candidate in others):
             return outcomes_headline(report)
+        idle = {"" if is_open(report, other.name) else no_effect_sentence(Subject(report, other)) for other in others}
+        if report.is_complete and len(idle) == 1 and "" not in idle:
+            return Paragraph(f"{report.verdict.summary} {idle.pop()}", "headline", badge=_recommendation(report))
     return Paragraph(report.verdict.summary, "headline", badge=_recommendation(report))
 
 
@@ -103,7 +107,7 @@ def _safety(report: ComparisonReport, candidate: CandidateReport) -> Paragraph:
 
 
 def _harmless(report: ComparisonReport, candidate: CandidateReport) -> str:
-    verdict = "No harm found"
+    verdict, told = "No harm found", ""
     # A rollout that waits for room is no news, and its line has the scheduler's message.
     slower = {slow.message for slow in report.review.slowed if not slow.is_downtime} if report.review else set()
     rulings = rulings_to_list(report.rulings_of(candidate.name, "price"))
@@ -111,17 +115,23 @@ def _harmless(report: ComparisonReport, candidate: CandidateReport) -> str:
     if side_effects := [ruling for ruling in rulings if ruling.text not in slower and subject.is_about(ruling)]:
         verdict += f", but it {side_effects[0].text}"
     elif evictions := more_evictions(_difference(report, candidate, "evictions")):
-        verdict += f"; {evictions}"
-    sentences = [f"{verdict}.", subject.outcome(), _gains(report, candidate)]
+        verdict, told = f"{verdict}; {evictions}", "evictions"
+    is_same, no_effect = has_same_runs(subject), no_effect_sentence(subject)
+    outcome = "" if is_same and no_effect else subject.outcome(without=told)
+    rollouts = rollout_lines(report, candidate.name) if len(report.candidates) == 2 else []
+    sentences = [f"{verdict}.", no_effect, *rollouts[:1], outcome, _gains(report, candidate)]
     cost = _difference(report, candidate, parts.MONTHLY)
     if cost is None or (cost.outcome == "no difference" and not is_priced_rise(candidate, cost)):
         sentences.append(requests_sentence(report, candidate))
+    elif parts.is_negligible(cost):
+        sentences.append("The cost is about the same.")
     elif cost.median > 0:
         sentences.append(f"Costs {_monthly(report, cost)} more.")
     else:
         verb = "May save" if _is_small_saving(report, cost) else "Saves"
         sentences.insert(0, f"{verb} {_monthly(report, cost)}.")
-    if len(report.seeds) == 1:
+        sentences.append(saving_source(subject, cost))
+    if len(report.seeds) == 1 and not is_same:
         sentences.append("With one seed, any difference may be chance.")
     return " ".join(filter(None, sentences))
 
@@ -176,16 +186,14 @@ def cost_sentence(report: ComparisonReport, current: CandidateReport, proposed: 
         # A change that the run leaves out has no effect on its cost.
         has_gaps = bool(report.coverage and report.coverage.gaps_of(proposed.name))
         return "" if has_gaps else f"{title}: unchanged at {before}."
+    if parts.is_negligible(cost):
+        return f"{title}: about the same, at {before}."
     remarks = [] if cost.share is None else [percent(cost.share)]
     if doubt := pricing_remark(proposed, cost) or cost_doubt(report, cost):
         remarks.append(doubt)
     text = f"{title}: {before} → {after} ({', '.join(remarks)})." if remarks else f"{title}: {before} → {after}."
-    nodes = [amount(_mean_nodes(side), "nodes") for side in (current, proposed) if "nodes.mean" in side.metrics]
+    nodes = [amount(mean_nodes(side), "nodes") for side in (current, proposed) if "nodes.mean" in side.metrics]
     return f"{text} Nodes: {' → '.join(nodes)}." if len(set(nodes)) > 1 and not doubt else text
-
-
-def _mean_nodes(candidate: CandidateReport) -> float:
-    return candidate.transition.nodes_after if candidate.transition else candidate.metrics["nodes.mean"].median
 
 
 def cost_doubt(report: ComparisonReport, cost: Difference) -> str:

@@ -26,7 +26,8 @@ def job_table(candidates: Sequence[CandidateReport], *, is_relevant: bool = True
     if len(rows) > 2 and all(row[1:] == rows[0][1:] for row in rows):
         rows = [[Cell("all"), *rows[0][1:]]]
     is_eventful = any(_median(candidate, metric) for candidate in candidates for metric in _EVENTS)
-    return Table("", columns, rows, keeps_columns=True, is_folded=not (is_eventful and is_relevant))
+    is_folded = not (is_eventful and is_relevant)
+    return Table("Waits of job pods" if is_folded else "", columns, rows, keeps_columns=True, is_folded=is_folded)
 
 
 def job_sentence(candidate: CandidateReport) -> str:

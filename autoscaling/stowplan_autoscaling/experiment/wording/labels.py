@@ -1,9 +1,9 @@
-"""Show an alternative of --set by its value, such as 70. In JSON and as a folder, its name is target-70."""
+"""Show names as users know them: the alternative target-70 as 70, and a pool that is a node group as that."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, Listing, Paragraph
@@ -45,5 +45,25 @@ def with_labels(answer: Answer, labels: Mapping[str, str]) -> Answer:
         if not labels.keys() <= {row[0].text for row in block.rows}:
             return block
         return replace(block, rows=[[name._replace(text=labelled(name.text)), *rest] for name, *rest in block.rows])
+
+    return replace(answer, blocks=list(map(renamed, answer.blocks)))
+
+
+def with_group_names(answer: Answer, groups: Collection[str]) -> Answer:
+    """Return the answer with "node group NAME" for these pools, which results store as "NodePool NAME"."""
+    if not groups:
+        return answer
+
+    def named(text: str) -> str:
+        return re.sub(
+            r"\bNodePool ([\w.-]*\w)", lambda pool: f"node group {pool[1]}" if pool[1] in groups else pool[0], text
+        )
+
+    def renamed(block: Block) -> Block:
+        if isinstance(block, Paragraph):
+            return replace(block, text=named(block.text))
+        if isinstance(block, Listing):
+            return replace(block, items=list(map(named, block.items)))
+        return replace(block, rows=[[cell._replace(text=named(cell.text)) for cell in row] for row in block.rows])
 
     return replace(answer, blocks=list(map(renamed, answer.blocks)))

@@ -19,6 +19,7 @@ from stowplan_autoscaling.experiment.comparison import (
     MetricReport,
 )
 from stowplan_autoscaling.experiment.judging.outcomes import HARMS
+from stowplan_autoscaling.inputs.frozen import LEAST_SHOWN
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage
@@ -44,6 +45,8 @@ _POOR_BACKTEST: Final = 0.1
 _CLOSE_BACKTEST: Final = 0.05
 _SAME_COST: Final = 0.02
 """Seeds agree on a difference in cost if their range is within this share of it."""
+_PETTY_AMOUNT: Final = 2
+_PETTY_SHARE: Final = 0.001
 _ENOUGH_SEEDS: Final = 8
 _WORST: Final = 2
 _COLUMNS: Final = 7
@@ -52,6 +55,7 @@ _TONES: Final[Mapping[str, Tone]] = {
     "better": "good",
     "recommended": "good",
     "not evaluated": "doubtful",
+    "harm": "bad",
     "worse": "bad",
     "misses a limit": "bad",
     "pods missing": "bad",
@@ -97,6 +101,11 @@ def backtest_sentence(backtest: Backtest | None) -> str:
     return f"{text}. This is a poor match: do not rely on the figures." if is_poor(backtest) else f"{text}."
 
 
+def is_negligible(cost: Difference) -> bool:
+    """Return whether a difference in the monthly cost is small both as an amount and as a share."""
+    return cost.metric == MONTHLY and abs(cost.median) < _PETTY_AMOUNT and abs(cost.share or 1.0) < _PETTY_SHARE
+
+
 def cost_range(report: ComparisonReport, name: str) -> str:
     """Return the range of a candidate's saving or added cost over the seeds, or "" if they all agree."""
     amounts = cost_by_seed(report, name)
@@ -115,7 +124,7 @@ def cost_range(report: ComparisonReport, name: str) -> str:
 def cost_by_seed(report: ComparisonReport, name: str) -> list[float]:
     """Return what a candidate adds to the monthly cost in each seed, or nothing if that is no difference."""
     cost = next((found for found in report.differences if (found.candidate, found.metric) == (name, MONTHLY)), None)
-    if cost is None or cost.outcome == "no difference":
+    if cost is None or cost.outcome == "no difference" or is_negligible(cost):
         return []
     metrics = {candidate.name: candidate.metrics for candidate in report.candidates}
     pairs = zip(metrics[report.baseline][MONTHLY].values, metrics[name][MONTHLY].values, strict=True)
@@ -163,9 +172,9 @@ def coverage_lines(coverage: Coverage | None, *, with_blocking: bool = True) -> 
         if not any(name in text for text in (*coverage.warnings, *blocking, *others))
     ]
     facts = [f"missing series: {some_of(untold)}"] * bool(untold)
-    if load.frozen:
+    if load.frozen >= LEAST_SHOWN:
         facts.insert(0, f"{load.frozen:.1%} of the requests are frozen")
-    if load.cpu is not None and load.requests is not None:
+    if load.cpu is not None and load.requests is not None and min(load.cpu, load.requests) < 1:
         facts.insert(0, f"replayed {load.cpu:.0%} of the recorded CPU usage and {load.requests:.0%} of the requests")
     parts += [f"Load: {'; '.join(facts)}."] * bool(facts)
     errors = [
@@ -256,7 +265,10 @@ def ranking_table(report: ComparisonReport, names: Sequence[str] = ()) -> Table:
 def _ranking(report: ComparisonReport) -> list[tuple[str, str]]:
     verdict = report.verdict
     if verdict.ranking:
-        return [(each.candidate, each.status) for each in verdict.ranking]
+        # The headline about a change of a real cluster says "harm", so the row does too.
+        is_change = report.review is not None and not report.has_own_goals
+        harmful = {ruling.candidate for ruling in report.rulings if is_change and ruling.kind == "harm"}
+        return [(row.candidate, "harm" if row.candidate in harmful else row.status) for row in verdict.ranking]
     # There is no ranking if an earlier version stored the report, or if nothing has run.
     names = sorted((each.name for each in report.candidates), key=lambda name: name != verdict.recommended)
     statuses = {verdict.recommended: "recommended", report.baseline: "baseline"}

@@ -11,6 +11,7 @@ from stowplan_autoscaling.ecosystem.workloads import simulated_kind
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference, Finding, Ruling
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 from stowplan_autoscaling.results.findings import is_broken
+from stowplan_autoscaling.results.findings.symptoms import SYMPTOM
 from stowplan_autoscaling.spec.measures import NOTABLE_WAIT
 
 from . import amount, counted
@@ -69,14 +70,14 @@ class Subject:
         """Return whether a ruling is an unproven loss that blocks nothing, and is not about a changed workload."""
         return ruling.kind == "undecided" and not ruling.blocks and ruling.workload not in self.objects
 
-    def outcome(self) -> str:
-        """Return a sentence on the outcome that the changed settings govern, or "" if none moves."""
+    def outcome(self, without: str = "") -> str:
+        """Return a sentence on the outcome that the changed settings govern, or "" if none but `without` moves."""
         if self.changes_autoscalers:
             return self._replicas()
         for metric, title in _OF_CLUSTER.items():
             # The line about the cost has the nodes of a change of workloads.
-            if (self.is_cluster_wide or metric in _OF_JOBS) and self.has_moved(metric):
-                before, after = (amount(self._value(side, metric), "") for side in (self._baseline, self.candidate))
+            if (self.is_cluster_wide or metric in _OF_JOBS) and metric != without and self.has_moved(metric):
+                before, after = (amount(self._value(side, metric), "") for side in (self.baseline, self.candidate))
                 if before != after:
                     return f"{title}: {before} → {after}."
         return ""
@@ -88,7 +89,7 @@ class Subject:
             return []
         return [
             found
-            for found in self._baseline.findings
+            for found in self.baseline.findings
             if len(found.seeds) == len(self.report.seeds) and self._bears_on(found)
             if not _is_among(found, self.candidate.findings)
         ]
@@ -98,16 +99,18 @@ class Subject:
         return [
             found
             for found in self.candidate.findings
-            if self._bears_on(found) and _is_among(found, self._baseline.findings)
+            if self._bears_on(found) and _is_among(found, self.baseline.findings)
             if is_broken(found) or self._is_offered_for(found)
         ]
 
     @property
-    def _baseline(self) -> CandidateReport:
+    def baseline(self) -> CandidateReport:
+        """Return the cluster without the change."""
         return next(candidate for candidate in self.report.candidates if candidate.is_baseline)
 
     def _bears_on(self, found: Finding) -> bool:
-        if not found.code:
+        if found.code in {"", SYMPTOM}:
+            # No run can show that a change mends what only the snapshot has.
             return False
         is_touched = not self.objects.isdisjoint(found.objects) or self._is_offered_for(found)
         # A change of nodes or of placement cannot mend the settings of a workload.
@@ -148,6 +151,6 @@ def _is_among(problem: Finding, findings: Sequence[Finding]) -> bool:
     for other in findings:
         is_same_kind = (other.code, other.cause) == (problem.code, problem.cause)
         is_same_subject = not problem.objects or not set(problem.objects).isdisjoint(other.objects)
-        if is_same_subject and (is_same_kind or (is_broken(problem) and is_broken(other))):
+        if other.code != SYMPTOM and is_same_subject and (is_same_kind or (is_broken(problem) and is_broken(other))):
             return True
     return False

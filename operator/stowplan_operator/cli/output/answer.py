@@ -166,7 +166,6 @@ class _Layout:
         lines = [Text() for _ in range(2 + len(rows))]
         finished: list[Text] = []
         names: list[Text] = []
-        has_marks = False
         for place, texts in self._column_texts(table, rows).items():
             cells = [row[place] for row in rows]
             is_figure = table.columns[place].kind == "figure"
@@ -175,13 +174,10 @@ class _Layout:
                 # No column may be left out, so the table continues below.
                 finished += lines
                 lines = [line.copy() for line in names]
-            has_marks |= is_figure and any(cell.tone == "bad" for cell in cells)
             styles = ["dim", "dim", *(_TONES[cell.tone] for cell in cells)]
             for line, text, style in zip(lines, texts, styles, strict=True):
                 line.append(text.rjust(width) if is_figure else text.ljust(width), style).append(_GAP)
             names = names or [line.copy() for line in lines]
-        if has_marks:
-            lines.append(Text("! is worse than the baseline.", "dim"))
         return [line for line in (*finished, *lines) if line.plain.strip()]
 
 
@@ -202,6 +198,6 @@ def _figures(cells: Sequence[Cell], *, with_change: bool) -> list[str]:
     tails = []
     for cell in cells:
         tail = f" {cell.change}" if with_change and cell.change else ""
-        tails.append(f"{tail}!" if cell.tone == "bad" else tail)
+        tails.append(" worse" if cell.tone == "bad" and not tail else tail)
     width = max(map(len, tails))
     return [_plain(cell.text + tail.rjust(width)) for cell, tail in zip(cells, tails, strict=True)]

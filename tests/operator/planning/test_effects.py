@@ -1,0 +1,100 @@
+"""The headline says whether a change took effect, and where its saving comes from."""
+
+import re
+
+import pytest
+
+from support.drill_clusters import Cluster
+from support.priced_clusters import AKS, EKS, GKE, NODE, candidates, grouped, monthly, plan
+
+pytestmark = pytest.mark.slow
+
+NEVER = "The change never took effect"
+
+
+@pytest.mark.parametrize(
+    ("setting", "words"),
+    [
+        ("hpa/web:max=12", f"{NEVER} in the run: under this load"),
+        ("pdb/web:maxUnavailable=2", f"{NEVER} in the run: no eviction"),
+        ("deploy/off:memory=2Gi", f"{NEVER} for Deployment shop/off, which had no pod"),
+        ("hpa/web:min=5", ""),
+        ("deploy/web:spec.template.spec.nodeSelector.kubernetes.io/os=linux", ""),
+    ],
+)
+def test_a_change_that_no_run_reaches_says_so(tmp_path, setting, words):
+    cluster = Cluster().deployment("web", 3).deployment("off", 0).hpa("web", 3, "300m", 10)
+    text = plan(tmp_path, cluster.budget("web", maxUnavailable=1), "--set", setting)
+    assert f"No harm found. {words}" in text
+    assert (NEVER in text) == bool(words)
+
+
+def test_a_new_strategy_is_rehearsed_beside_the_old_one(tmp_path):
+    """Three pods of three cores fill three nodes, so each surge pod needs a node of its own."""
+    cluster = Cluster(karpenter=["on-demand"]).deployment("web", 3, cpu="3")
+    strategy = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": "100%", "maxUnavailable": 0}}
+    cluster.of("Deployment")[0]["spec"]["strategy"] = strategy
+    field = "--set=deploy/web:spec.strategy.rollingUpdate"
+    text = plan(tmp_path, cluster, f"{field}.maxSurge=0", f"{field}.maxUnavailable=1")
+    assert re.search(r"keeps 2 of 3 pods available\. Today it takes [^,]+, launches 3 nodes and keeps 3 of 3", text)
+    assert NEVER not in text
+
+
+@pytest.mark.parametrize(
+    ("setting", "source"),
+    [
+        ("capacityType=spot", "a move to spot nodes"),
+        ("instanceTypes=[m6a.xlarge]", "nodes with a lower"),
+        ("min=1", ""),
+    ],
+)
+def test_a_saving_names_its_source_unless_that_is_fewer_nodes(tmp_path, setting, source):
+    text = plan(
+        tmp_path, grouped([("work", 3, 3, 5)], flags=None).deployment("web", 3), f"--set=nodepool/work:{setting}"
+    )
+    assert "Saves" in text
+    assert (f"saving comes from {source}" in text) == bool(source)
+
+
+def fixed_group(label=EKS):
+    """Return four nodes without an autoscaler, whose pods need two."""
+    cluster = grouped([("main", 4, 0, 0)], label, flags=None).deployment("web", 8, cpu="900m")
+    cluster.items.remove(*cluster.of("ConfigMap"))
+    return cluster
+
+
+@pytest.mark.parametrize(
+    ("label", "setting", "nodes", "command"),
+    [(EKS, "min=6", 6, "desiredSize={}"), (GKE, "max=3", 3, "--num-nodes {}"), (AKS, "min=3", 3, "--node-count {}")],
+)
+def test_a_group_without_an_autoscaler_takes_another_size(tmp_path, label, setting, nodes, command):
+    plan(tmp_path, fixed_group(label), "--set", f"nodegroup/main:{setting}", "--fail-on", "harm,not-evaluated")
+    assert monthly(tmp_path) == pytest.approx([4 * NODE, nodes * NODE])
+    assert command.format(nodes) in (tmp_path / "out/patches/proposed/node-groups.sh").read_text()
+    assert command.format(4) in (tmp_path / "out/undo/proposed/node-groups.sh").read_text()
+
+
+def test_too_small_a_fixed_group_is_harm(tmp_path):
+    assert "The change harms" in plan(
+        tmp_path, fixed_group(), "--set=nodegroup/main:min=1", "--set=nodegroup/main:max=1"
+    )
+
+
+@pytest.mark.parametrize(
+    ("settings", "words"),
+    [
+        (["main:min=2", "main:max=9"], "both its size"),
+        (["*:max=20"], "name it alone"),
+        (["main:min=0"], "max=0 removes"),
+    ],
+)
+def test_bounds_for_an_autoscaler_do_not_resize_a_fixed_group(tmp_path, settings, words):
+    assert words in plan(tmp_path, fixed_group(), *(f"--set=nodegroup/{setting}" for setting in settings), code=2)
+
+
+def test_a_long_fix_is_a_patch_that_plan_takes(tmp_path, monkeypatch):
+    monkeypatch.setattr("stowplan_autoscaling.experiment.fix_patches._LONGEST_VALUES", 10)
+    cluster = Cluster(karpenter=["on-demand"]).deployment("web", 3)
+    patch = re.search(r"--patch (\S+/fixes/node-kept-\w+)", plan(tmp_path, cluster))[1]
+    assert "Fixed - 2 nodes were kept" in plan(tmp_path, cluster, "--patch", patch)
+    assert all(found["code"] != "node-kept" for found in candidates(tmp_path)[1]["findings"])
