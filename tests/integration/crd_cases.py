@@ -362,14 +362,20 @@ _SIMULATIONS: Final = (
     Case(
         kind=SIMULATION,
         at="spec",
-        message="has no nodes: give nodeGroups, or Nodes as objects; or spec.nodePools",
+        message="has no nodes: give nodeGroups, or Nodes as objects; or spec.nodePools; "
+        "or set spec.run.live to {} to ask about this cluster",
         field="spec.cluster",
         accepts=(
             {"cluster": {}, "nodePools": [{"name": "p", "instanceTypes": ["general-8"]}]},
             {"cluster": {}, "run": {"live": {}}},
             {"cluster": {"objects": [{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node-1"}}]}},
         ),
-        refuses=({"cluster": {}}, {"cluster": {}, "run": {}}, {"cluster": {"nodeGroups": []}, "nodePools": []}),
+        refuses=(
+            {"cluster": None},
+            {"cluster": {}},
+            {"cluster": {}, "run": {}},
+            {"cluster": {"nodeGroups": []}, "nodePools": []},
+        ),
     ),
 )
 

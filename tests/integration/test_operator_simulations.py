@@ -51,7 +51,12 @@ pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
 LIVE = {"duration": "10m", "seeds": 1, "settle": "0s", "run": {"live": {}}}
 """The load is steady: without time to settle, the pods are scheduled during the run."""
-RAN = {"Ready": "True Completed", "Accepted": "True Accepted", "Succeeded": "True Completed"}
+RAN = {
+    "Ready": "True Completed",
+    "Accepted": "True Accepted",
+    "Succeeded": "True Completed",
+    "Finished": "True Completed",
+}
 
 
 def recorded(folder):
@@ -155,7 +160,12 @@ def test_each_failure_has_one_condition_that_names_its_cause(site):
     }
     for name, (how, reason, text) in cases.items():
         status = run(site, name, {**TINY, "duration": "10m", "run": how})
-        assert conditions(status) == {**RAN, "Ready": f"False {reason}", "Succeeded": f"False {reason}"}
+        assert conditions(status) == {
+            **RAN,
+            "Ready": f"False {reason}",
+            "Succeeded": f"False {reason}",
+            "Finished": f"True {reason}",
+        }
         assert text in status["result"]["message"]
         assert "--no-prometheus" not in status["result"]["message"]
         assert "verdict" not in status["result"]

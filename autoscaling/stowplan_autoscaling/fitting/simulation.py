@@ -178,6 +178,8 @@ class Settings:
     catalog: bytes | None = None
     prices_source: str | None = None
     catalog_source: str | None = None
+    price_fields: Mapping[str, Any] = field(default_factory=dict)
+    """Fields of a Simulation's spec that set prices, such as instanceTypes. They price the recording too."""
     warnings: Sequence[str] = ()
     notes: Sequence[str] = ()
     """Warnings that differ between two questions about one history, and must not make `current` run again."""
@@ -253,7 +255,8 @@ def snapshot_spec(
         spec["prices"] = {"file": out.add(_PRICES, settings.prices)}
     if settings.catalog is not None:
         spec["instanceTypesFile"] = out.add(_CATALOG, settings.catalog)
-    return spec
+    priced: dict[str, Any] = merged(spec, dict(settings.price_fields))
+    return priced
 
 
 def _added_workloads(objects: Sequence[Object], change: Change | None) -> list[Key]:
