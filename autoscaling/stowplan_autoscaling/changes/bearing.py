@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
@@ -120,16 +121,25 @@ def _needs_more_privileges(was: Manifest, now: Manifest) -> bool:
 
 
 def outgrows_limit(was: Manifest | None, now: Manifest | None) -> bool:
-    """Return whether a container's heap grows to its memory limit or beyond."""
+    """Return whether a container's heap grows, or its memory limit falls, so that the heap reaches the limit."""
     if was is None or now is None:
         return False
-    old, new = _heap_sizes(was), _heap_sizes(now)
-    for container in entries(at(template_of(now), "spec"), "containers"):
-        name, limit = str(container.get("name")), at(container, "resources", "limits").get("memory")
-        with suppress(QuantityError, TypeError):
-            if limit and new.get(name, 0) > old.get(name, 0) and new[name] * NANOS >= parse_quantity(limit):
-                return True
-    return False
+    old, new, old_limits = _heap_sizes(was), _heap_sizes(now), _memory_limits(was)
+    return any(
+        new[name] > old.get(name, 0) or limit < old_limits.get(name, math.inf)
+        for name, limit in _memory_limits(now).items()
+        if new.get(name, 0) >= limit > 0
+    )
+
+
+def _memory_limits(manifest: Manifest) -> dict[str, float]:
+    """Return the bytes to which each container is limited."""
+    limits = {}
+    for container in entries(at(template_of(manifest), "spec"), "containers"):
+        if limit := at(container, "resources", "limits").get("memory"):
+            with suppress(QuantityError, TypeError):
+                limits[str(container.get("name"))] = parse_quantity(limit) / NANOS
+    return limits
 
 
 def _heap_sizes(manifest: Manifest) -> dict[str, int]:

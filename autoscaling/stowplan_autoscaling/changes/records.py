@@ -120,6 +120,9 @@ def records_of(whole: ChangeRecord, row: ObjectKind, around: Surroundings) -> It
         leaf, use = record.leaf, use_of(RULES[row.key], record.leaf.path)
         if ARGUMENTS.search(leaf.path) and (is_heap_too_large or CONTROLLERS.search(images)):
             use = Use.AS_RECORDED
+        if is_heap_too_large and leaf.path.endswith("resources.limits.memory"):
+            # A run applies the limit, but not the heap that may grow to it.
+            yield replace(record, use=Use.AS_RECORDED, bearing="unknown")
         applied = _use_of_edit(record, was, use)
         if applied is None:
             continue
