@@ -44,6 +44,9 @@ def object_change(records: Sequence[ChangeRecord], inferred_from: str = "") -> O
     first = records[0]
     is_new_package = first.action == "added" and first.bearing == "unknown"
     shown = [record for record in records if record.is_listed or is_new_package or _is_size(record)]
+    # A field that a run applies may be a gap as well, and is then shown as that.
+    gaps = [record.leaf for record in shown if record.is_gap]
+    shown = [record for record in shown if not (record.use.is_simulated and record.leaf in gaps)]
     fields = [_field_change(record) for record in shown if not record.is_whole]
     fields.sort(key=lambda field: (_BY_IMPORTANCE.index(field.bearing), field.new == HIDDEN))
     bearing = min((record.bearing for record in shown), key=_BY_IMPORTANCE.index)

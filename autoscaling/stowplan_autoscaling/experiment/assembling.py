@@ -61,7 +61,7 @@ from .measuring import Measures, RunCurve
 from .monthly.seeds import median_transition, shrinkage, transition_gaps, with_settled_nodes
 from .placeholders import placeholders_of
 from .plan import Plan
-from .pricing.loaded_price import SmallChanges
+from .pricing.choice import Prices
 from .reviewing import rehearsal_gaps, review_of, rulings_of, with_rollouts
 from .settings import Settings, changes, effects_of, settings_of_all, settings_report
 from .symptoms import with_symptoms
@@ -97,9 +97,9 @@ def report_of(
     if plan.small_run is not None:
         found = plan.small_run.in_cluster(found)
     found = _aligned(plan, _without_stopped(plan, changed, found))
-    small = SmallChanges(whole, changed, found)
-    priced = small.candidates
-    unknown = UnknownEffects(plan, changed, with_settled_nodes(small.priced_runs()))
+    prices = Prices(plan, changed, found)
+    priced = prices.by_requests
+    unknown = UnknownEffects(plan, changed, with_settled_nodes(prices.priced_runs()))
     found = unknown.neutral_runs()
     bands = {name: _bands(plan, name, found) for name in names}
     metrics = _metrics(plan, bands, found)
@@ -114,7 +114,7 @@ def report_of(
     if review is not None:
         review = with_rollouts(review, whole, changed, found)
         checked = [*rulings_of(review), *checked]
-    decisions = _decisions(plan, changed, found, differences, defaults, by_name, checked, backtest, priced)
+    decisions = _decisions(plan, changed, found, differences, defaults, by_name, checked, backtest, prices)
     for name, decision in decisions.items():
         differences |= {(name, plan.baseline, metric): judged for metric, judged in decision.differences.items()}
     runs = {name: [each for each in _of(plan, name, found) if each is not None] for name in names}
@@ -180,7 +180,6 @@ def report_of(
                 _candidate(plan, index, bands[name], settings, found, stopped or {}, scaled),
                 allocation=allocations.get(name, first),
                 workloads=workloads.get(name, ()),
-                priced_by="requests" if name in priced else "nodes",
             )
             for index, name in enumerate(names)
         ),
@@ -208,7 +207,7 @@ def report_of(
         rulings=tuple(ruling for each in decisions.values() for ruling in each.rulings),
         needs_more_seeds=any(each.needs_more_seeds for each in decisions.values()),
     )
-    report = _with_freed_requests(unknown.withheld_from(report))
+    report = _with_freed_requests(prices.stated_in(unknown.withheld_from(report)))
     return plan.small_run.stated_in(report) if plan.small_run else report
 
 
@@ -373,7 +372,7 @@ def _decisions(
     metrics: Mapping[str, MetricReport],
     checked: Sequence[Ruling],
     backtest: Backtest | None,
-    priced: Collection[str],
+    prices: Prices,
 ) -> dict[str, Decision]:
     """Return the judge's decision about each candidate but the baseline."""
     goals = [goal.metric for goal in plan.goals] if plan.first.spec.goals else []
@@ -382,7 +381,15 @@ def _decisions(
     decisions = {}
     for name, change in changed.items():
         seeds = _seeds(plan, name, plan.baseline, found)
-        case = case_of(plan.first, plan.loaded[name], change, seeds, cost_error, is_priced=name in priced)
+        case = case_of(
+            plan.first,
+            plan.loaded[name],
+            change,
+            seeds,
+            cost_error,
+            is_priced=name in prices.by_requests,
+            explains_nodes=prices.explains_nodes(name),
+        )
         own = [each for metric in judged if (each := differences.get((name, plan.baseline, metric)))]
         decisions[name] = judge(case, own, metrics, checked, goals)
     return decisions

@@ -173,7 +173,9 @@ class CandidateReport(ReportPart, frozen=True, kw_only=True):
     unknown_metrics: tuple[str, ...] = ()
     """The metrics that cannot be predicted. Those that `metrics` still has only repeat the baseline's values."""
     priced_by: Literal["nodes", "requests"] = "nodes"
-    """With "requests", `cost` and `costPerMonth` are the baseline's, plus the change at its pools' loaded price."""
+    """With "requests", `cost` and `costPerMonth` are the baseline's, plus the price of the added requests."""
+    gated_rise: float | None = None
+    """The monthly rise that a cost gate reads where the seeds disagree about the nodes, even if that is noise."""
     explanations: tuple[Finding, ...] = ()
     """The rules that held the replicas and chose the nodes, in the first seed."""
 

@@ -70,25 +70,37 @@ def statuses_of(report: ComparisonReport, candidate: str | None = None) -> list[
 def cost_objections(report: ComparisonReport, limit: float, *, is_percent: bool) -> list[str]:
     """Return a line for each candidate whose cost rises by more than an amount a month, or than a percentage.
 
-    A rise that is noise passes. Without prices, node-hours stand for the cost, and no rise is within an amount.
+    A rise that is noise passes, unless the candidate has a `gated_rise`. Without prices, node-hours stand for the cost,
+    and no rise is within an amount.
     """
     differences = {(each.candidate, each.metric): each for each in report.differences}
-    unknown = {one.name for one in report.candidates if one.metrics and one.metrics.keys().isdisjoint(COSTS)}
+    baseline = next((candidate.metrics for candidate in report.candidates if candidate.is_baseline), {})
     lines = []
-    for name in (each.name for each in report.candidates):
+    for candidate in report.candidates:
+        name = candidate.name
         monthly = differences.get((name, "costPerMonth"))
-        rise = monthly or differences.get((name, "nodeHours"))
-        if name in unknown:
-            lines.append(f"the cost of {name} is not known, because the change is not evaluated")
-        if rise is None or rise.is_noise or rise.median <= 0:
+        difference = monthly or differences.get((name, "nodeHours"))
+        if candidate.metrics and candidate.metrics.keys().isdisjoint(COSTS):
+            is_simulated = not report.scope.is_whole_cluster and report.rulings_of(name, "harm")
+            reason = "the whole cluster did not run" if is_simulated else "the change is not evaluated"
+            lines.append(f"the cost of {name} is not known, because {reason}")
+        if difference is None:
+            continue
+        rise, share, basis = 0.0 if difference.is_noise else difference.median, difference.share, ""
+        if monthly is not None and candidate.gated_rise is not None:
+            rise, before = candidate.gated_rise, baseline["costPerMonth"].median
+            share = rise / before if before else None
+            if round(rise, 1) > round(monthly.median, 1):
+                basis = " by its requests (the seeds disagree about its nodes)"
+        if rise <= 0:
             continue
         if is_percent:
-            if rise.share is None:
+            if share is None:
                 lines.append(f"{name} has a cost, and {report.baseline} has none")
-            elif round(100 * rise.share, 2) > limit:
-                lines.append(f"{name} costs {share_of(rise.share)} more, and the limit is {limit:g}%")
+            elif round(100 * share, 2) > limit:
+                lines.append(f"{name} costs {share_of(share)} more{basis}, and the limit is {limit:g}%")
         elif monthly is None:
             lines.append(f"{name} needs more node-hours, and no node has a price: give prices, or a percentage")
-        elif round(rise.median, 1) > limit:
-            lines.append(f"{name} costs {money(rise.median, report.currency)}/month more, and the limit is {limit:g}")
+        elif round(rise, 1) > limit:
+            lines.append(f"{name} costs {money(rise, report.currency)}/month more{basis}, and the limit is {limit:g}")
     return lines

@@ -6,20 +6,26 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Final
 
+from msgspec.structs import replace
+
 from stowplan_autoscaling.answers.gates import CostLimit
 from stowplan_autoscaling.experiment import ComparisonReport, Executor, Failures, LocalExecutor, Plan
 from stowplan_autoscaling.experiment.executor import Listener
 from stowplan_autoscaling.experiment.runner import InProcess
-from stowplan_autoscaling.experiment.small_run.running import MOST_OF_CLUSTER, RestMattersError, small_run
+from stowplan_autoscaling.experiment.small_run.running import MOST_OF_CLUSTER, RestMattersError, SmallAnswer, small_run
 from stowplan_autoscaling.kernel import MINUTE
 
 from .gate import HARM, NO_BACKTEST, cost_objections, statuses_of, tripped
 from .question import Question
 
 _PRICE_ERROR: Final = 0.4
-"""The price that the history gives may be below that of a whole run by this share, where the backtest is poor."""
-_OF_CLUSTER: Final = ("no-difference", "inconclusive")
+"""The price that the history gives may be below that of a whole run by this share, where the backtest is poor.
+
+It is chosen, and checked by `make test-small-run`.
+"""
+_CLUSTER_VERDICTS: Final = ("no-difference", "inconclusive")
 """Whether a result is one of these depends on the totals of the whole cluster, and on its noise."""
+_MONTHLY: Final = "costPerMonth"
 _LOSSES: Final = ("worse", "trade-off")
 _MOST_OF_PREVIEW: Final = 0.1
 """Where the whole cluster runs anyway, a larger share of its workloads would delay the answer for too long."""
@@ -36,36 +42,48 @@ class Gate:
 
     def fails(self, report: ComparisonReport) -> bool:
         """Return whether an answer fails the gate."""
-        return bool(tripped(statuses_of(report), self.fail_on)) or self._exceeds(report, 1.0)
+        return bool(tripped(statuses_of(report), self.fail_on)) or self._exceeds(report)
 
     def is_settled(self, report: ComparisonReport) -> bool:
         """Return whether every candidate does harm, so that more of it would change neither verdict nor gate."""
         names = [candidate.name for candidate in report.candidates if not candidate.is_baseline]
         return all(report.rulings_of(name, "harm") for name in names) and (not self.fail_on or self.fails(report))
 
-    def doubt(self, report: ComparisonReport) -> str:
+    def doubt(self, answer: SmallAnswer) -> str:
         """Return why the whole cluster might decide the gate otherwise than a small run, or "" if it cannot."""
-        if tripped(statuses_of(report), self.fail_on) == [NO_BACKTEST]:
+        report = answer.report
+        met = tripped(statuses_of(report), self.fail_on)
+        if met == [NO_BACKTEST]:
             return "the gate asks for a backtest, and the history has nothing about the changed workloads"
-        if self.fails(report):
+        least, most = _price_bounds(answer)
+        if met or self._exceeds(least):
             return ""
-        if named := [condition for condition in self.fail_on if condition in _OF_CLUSTER]:
+        if named := [condition for condition in self.fail_on if condition in _CLUSTER_VERDICTS]:
             return f"only it can tell whether the result is {named[0]}"
         if self.fail_on and HARM in statuses_of(report):
             return "the change does harm, and the gate asks how grave that is"
-        rises = [found for found in report.differences if found.metric == "costPerMonth"]
-        may_be_loss = any(rise.median > (1 - _PRICE_ERROR) * rise.tolerance for rise in rises)
-        if self._exceeds(report, 1 - _PRICE_ERROR) or (may_be_loss and set(_LOSSES).intersection(self.fail_on)):
-            return "the price of the change is close to what the gate allows"
+        tolerances = {found.candidate: found.tolerance for found in report.differences if found.metric == _MONTHLY}
+        may_be_loss = any((found.gated_rise or 0.0) > tolerances.get(found.name, 0.0) for found in most.candidates)
+        if self._exceeds(report) or self._exceeds(most) or (may_be_loss and set(_LOSSES).intersection(self.fail_on)):
+            return "the nodes that the change needs may cost more or less than the gate allows"
         return ""
 
-    def is_surely_passed(self, report: ComparisonReport) -> bool:
-        """Return whether a small run's answer passes the gate, and no whole run is needed."""
-        return not self.fails(report) and not self.doubt(report)
-
-    def _exceeds(self, report: ComparisonReport, share: float) -> bool:
+    def _exceeds(self, report: ComparisonReport) -> bool:
         limit = self.limit
-        return limit is not None and bool(cost_objections(report, share * limit.value, is_percent=limit.is_percent))
+        return limit is not None and bool(cost_objections(report, limit.value, is_percent=limit.is_percent))
+
+
+def _price_bounds(answer: SmallAnswer) -> tuple[ComparisonReport, ComparisonReport]:
+    """Return the report as a cost gate would read it at the least and at the most that the whole cluster may show."""
+    report = answer.report
+    prices = {found.candidate: found.median for found in report.differences if found.metric == _MONTHLY}
+    low, high = [], []
+    for candidate in report.candidates:
+        price = prices.get(candidate.name, 0.0)
+        least, most = answer.rises.get(candidate.name, (price, price))
+        low.append(replace(candidate, gated_rise=least))
+        high.append(replace(candidate, gated_rise=max(most, price / (1 - _PRICE_ERROR))))
+    return replace(report, candidates=tuple(low)), replace(report, candidates=tuple(high))
 
 
 def small_answer(
@@ -86,13 +104,13 @@ def small_answer(
     if isinstance(executor, LocalExecutor) and (executor.jobs == 1 or plan.first.spec.duration <= _SHORT_WINDOW):
         executor = InProcess()
     try:
-        report = small_run(
+        answer = small_run(
             plan, results, executor, stop=question.stop, listener=listener, is_settled=gate.is_settled,
-            namespaces=namespaces,
+            fails_on_harm=HARM in gate.fail_on, namespaces=namespaces,
             most_of_cluster=MOST_OF_CLUSTER if question.quick else _MOST_OF_PREVIEW,
         )  # fmt: skip
     except Failures:
         raise RestMattersError("a small run could not be finished") from None
-    if report.is_complete and (doubt := gate.doubt(report)):
+    if answer.report.is_complete and (doubt := gate.doubt(answer)):
         raise RestMattersError(doubt)
-    return report
+    return answer.report

@@ -78,6 +78,8 @@ class Case:
     """The p95 wait of messages that workers state as their limit."""
     is_priced: bool = False
     """Whether the candidate's cost follows from its requests, so that the node count adds no noise to it."""
+    explains_nodes: bool = False
+    """Whether the change of requests accounts for the difference in nodes, so that no restart excuses it."""
     same_load: Collection[str] = ()
     """The workloads whose load the change leaves as it is, without the consumers of queues."""
 
@@ -221,7 +223,7 @@ class Case:
 
         Seeds cannot measure that, because the baseline has no rollout whose surge pods could leave a node behind.
         """
-        if self.changes.is_cluster_wide or self.changes.constrained:
+        if self.changes.is_cluster_wide or self.changes.constrained or self.explains_nodes:
             return False
         nodes = fmean(run.values.get("nodes.mean", 0.0) for run in self.before)
         if abs(share) > max(_REPACKED_SHARE, _REPACKED_NODES / max(nodes, 1.0)):
@@ -262,6 +264,7 @@ def case_of(
     cost_error: float = 0.0,
     *,
     is_priced: bool = False,
+    explains_nodes: bool = False,
 ) -> Case:
     """Return a candidate's case. `seeds` pairs its runs with the baseline's, in that order."""
     return Case(
@@ -279,6 +282,7 @@ def case_of(
         cost_error=cost_error,
         max_waits=accepted_waits(candidate),
         is_priced=is_priced,
+        explains_nodes=explains_nodes,
         same_load=_same_load(baseline, candidate),
     )
 

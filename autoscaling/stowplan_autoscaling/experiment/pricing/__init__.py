@@ -1,1 +1,1 @@
-"""Price a change that is too small for the node count to show. docs/rules/monthly-cost.md states the rules."""
+"""Price a change of workloads by its nodes or its requests. docs/rules/monthly-cost.md states the rules."""

@@ -91,7 +91,7 @@ class RequestPrice:
             growth = sum(share * self.growth[name].mean(axis=0)[COMPUTE] for name, share in pool.shares.items())
             requested = sum(pods.size * pods.number.mean() for pods in pool.before.workloads.values())
             if np.any(np.abs(growth) > _SMALL_SHARE * requested):
-                yield f"the requests of {title_of(pool.before)} move by more than {_SMALL_SHARE:.0%}, so its packing changes"
+                yield f"the requests of {title_of(pool.before)} move by more than {_SMALL_SHARE:.0%}"
             if self._monthly(pool).mean() < 0 and pool.after.held_by("kept").any():
                 yield f"a rule against scale-down may keep the room that is freed in {title_of(pool.before)}"
             for name in pool.shares:
@@ -172,13 +172,15 @@ class RequestPrice:
             return np.zeros(len(self._seeds))
         has_choice = self._can_choose_ratio(pool.before, is_holding)
         prices = []
-        for seed, (old, _) in enumerate(self._seeds):
+        for seed, (old, new) in enumerate(self._seeds):
             # This is the price if CPU alone set the size of the pool, and if memory did.
             alone, together = np.zeros(2), 0.0
             for name, share in pool.shares.items():
-                uses = self._uses(name, pool.before, old)
+                growth = share * self.growth[name][seed, COMPUTE]
+                # The larger of the two clusters shows what the requests need.
+                uses = self._uses(name, pool.before, new if growth @ RATES > 0 else old)
                 requested = sum((np.array([use.cpu, use.memory]) for use in uses), np.zeros(2))
-                weighted = share * self.growth[name][seed, COMPUTE] * sum(use.hourly for use in uses)
+                weighted = growth * sum(use.hourly for use in uses)
                 alone += np.divide(weighted, requested, out=np.zeros(2), where=requested > 0)
                 together += float(weighted @ RATES / (requested @ RATES)) if requested.any() else 0.0
             hourly = together if has_choice else float(alone[is_holding].max())

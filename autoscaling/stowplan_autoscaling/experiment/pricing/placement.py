@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
@@ -27,7 +27,6 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.supply.pools import Pool
     from stowplan_scheduler.objects import Node, Pod
 
-    from .pool_use import PoolUse
 
 CPU: Final = 0
 MEMORY: Final = 1
@@ -101,24 +100,6 @@ class Placement:
             if node := at(pod.value, "spec").get("nodeName"):
                 hosts[self.owners.top(pod)][node] += 1
         return hosts
-
-    def uses(self, workload: str, uses: Sequence[PoolUse]) -> list[PoolUse]:
-        """Return the parts of pools that a workload's requests count in: those whose node count can follow, if any.
-
-        A pod that tolerates spot or GPU nodes does not pay their price unless it runs there, or has no choice.
-        """
-        pools = {pool.name: pool for pool in self.pools(workload)}
-        allowed = [use for use in uses if use.pool in pools]
-        elastic = [use for use in allowed if use.elastic] or allowed
-        wants_gpus = bool(size_of(self.pod(workload))[GPUS])
-        suitable = [use for use in elastic if use.has_gpus == wants_gpus] or elastic
-        bought_as = {
-            pool.given[node][1].capacity_type
-            for pool in pools.values()
-            for node in self.hosts[workload]
-            if node in pool.given
-        }
-        return [use for use in suitable if use.capacity_type in bought_as] or suitable
 
 
 def required_terms(workload: Manifest, rule: str) -> list[dict[str, Any]]:

@@ -10,11 +10,10 @@ import numpy as np
 
 from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.experiment.footprints import Footprint
-from stowplan_autoscaling.experiment.run_tables import Floats, Held, number, read_rows
+from stowplan_autoscaling.experiment.run_tables import Floats, number, read_rows
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.report import ReportPart
-from stowplan_autoscaling.spec.node_pools import NEVER
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -32,10 +31,6 @@ class PoolUse(ReportPart, frozen=True, kw_only=True):
     memory: float
     gpus: float
     has_gpus: bool
-    elastic: float
-    """The share of the time in which the pool had more nodes than it must."""
-    shrinks: bool
-    """Whether freed room can save a node."""
 
 
 def pool_uses(
@@ -47,7 +42,6 @@ def pool_uses(
     end, pools = report.reached, {pool.name: pool for pool in loaded.pools}
     requests = _requests_by_node(folder, end, footprints)
     gpu_nodes = {node.node: node for node in report.gpus}
-    scaled = {pool.pool for pool in report.pools if max(pool.started, pool.ended) > pool.interrupted}
     totals: dict[tuple[str, str, bool], Floats] = defaultdict(lambda: np.zeros(4))
     columns = "node", "pool", "capacity_type", "price", "launched", "ended"
     for node, pool, capacity_type, price, launched, ended in read_rows(folder, "nodes.csv", *columns):
@@ -66,8 +60,6 @@ def pool_uses(
             memory=rounded(max(float(memory), 0.0)),
             gpus=rounded(float(gpus)),
             has_gpus=has_gpus,
-            elastic=_elastic_share(folder, end, pools[pool]) if is_autoscaled(pools[pool], loaded) else 0.0,
-            shrinks=can_shrink(pools[pool], loaded, has_scaled=pool in scaled),
         )
         for (pool, capacity_type, has_gpus), (hourly, cpu, memory, gpus) in sorted(totals.items())
     )
@@ -76,16 +68,6 @@ def pool_uses(
 def is_autoscaled(pool: Pool, loaded: LoadedSimulation) -> bool:
     """Return whether a node autoscaler decides how many nodes a pool has."""
     return loaded.spec.supply.none is None and pool.replicas is None and pool.spec.max != pool.spec.min
-
-
-def can_shrink(pool: Pool, loaded: LoadedSimulation, *, has_scaled: bool) -> bool:
-    """Return whether freed room can save a node. Without consolidation, that needs nodes that come or go anyway."""
-    if has_scaled:
-        return True
-    if (autoscaler := loaded.spec.supply.cluster_autoscaler) is not None:
-        return autoscaler.scale_down_enabled
-    disruption = pool.spec.disruption
-    return disruption.consolidate_after != NEVER and disruption.consolidation_policy != "WhenEmpty"
 
 
 def runs_on_every_node(workload: str) -> bool:
@@ -113,15 +95,3 @@ def _requests_by_node(folder: str, end: float, footprints: Mapping[str, Footprin
             stay = (float(ended) if ended else end) - max(number(began), 0.0)
             requests[node] -= sizes[workload] * max(stay, 0.0) / end
     return requests
-
-
-def _elastic_share(folder: str, end: float, pool: Pool) -> float:
-    if not pool.spec.min:
-        return 1.0
-    rows = read_rows(folder, "series/pools.csv", "pool", "seconds", "ready", "leaving")
-    above = Held.of(
-        (float(seconds), number(ready) + number(leaving) > pool.spec.min)
-        for name, seconds, ready, leaving in rows
-        if name == pool.name
-    )
-    return rounded(above.mean(0.0, end))

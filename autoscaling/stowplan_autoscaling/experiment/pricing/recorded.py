@@ -12,7 +12,7 @@ import numpy as np
 from stowplan_autoscaling.experiment.footprints import RATES
 from stowplan_autoscaling.experiment.monthly.conditions import initial_rate
 from stowplan_autoscaling.experiment.pricing.placement import Placement, size_of
-from stowplan_autoscaling.experiment.pricing.pool_use import PoolUse, can_shrink, is_autoscaled, runs_on_every_node
+from stowplan_autoscaling.experiment.pricing.pool_use import PoolUse, runs_on_every_node
 from stowplan_autoscaling.experiment.run_tables import Floats, Held
 from stowplan_autoscaling.inputs.gpus import is_gpu
 from stowplan_autoscaling.inputs.keys import BATCH, REPLICATED
@@ -120,7 +120,6 @@ class RecordedCluster:
                 costs[part] *= float(mean[part][:2] @ RATES / (first[part][:2] @ RATES))
         fixed = sum(offer.price for node, offer in self._loaded.node_offers.items() if node not in parts)
         estimate = sum(costs.values()) + fixed
-        has_scaled = bool(np.ptp(self.node_counts.values))
         return tuple(
             PoolUse(
                 pool=name,
@@ -130,10 +129,6 @@ class RecordedCluster:
                 memory=float(mean[name, capacity_type][1]),
                 gpus=float(mean[name, capacity_type][2]),
                 has_gpus=(name, capacity_type) in with_gpus,
-                elastic=float(
-                    is_autoscaled(pools[name], self._loaded) and len(pools[name].given) > pools[name].spec.min
-                ),
-                shrinks=can_shrink(pools[name], self._loaded, has_scaled=has_scaled),
             )
             for (name, capacity_type), cost in sorted(costs.items())
         )

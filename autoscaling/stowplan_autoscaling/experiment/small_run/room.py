@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from stowplan_autoscaling.experiment.pricing.placement import amounts_of
+from stowplan_autoscaling.experiment.pricing.kept_nodes import cluster_bounds
+from stowplan_autoscaling.experiment.pricing.placement import COMPUTE, amounts_of
 from stowplan_autoscaling.experiment.pricing.pool_use import is_autoscaled, runs_on_every_node
 from stowplan_autoscaling.experiment.run_tables import Floats
 from stowplan_autoscaling.experiment.static_checks import may_run
 from stowplan_autoscaling.loading.checks.pool_use import minds_zones, problem_of
-from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_scheduler.names import ZONE_LABEL
 
 if TYPE_CHECKING:
@@ -23,7 +23,12 @@ if TYPE_CHECKING:
     from stowplan_scheduler.objects import Node, Pod
 
 _FULL: Final = np.array([0.85, 0.85, 1.0, 0.85])
-"""The share of the cores, bytes, GPUs and pods that may be requested. A run's replicas differ from the recorded."""
+"""The share of the cores, bytes, GPUs and pods that may be requested. A run's replicas differ from the recorded.
+
+This share and the next are chosen, and checked by `make test-small-run`.
+"""
+_WHOLE: Final = np.array([0, 0, 1, 1])
+"""GPUs and pods are counted in whole numbers."""
 _UNDER_LIMITS: Final = 0.8
 """Karpenter's limits count the capacity of nodes, of which about this share is left for workloads."""
 
@@ -57,7 +62,7 @@ class SpareCapacity:
     def __init__(self, recorded: RecordedCluster) -> None:
         self._recorded, self._placement = recorded, recorded.placement
         self._loaded = recorded.placement.loaded
-        self._nodes: dict[str, Node] = {node.name: typed_object(node) for node in self._loaded.of("Node")}
+        self._nodes = recorded.placement.nodes
 
     def nodes_for(self, pod: Pod) -> list[Node]:
         """Return the nodes at the start that a pod may run on."""
@@ -69,7 +74,7 @@ class SpareCapacity:
         for pool in self._loaded.pools:
             if may_add_nodes and is_autoscaled(pool, self._loaded):
                 pooled.update(pool.given)
-                if (place := self._of_pool(pool)).takes(pod):
+                if (place := self._nodes_of(pool)).takes(pod):
                     yield place
         if fixed := {node.metadata.name: node for node in self.nodes_for(pod) if node.metadata.name not in pooled}:
             ceiling = np.sum([amounts_of(node.status.allocatable) for node in fixed.values()], axis=0)
@@ -111,17 +116,27 @@ class SpareCapacity:
                 largest = np.maximum(largest, requested.pod)
             else:
                 needed += requested.pod * here
-        # Each node may be left with just too little for one more pod. GPUs and pods are counted in whole numbers.
-        stranded = place.most_nodes * np.maximum(largest - [0, 0, 1, 1], 0.0)
+        # Each node may be left with just too little for one more pod.
+        stranded = place.most_nodes * np.maximum(largest - _WHOLE, 0.0)
         return bool((needed <= np.minimum(_FULL * place.ceiling, place.ceiling - stranded)).all())
 
-    def _of_pool(self, pool: Pool) -> NodeSet:
-        nodes = {name: self._nodes[name] for name in pool.given}
-        most_nodes = np.inf if pool.spec.max is None else pool.spec.max
+    def _spare_nodes(self, pool: Pool) -> float:
+        """Return a pool's equal part of the nodes that the limits for the whole cluster leave at its recorded peak."""
         autoscaler = self._loaded.spec.supply.cluster_autoscaler
-        if autoscaler is not None and autoscaler.max_nodes_total:
-            spare = max(autoscaler.max_nodes_total - self._recorded.node_counts.values.max(), 0)
-            most_nodes = min(most_nodes, len(nodes) + spare // len(self._loaded.pools))
+        if autoscaler is None:
+            return np.inf
+        peak, pools = self._recorded.node_counts.values.max(), self._loaded.pools
+        sizes = {other.name: amounts_of(other.types[0].capacity)[COMPUTE] for other in pools}
+        # The history does not say of which type the later nodes were.
+        used = max(peak - len(self._nodes), 0) * np.max(list(sizes.values()), axis=0)
+        used += sum(amounts_of(node.status.capacity)[COMPUTE] for node in self._nodes.values())
+        _, most = cluster_bounds(self._loaded)
+        spare = min((autoscaler.max_nodes_total or np.inf) - peak, *((most - used) / sizes[pool.name]))
+        return float(np.floor(max(spare, 0) / len(pools)))
+
+    def _nodes_of(self, pool: Pool) -> NodeSet:
+        nodes = {name: self._nodes[name] for name in pool.given if name in self._nodes}
+        most_nodes = min(np.inf if pool.spec.max is None else pool.spec.max, len(nodes) + self._spare_nodes(pool))
         sizes = [amounts_of(machine.allocatable) for machine in pool.types]
         ceiling = np.full(4, np.inf) if np.isinf(most_nodes) else most_nodes * np.min(sizes, axis=0)
         for resource, text in pool.spec.limits.items():

@@ -8,8 +8,17 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from stowplan_autoscaling.experiment.placeholders import placeholders_of
-from stowplan_autoscaling.experiment.pricing.placement import Placement, amounts_of, required_terms, size_of
-from stowplan_autoscaling.experiment.pricing.pool_use import is_autoscaled, runs_on_every_node
+from stowplan_autoscaling.experiment.pricing.placement import (
+    COMPUTE,
+    CPU,
+    GPUS,
+    PODS,
+    Placement,
+    required_terms,
+    size_of,
+)
+from stowplan_autoscaling.experiment.pricing.pool_use import runs_on_every_node
+from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.experiment.run_tables import Floats, number, read_rows
 from stowplan_autoscaling.inputs.gpus import is_gpu
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
@@ -22,17 +31,17 @@ from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 from stowplan_scheduler.resources import pod_requests
 
-from .room import SpareCapacity
+from .neighbours import Neighbours
+from .room import NodeSet, SpareCapacity
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.changes.effects import Changes
-    from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
-_LARGE_POD: Final = 1 / 3
-"""Pods above this share of a node decide the number of nodes by how they pack, and not by their requests."""
+# The thresholds are chosen, and checked by `make test-small-run`.
 _MOST_EXCESS: Final = np.array([0.1, 0.02])
 """Usage above the requests may grow by these shares of one node's CPU and memory."""
+_MORE_USAGE: Final = 1.01
 _LONGER: Final = 0.02
 """The share of the window by which the time without a spare replica may grow."""
 _SYSTEM_PRIORITY: Final = 2_000_000_000
@@ -103,13 +112,12 @@ def read_series(folder: str, end: float, workloads: Collection[str]) -> dict[str
     for name, *cells in read_rows(folder, "series/workloads.csv", "workload", *columns):
         if name in rows:
             rows[name].append(list(map(number, cells)))
-    tables = {name: np.array(own).T for name, own in rows.items()}
-    return {
-        name: WorkloadSeries(
-            np.diff(table[0], append=end) / end, table[1], table[2], table[3], table[4:6].T, table[6:8].T
-        )
-        for name, table in tables.items()
-    }
+    found = {}
+    for name, own in rows.items():
+        seconds, pods, pending, ready, cpu_used, memory_used, cpu, memory = np.array(own).T
+        used, requested = np.column_stack([cpu_used, memory_used]), np.column_stack([cpu, memory])
+        found[name] = WorkloadSeries(np.diff(seconds, append=end) / end, pods, pending, ready, used, requested)
+    return found
 
 
 class RunRules:
@@ -127,34 +135,45 @@ class RunRules:
         self._old, self._new = old, new
         self._room = SpareCapacity(recorded)
         self._edited = sorted(new.keys() & after.workloads.keys())
+        self._peak_growth = sum(map(self._growth, self._edited), np.zeros(4))
 
-    def of_room(self) -> Iterator[str]:
-        """Yield the reasons why the figures of the small run, or its price, may not be those of the cluster."""
-        growth = np.sum([self._growth(name) for name in self._edited] or [np.zeros(4)], axis=0)
+    def objections_to_room(self) -> Iterator[str]:
+        """Yield the reasons why the pods may not find the room in the cluster that they had in the small run."""
         for name in self._edited:
-            pod, size = self._after.pod(name), np.append(size_of(self._after.pod(name)), 1)
-            nodes = self._room.nodes_for(pod)
-            if not nodes:
+            if not self._after.nodes_for(name):
                 yield f"{name} may run on no node that the window begins with"
-                continue
-            if place := self._room.tight_place(pod, size, growth):
+            elif place := self._tight_place(self._after, name):
                 yield f"the pods of {name} may not fit the room that the history shows on {place.name}"
-            yield from self._at_minimum(name, size, growth)
-            node = np.median([amounts_of(node.status.allocatable) for node in nodes], axis=0)
-            if not size[2] and (size[:2] > _LARGE_POD * node[:2]).any():
-                yield f"the pods of {name} are so large that their packing decides the cost"
-            fewest = len(nodes) * self._recorded.node_counts.values.min() / max(self._recorded.node_counts.values[0], 1)
-            if self._needs_own_nodes(name) and self._new[name].pods.max() > fewest / 2:
+            elif self._may_lack_nodes(name):
                 yield f"the pods of {name} may need nodes of their own"
 
-    def of_harm(self) -> Iterator[str]:
+    def keeps_nodes(self, name: str) -> bool:
+        """Return whether a workload's nodes are fixed, or at their minimum throughout and with room for the change."""
+        side = self._after if name in self._after.workloads else self._before
+        if name not in side.workloads or not side.nodes_for(name) or side.hosts[name].keys() - side.nodes.keys():
+            return False
+        pools = [place.pool for place in self._room.places(side.pod(name)) if place.pool]
+        if not pools:
+            return True
+        is_at_minimum = all(len(pool.given) == pool.spec.min for pool in pools)
+        is_steady = not np.ptp(self._recorded.node_counts.values)
+        return is_at_minimum and is_steady and not self._tight_place(side, name, may_add_nodes=False)
+
+    def objections_to_verdict(self, resized: Collection[str]) -> Iterator[str]:
         """Yield the reasons why the cluster may show harm that the small run cannot."""
         excess = sum((_excess(self._new[name]) - _excess(self._old[name])).clip(min=0) for name in self._edited)
+        neighbours = Neighbours(RecordedCluster(self._after))
         for name in self._edited:
-            nodes = self._room.nodes_for(self._after.pod(name))
-            smallest = np.min([amounts_of(node.status.allocatable)[:2] for node in nodes], axis=0)
+            smallest = np.min([self._after.allocatable[node][COMPUTE] for node in self._after.nodes_for(name)], axis=0)
             if (excess > _MOST_EXCESS * smallest).any():
                 yield f"{name} uses more than it requests, which its neighbours may pay for"
+            is_replaced = name not in self._before.workloads or self._before.pod(name) != self._after.pod(name)
+            new_pods = self._new[name].pods.max() if is_replaced else self._peak_growth[PODS]
+            uses_more = (self._new[name].used.max(axis=0) > _MORE_USAGE * self._old[name].used.max(axis=0)).any()
+            if (is_replaced or uses_more or name in resized) and (
+                found := neighbours.overcommit(name, max(new_pods, 1))
+            ):
+                yield f"{found.workload} uses more {found.resource} than it requests, so {found.node} may run out of it"
             if self._is_drained(name) and self._loses_its_spare(name):
                 yield f"{name} is left without a spare replica, and its nodes are drained or lost"
             if victim := self._victim_of(name):
@@ -163,18 +182,20 @@ class RunRules:
     def _growth(self, name: str) -> Floats:
         """Return how much more a workload requests at its peak than the history shows."""
         series, recorded = self._new[name], self._recorded.requested.get(name)
-        gpus = size_of(self._after.pod(name))[2] * series.pods.max()
+        gpus = size_of(self._after.pod(name))[GPUS] * series.pods.max()
         peak = np.array([*series.requested.max(axis=0), gpus, series.pods.max()])
         growth: Floats = peak if recorded is None else (peak - recorded.peak).clip(min=0)
         return growth
 
-    def _at_minimum(self, name: str, size: Floats, growth: Floats) -> Iterator[str]:
-        """Yield a reason if a workload's pools begin at their minimum, and may leave it."""
-        pools = [pool for pool in self._after.pools(name) if is_autoscaled(pool, self._after.loaded)]
-        if pools and not any(use.elastic for use in self._after.uses(name, self._recorded.uses)):
-            stays = np.ptp(self._recorded.node_counts.values) == 0
-            if not stays or self._room.tight_place(self._after.pod(name), size, growth, may_add_nodes=False):
-                yield f"the pools of {name} are at their minimum only for a part of the window, or may leave it"
+    def _tight_place(self, side: Placement, name: str, *, may_add_nodes: bool = True) -> NodeSet | None:
+        pod = side.pod(name)
+        return self._room.tight_place(pod, np.append(size_of(pod), 1), self._peak_growth, may_add_nodes=may_add_nodes)
+
+    def _may_lack_nodes(self, name: str) -> bool:
+        """Return whether pods that need nodes of their own outnumber half of the fewest that they could choose from."""
+        counts = self._recorded.node_counts.values
+        fewest = len(self._after.nodes_for(name)) * counts.min() / max(counts[0], 1)
+        return self._needs_own_nodes(name) and bool(self._new[name].pods.max() > fewest / 2)
 
     def _needs_own_nodes(self, name: str) -> bool:
         """Return whether something other than CPU, memory and GPUs may limit a workload's pods on a node."""
@@ -204,7 +225,7 @@ class RunRules:
 
         def share_without_spare(series: WorkloadSeries, side: Placement) -> float:
             limit = np.inf if is_worker or name not in side.workloads else _cpu_limit(side, name)
-            is_short = (series.ready - at_once < need.ready) | (series.used[:, 0] / limit > series.ready - 1)
+            is_short = (series.ready - at_once < need.ready) | (series.used[:, CPU] / limit > series.ready - 1)
             return float(series.shares @ (is_short & (series.ready > 0)))
 
         def share_of_last_pod(series: WorkloadSeries) -> float:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from stowplan_autoscaling.changes.effects import Changes
 from stowplan_autoscaling.experiment.assembling import report_of
@@ -16,7 +16,7 @@ from stowplan_autoscaling.experiment.coverage import changes_of
 from stowplan_autoscaling.experiment.executor import Executor, Listener, Silent
 from stowplan_autoscaling.experiment.measuring import Measures
 from stowplan_autoscaling.experiment.plan import Plan
-from stowplan_autoscaling.experiment.pricing.loaded_price import SMALL_SHARE, SmallChanges
+from stowplan_autoscaling.experiment.pricing.by_requests import RequestPrice
 from stowplan_autoscaling.experiment.pricing.placement import Placement, size_of
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.experiment.run_tables import number, read_rows
@@ -26,16 +26,24 @@ from stowplan_autoscaling.inputs.keys import Key
 from . import rules
 from .cutting import cut_down, node_start, with_late_pods
 from .reach import reach_of
-from .scope import SmallRun
+from .scope import SmallRun, without_cost
 
 MOST_OF_CLUSTER: Final = 0.5
 """A reach with a larger share of the cluster's workloads saves too little time."""
-TOO_LARGE: Final = f"the requests of a pool move by more than {SMALL_SHARE:.0%}, so its packing changes"
+_LEAST_SURE: Final = 0.25
+"""A saving is claimed only if whole nodes give at least this share of it. `make test-small-run` checks the choice."""
 _LATE_FOLDER: Final = "late-pods"
 
 
 class RestMattersError(Exception):
     """The small run cannot decide. The message is a clause that says why."""
+
+
+class SmallAnswer(NamedTuple):
+    """`rises` has, by candidate, the least and the most that a month costs more once nodes come whole."""
+
+    report: ComparisonReport
+    rises: Mapping[str, tuple[float, float]]
 
 
 def small_run(
@@ -47,22 +55,23 @@ def small_run(
     listener: Listener | None = None,
     most_of_cluster: float = MOST_OF_CLUSTER,
     is_settled: Callable[[ComparisonReport], bool] = lambda _: False,
+    fails_on_harm: bool = False,
     namespaces: Collection[str] = (),
-) -> ComparisonReport:
+) -> SmallAnswer:
     """Return the answer of a plan's small run, whose runs go into a folder of their own under `root`.
 
     `is_settled` says whether further harm would leave an answer's outcome as it is. `namespaces` are the only ones
     whose load the plan has, if it lacks any. The answer is incomplete if `stop` returned true.
-    Raises RestMattersError, and what `compare` raises.
+    With `fails_on_harm`, a settled answer needs no price. Raises RestMattersError, and what `compare` raises.
     """
     attempt = _Attempt(plan, most_of_cluster, str(Path(root, SMALL_RUN_FOLDER)), executor, stop, listener or Silent())
     if namespaces and (others := sorted(name for name in attempt.reach if Key.parse(name).namespace not in namespaces)):
         raise RestMattersError(f"the change reaches {others[0]}, in another namespace")
-    return attempt.answer(is_settled)
+    return attempt.answer(is_settled, fails_on_harm=fails_on_harm)
 
 
 def _refuse(reasons: Iterable[str]) -> None:
-    for reason in reasons:
+    if reason := next(iter(reasons), ""):
         raise RestMattersError(reason)
 
 
@@ -96,30 +105,40 @@ class _Attempt:
         self._plan = replace(plan, loaded=loaded_small, small_run=self._small)
         self._first = {cell.candidate: cell for cell in plan.cells if cell.seed == plan.seeds[0]}
 
-    def answer(self, is_settled: Callable[[ComparisonReport], bool]) -> ComparisonReport:
+    def answer(self, is_settled: Callable[[ComparisonReport], bool], *, fails_on_harm: bool) -> SmallAnswer:
         """Return the answer, or raise RestMattersError."""
-        of_harm: list[str] = []
         found = self._run(self._plan, self._root, list(self._first.values()))
-        if found is not None:
-            _refuse(self._unplaced())
-            self._check_price(found)
-            for name, changes in self._changes.items():
-                run_rules = self._rules_of(name, changes)
-                _refuse(run_rules.of_room())
-                of_harm += run_rules.of_harm()
+        if found is None:
+            return SmallAnswer(self._compared(), {})
+        _refuse(self._unplaced())
+        run_rules = {name: self._rules_of(name, changes) for name, changes in self._changes.items()}
+        for name in self._changes:
+            _refuse(run_rules[name].objections_to_room())
+            if not fails_on_harm:
+                _refuse(_objections_to_price(self._price(name, found), run_rules[name]))
+        report = self._compared()
+        plan = self._plan
+        while len(plan.seeds) < len(report.seeds):
+            plan = plan.with_another_seed()
+        if not report.is_complete or (runs := self._run(plan, self._root, list(plan.cells))) is None:
+            return SmallAnswer(report, {})
+        prices = {name: self._price(name, runs) for name in self._changes}
+        doubts = {name: next(_objections_to_price(prices[name], run_rules[name]), "") for name in prices}
+        if fails_on_harm and is_settled(report):
+            return SmallAnswer(without_cost(report, [name for name in prices if doubts[name]]), {})
+        _refuse(filter(None, doubts.values()))
+        if not is_settled(report):
+            for name, price in prices.items():
+                _refuse(run_rules[name].objections_to_verdict(price.growth))
+            _refuse(self._objections_to_late_pods(found, report))
+        fluid = {name: price for name, price in prices.items() if not any(price.objections())}
+        return SmallAnswer(report, {name: price.in_whole_nodes() for name, price in fluid.items()})
+
+    def _compared(self) -> ComparisonReport:
         report = compare(self._plan, self._root, self._executor, stop=self._stop, listener=self._listener)
         # The caller writes the answer, if this is the one.
         for name in (COMPARISON_FILE, TABLE_FILE):
             Path(self._root, name).unlink()
-        if found is None or not report.is_complete:
-            return report
-        if "costPerMonth" in report.candidates[0].metrics and any(
-            candidate.priced_by != "requests" for candidate in report.candidates if not candidate.is_baseline
-        ):
-            raise RestMattersError(TOO_LARGE)
-        if not is_settled(report):
-            _refuse(of_harm)
-            _refuse(self._of_late_pods(found, report))
         return report
 
     def _run(self, plan: Plan, root: str, cells: list[Cell]) -> dict[Cell, Measures] | None:
@@ -135,10 +154,10 @@ class _Attempt:
                 if result == "Unschedulable":
                     yield f"the pod {pod} needs another node than those that the window begins with"
 
-    def _check_price(self, found: Mapping[Cell, Measures]) -> None:
-        priced = SmallChanges(self._small.whole, self._changes, self._small.in_cluster(found)).candidates
-        if self._small.whole.first.has_prices and priced != self._changes.keys():
-            raise RestMattersError(TOO_LARGE)
+    def _price(self, name: str, found: Mapping[Cell, Measures]) -> RequestPrice:
+        runs = {(cell.candidate, cell.seed): run for cell, run in self._small.in_cluster(found).items()}
+        seeds = [(runs[self._plan.baseline, seed], runs[name, seed]) for side, seed in sorted(runs) if side == name]
+        return RequestPrice(self._recorded, RecordedCluster(self._sides[name]), self._changes[name], seeds)
 
     def _rules_of(self, name: str, changes: Changes) -> rules.RunRules:
         seconds = self._plan.first.spec.duration / 1e9
@@ -148,7 +167,7 @@ class _Attempt:
         )
         return rules.RunRules(self._recorded, self._sides[name], changes, old, new)
 
-    def _of_late_pods(self, found: Mapping[Cell, Measures], report: ComparisonReport) -> Iterator[str]:
+    def _objections_to_late_pods(self, found: Mapping[Cell, Measures], report: ComparisonReport) -> Iterator[str]:
         """Yield a reason if a change does new harm once every new pod waits for a node."""
         plan, whole = self._plan, self._small.whole.first
         if not whole.pools:
@@ -161,12 +180,12 @@ class _Attempt:
             if not self._gets_new_pods(cell):
                 continue
             runs = self._run(late_plan, root, [cell])
-            # Pods that are no larger than today's wait no more often, so today's may be late too.
-            if runs and self._does_new_harm(report, {baseline: found[baseline], **runs}):
-                runs = None if self._has_larger_pods(name) else self._run(late_plan, root, [baseline, cell])
-                if runs and self._does_new_harm(report, runs):
-                    runs = None
-            if runs is None:
+            is_harmless = runs is not None and not self._does_new_harm(report, {baseline: found[baseline], **runs})
+            # Delay the baseline's pods too, unless the change makes pods larger, which then wait more often.
+            if not is_harmless and not self._has_larger_pods(name):
+                runs = self._run(late_plan, root, [baseline, cell])
+                is_harmless = runs is not None and not self._does_new_harm(report, runs)
+            if not is_harmless:
                 yield "the verdict depends on whether new pods wait for a node"
 
     def _gets_new_pods(self, cell: Cell) -> bool:
@@ -193,6 +212,16 @@ class _Attempt:
             loaded={name: loaded for name, loaded in self._plan.loaded.items() if name in names},
         )
         return bool(_objections(report_of(plan, runs)) - _objections(report))
+
+
+def _objections_to_price(price: RequestPrice, run_rules: rules.RunRules) -> Iterator[str]:
+    """Yield the reasons why only the nodes of a whole run can price a change."""
+    if all(map(run_rules.keeps_nodes, price.growth)):
+        return
+    yield from price.objections()
+    _, most = price.in_whole_nodes()
+    if (rise := price.monthly.mean()) < 0 and most > _LEAST_SURE * rise:
+        yield "few nodes come and go in the window, so the freed room may save none"
 
 
 def _objections(report: ComparisonReport) -> set[tuple[str, str]]:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.comparison import SMALL_RUN_FOLDER, ComparisonReport, Scope
+from stowplan_autoscaling.experiment.judging.outcomes import COSTS
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.allocation import UNALLOCATED, Share
@@ -22,14 +23,14 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.plan import Plan
     from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 
-_OF_CLUSTER: Final = ("cost", "nodes", "utilisation", "scheduling")
+_CLUSTER_GROUPS: Final = ("cost", "nodes", "utilisation", "scheduling")
 """The groups of metrics that need every pod and the node autoscaler."""
-_OF_NODES: Final = (
+_NODE_METRICS: Final = (
     "evictions", "preempted", "pending.", "neverScheduled", "interrupted", "flapping.nodes", "nodes",
     "waiting.node", "waiting.supply",
 )  # fmt: skip
 """The prefixes of the other metrics that depend on nodes being added and removed."""
-_CURVES_OF_CLUSTER: Final = ("nodes", "cost", "cpuRequested", "cpuUsed")
+_CLUSTER_CURVES: Final = ("nodes", "cost", "cpuRequested", "cpuUsed")
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +53,7 @@ class SmallRun:
             cell: replace(
                 run,
                 values={name: value for name, value in run.values.items() if _has_run(name)} | costs,
-                curves=tuple(curve for curve in run.curves if curve.name not in _CURVES_OF_CLUSTER),
+                curves=tuple(curve for curve in run.curves if curve.name not in _CLUSTER_CURVES),
                 pools=self.recorded.uses,
             )
             for cell, run in found.items()
@@ -61,17 +62,36 @@ class SmallRun:
     def stated_in(self, report: ComparisonReport) -> ComparisonReport:
         """Return the report with its scope, and without what it says of nodes that only hold the reach."""
         scope = Scope(is_whole_cluster=False, workloads=tuple(sorted(self.reach)))
-        return replace(report, scope=scope, candidates=tuple(map(_of_reach, report.candidates)))
+        return replace(report, scope=scope, candidates=tuple(map(_within_reach, report.candidates)))
+
+
+def without_cost(report: ComparisonReport, names: Collection[str]) -> ComparisonReport:
+    """Return the report without the cost of some candidates, which only the whole cluster could tell."""
+
+    def withheld(candidate: CandidateReport) -> CandidateReport:
+        return replace(
+            candidate,
+            metrics={metric: band for metric, band in candidate.metrics.items() if metric not in COSTS},
+            unknown_metrics=tuple(sorted({*candidate.unknown_metrics, *(candidate.metrics.keys() & COSTS)})),
+            allocation=None,
+            workloads=(),
+        )
+
+    return replace(
+        report,
+        candidates=tuple(withheld(found) if found.name in names else found for found in report.candidates),
+        differences=tuple(row for row in report.differences if row.candidate not in names or row.metric not in COSTS),
+    )
 
 
 def _has_run(metric: str) -> bool:
     family, measure = family_of(metric), measure_of(metric)
-    if metric.startswith(_OF_NODES):
+    if metric.startswith(_NODE_METRICS):
         return False
-    return family in PER_WORKLOAD or (measure is not None and measure.group not in _OF_CLUSTER)
+    return family in PER_WORKLOAD or (measure is not None and measure.group not in _CLUSTER_GROUPS)
 
 
-def _of_reach(candidate: CandidateReport) -> CandidateReport:
+def _within_reach(candidate: CandidateReport) -> CandidateReport:
     def allocated(shares: tuple[Share, ...]) -> tuple[Share, ...]:
         return tuple(share for share in shares if share.name != UNALLOCATED)
 

@@ -122,9 +122,10 @@ def cost_range(report: ComparisonReport, name: str) -> str:
 
 
 def cost_by_seed(report: ComparisonReport, name: str) -> list[float]:
-    """Return what a candidate adds to the monthly cost in each seed, or nothing if that is no difference."""
+    """Return what a candidate adds to the monthly cost in each seed, or nothing if no verdict or gate reads that."""
     cost = next((found for found in report.differences if (found.candidate, found.metric) == (name, MONTHLY)), None)
-    if cost is None or cost.outcome == "no difference" or is_negligible(cost):
+    is_gated = any(candidate.name == name and candidate.gated_rise is not None for candidate in report.candidates)
+    if cost is None or (not is_gated and (cost.outcome == "no difference" or is_negligible(cost))):
         return []
     metrics = {candidate.name: candidate.metrics for candidate in report.candidates}
     pairs = zip(metrics[report.baseline][MONTHLY].values, metrics[name][MONTHLY].values, strict=True)

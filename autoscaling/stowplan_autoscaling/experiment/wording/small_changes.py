@@ -22,4 +22,7 @@ def scope_sentence(report: ComparisonReport) -> str:
     scope = report.scope
     if scope.is_whole_cluster:
         return f"The whole cluster ran, because {scope.reason}." if scope.reason else ""
-    return f"Only {some_of([Key.parse(name).path for name in scope.workloads])} ran; the other workloads do not matter."
+    ran = f"Only {some_of([Key.parse(name).path for name in scope.workloads])} ran"
+    if any("cost" in found.unknown_metrics and report.rulings_of(found.name, "harm") for found in report.candidates):
+        return f"{ran}, which shows the harm but not the cost."
+    return f"{ran}; the other workloads do not matter."

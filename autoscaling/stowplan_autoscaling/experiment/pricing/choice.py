@@ -1,0 +1,155 @@
+"""Choose what sets the price of each change of workloads: the nodes of its runs, or in a fluid pool its requests."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+from msgspec.structs import replace
+
+from stowplan_autoscaling.experiment.run_tables import Floats
+from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.loading.fields import Use
+from stowplan_autoscaling.results.levels import rounded
+
+from .by_requests import RequestPrice
+from .placement import Placement
+from .pool_use import runs_on_every_node
+from .recorded import RecordedCluster
+from .workload_rows import rows_that_add_up
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.changes.effects import Changes
+    from stowplan_autoscaling.experiment.cell import Cell
+    from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport
+    from stowplan_autoscaling.experiment.measuring import Measures
+    from stowplan_autoscaling.experiment.plan import Plan
+
+_MONTHLY: Final = "costPerMonth"
+_NOISE_NODES: Final = 2
+_NOISE_SHARE: Final = 0.05
+"""The cost of a whole run may be noise within that many nodes, or this share."""
+_SAME_NODES: Final = 0.02
+"""Seeds have the same nodes if their costs differ by at most this share of one, which boot times explain."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Price:
+    """`by_requests` has the monthly rise in each seed, unless the nodes set it."""
+
+    by_requests: Floats | None = None
+    gated_rise: float | None = None
+    explains_nodes: bool = False
+
+
+class Prices:
+    """The prices of the candidates that change only the number or the size of some pods."""
+
+    def __init__(self, plan: Plan, changed: Mapping[str, Changes], found: Mapping[Cell, Measures]) -> None:
+        self._plan, self._changed, self._found = plan, changed, found
+        self._baseline = {cell.seed: run for cell, run in found.items() if cell.candidate == plan.baseline}
+        self._prices: dict[str, _Price] = {}
+        # A hand-written Simulation has no chance placement from a real cluster, and is often about single nodes.
+        if plan.first.spec.recording is None or not all(map(_has_cost, found.values())):
+            return
+        small = plan.small_run
+        before = small.recorded if small else RecordedCluster(Placement(plan.first))
+        for name, changes in changed.items():
+            seeds = [(self._baseline[cell.seed], found[cell]) for cell in self._cells(name)]
+            if not seeds or _moves_other_pods(changes):
+                continue
+            price = RequestPrice(before, RecordedCluster(Placement(plan.whole.loaded[name])), changes, seeds)
+            if small is None:
+                self._prices[name] = _price_of_whole_runs(price, seeds)
+            else:
+                # Outside a fluid pool, a small run decides only if the nodes stay, or else withholds the cost.
+                self._prices[name] = _Price(None if any(price.objections()) else price.monthly)
+
+    @property
+    def by_requests(self) -> set[str]:
+        """Return the candidates whose requests set their price."""
+        return {name for name, price in self._prices.items() if price.by_requests is not None}
+
+    def explains_nodes(self, candidate: str) -> bool:
+        """Return whether a change, and not just the restart of its pods, accounts for the nodes of its runs."""
+        return candidate in self._prices and self._prices[candidate].explains_nodes
+
+    def priced_runs(self) -> dict[Cell, Measures]:
+        """Return the runs, in which a change priced by requests costs what the baseline does, plus its price."""
+        runs = dict(self._found)
+        months = self._plan.first.spec.duration / 3600e9 / HOURS_PER_MONTH
+        for name, price in self._prices.items():
+            if price.by_requests is None:
+                continue
+            for cell, rise in zip(self._cells(name), price.by_requests.tolist(), strict=True):
+                old = self._baseline[cell.seed]
+                costs = {
+                    "cost": rounded(old.values["cost"] + rise * months),
+                    _MONTHLY: rounded(old.values[_MONTHLY] + rise),
+                }
+                runs[cell] = replace(runs[cell], values=runs[cell].values | costs, transition=old.transition)
+        return runs
+
+    def stated_in(self, report: ComparisonReport) -> ComparisonReport:
+        """Return the report with how each candidate was priced, and with rows of workloads that add up to that."""
+        rises = {found.candidate: found for found in report.differences if found.metric == _MONTHLY}
+
+        def stated(candidate: CandidateReport) -> CandidateReport:
+            price, rise, rows = self._prices.get(candidate.name), rises.get(candidate.name), candidate.workloads
+            if price is None or rise is None:
+                return candidate
+            return replace(
+                candidate,
+                priced_by="nodes" if price.by_requests is None else "requests",
+                gated_rise=price.gated_rise,
+                workloads=rows_that_add_up(
+                    rows, self._changed[candidate.name].workloads, 0.0 if rise.is_noise else rise.median
+                ),
+            )
+
+        return replace(report, candidates=tuple(map(stated, report.candidates)))
+
+    def _cells(self, candidate: str) -> list[Cell]:
+        return sorted(cell for cell in self._found if cell.candidate == candidate and cell.seed in self._baseline)
+
+
+def _price_of_whole_runs(price: RequestPrice, seeds: Sequence[tuple[Measures, Measures]]) -> _Price:
+    before, after = np.array([[run.values[_MONTHLY] for run in runs] for runs in seeds]).T
+    first = seeds[0][0].values
+    node, rise = before[0] / max(first.get("nodes.mean", 0.0), 1.0), float(np.median(after - before))
+    spread = max(np.ptp(before), np.ptp(after))
+    if price.growth and len(seeds) > 1 and spread <= _SAME_NODES * node:
+        return _Price(explains_nodes=True)
+    errors = after - before - price.monthly
+    noise = max(_NOISE_SHARE * before[0], _NOISE_NODES * node)
+    # Where no node comes or goes without the change, one that its requests add is no chance.
+    is_still = not any(old.values.get("nodesStarted") or old.values.get("nodesEnded") for old, _ in seeds)
+    upward_noise = _SAME_NODES * node if is_still and price.moves(1) else noise
+    is_contradicted = (errors > upward_noise).all() or (errors < -noise).all()
+    if not is_contradicted and not any(price.objections()):
+        return _Price(price.monthly)
+    gated = None
+    if len(seeds) > 1 and price.is_held_by_requests:
+        gated = rounded(max(rise, float(np.median(price.monthly))))
+    elif len(seeds) > 1 and price.moves(1):
+        gated = rounded(rise)
+    return _Price(gated_rise=gated, explains_nodes=price.moves(rise))
+
+
+def _moves_other_pods(changes: Changes) -> bool:
+    """Return whether a change decides where pods run, rather than only how many there are and how large."""
+    if changes.is_cluster_wide or any(map(runs_on_every_node, changes.workloads)):
+        return True
+    placed = {
+        workload
+        for record in changes.records
+        if record.use is Use.PLACEMENT and "resources." not in record.leaf.path
+        for workload in record.workloads
+    }
+    return bool(placed.intersection(changes.constrained).difference(changes.started, changes.ended))
+
+
+def _has_cost(run: Measures) -> bool:
+    return run.pools is not None and _MONTHLY in run.values
