@@ -263,7 +263,7 @@ bench: venv ## the tables of speeds, beside the real kube-scheduler and controll
 	@$(BIN)/python tests/benchmarks/supply_rate.py cluster-autoscaler
 
 .PHONY: test-small-run
-test-small-run: venv ## 200 random edits, each asked of a small run and of the whole cluster: about ten CPU-minutes (ARGS="--first 200")
+test-small-run: venv ## 200 random edits of 20 clusters, checked against the nodes of whole runs: about half a CPU-hour (ARGS="--first 200 --keep DIR")
 	PYTHONPATH=tests $(BIN)/python -m support.small_run_trial $(ARGS)
 
 .PHONY: bench-plan

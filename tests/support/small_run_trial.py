@@ -1,196 +1,74 @@
-"""Ask random edits of random clusters both ways: a small run must pass no gate that the whole cluster fails.
+"""Ask random edits of varied clusters, and check the answers against the nodes and the harm of whole runs.
 
-    PYTHONPATH=tests python -m support.small_run_trial [--cases 200] [--first 0]
+    PYTHONPATH=tests python -m support.small_run_trial [--cases 200] [--first 0] [--keep FOLDER]
 
-Ten cases in a row share a cluster: a tenth of the typical one, for 25 minutes, with a burst of load.
+The truth for a cost is what the nodes of whole runs cost, never a price by requests. It has two seeds, and eight where
+those disagree. The answer of the small run and that of two whole runs must pass no gate that the truth fails beyond its
+noise, and claim no saving that it rules out. Ten cases in a row share a cluster and its baseline. With --keep, the next
+call reuses the runs, so a threshold can be tried in minutes; empty the folder after a change of the engine.
 """
 
 import argparse
 import sys
 import tempfile
-from collections import Counter
 from copy import deepcopy
-from dataclasses import replace
-from functools import lru_cache
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import NamedTuple
 
 import numpy as np
 
-from benchmarks.typical_cluster import DAEMONS, HOST, MINUTES, ZONE, TypicalCluster, made
-from benchmarks.typical_history import history_of
-from stowplan_autoscaling.answers.gates import OF_COMPARISONS, CostLimit
+from stowplan_autoscaling.answers.gates import CostLimit
 from stowplan_autoscaling.experiment import compare, plan_of
-from stowplan_autoscaling.experiment.plan import MOST_SEEDS
+from stowplan_autoscaling.experiment.executor import Silent
+from stowplan_autoscaling.experiment.measuring import read_measures
 from stowplan_autoscaling.experiment.runner import InProcess
-from stowplan_autoscaling.experiment.small_run.running import TOO_LARGE, RestMattersError, small_run
-from stowplan_autoscaling.fitting import Change, Settings, Signal, fit, write_directory
-from stowplan_autoscaling.fitting.kept import KeptFit
-from stowplan_autoscaling.loading.owners import template_in
+from stowplan_autoscaling.experiment.small_run.running import RestMattersError
+from stowplan_autoscaling.fitting import Change, Settings, fit, write_directory
 from stowplan_operator.garbage import relax_collector
-from stowplan_operator.planning.gate import cost_objections, statuses_of, tripped
-from stowplan_operator.planning.quick import Gate
+from stowplan_operator.planning.gate import statuses_of, tripped
+from stowplan_operator.planning.question import Question
+from stowplan_operator.planning.quick import Gate, small_answer
+from support.varied_clusters import cluster_of
 
-SITUATIONS = (
-    "consolidation", "node groups", "full fixed nodes", "pool near its limit", "shared quota", "affinity",
-    "slow nodes", "priorities", "roomy fixed nodes", "consolidation",
-)  # fmt: skip
-ELASTIC = ("consolidation", "node groups")
-COST_LIMITS = (0, 5, 10, 20, 50)
-PER_CLUSTER = 10
-_FROM_HOUR, _BURST = 9, 9 * 60 + 10
-
-
-class Outcome(NamedTuple):
-    """`reason` says why the small run did not decide. `missed` has the gates that it passed in error."""
-
-    situation: str
-    edit: str
-    reason: str
-    is_harmless: bool | None
-    missed: list[str]
-    is_false_alarm: bool = False
+CASES, PER_CLUSTER = 200, 10
+LEAST_DECIDED = 0.3
+COST_LIMITS = (10, 25, 50, 100, 200, 400, 1000)
+_SEEDS = 8
+_STANDARD_ERRORS = 3
+_SAME_COST = 3.0
+"""USD a month, or a hundredth of a node."""
 
 
-def of_kind(cluster, *kinds):
-    return [value for value in cluster.objects if value["kind"] in kinds]
+@dataclass
+class Result:
+    """`reason` says why the small run declined under --fail-on harm. Each fault and block names its scope and gate."""
 
-
-def pod_specs(cluster, workload):
-    """Return the pod spec of a workload, of its ReplicaSet and of its pods."""
-    templates = [template_in(value) for value in cluster.objects]
-    return [template["spec"] for template in templates if app_of(template) == workload.name]
-
-
-def app_of(template):
-    return template.get("metadata", {}).get("labels", {}).get("app")
-
-
-def services(cluster):
-    return [workload for workload in cluster.workloads if workload.kind != "DaemonSet"]
-
-
-def without_pools(cluster, copies):
-    """Make the nodes fixed ones, and add empty copies of them."""
-    cluster.objects = [value for value in cluster.objects if value["kind"] != "ConfigMap"]
-    for node in list(cluster.nodes) * copies:
-        cluster.nodes.append(replace(node, name=f"node-{len(cluster.nodes):04d}"))
-        cluster.objects.append(cluster.nodes[-1].as_object(has_karpenter=False))
-    for node in of_kind(cluster, "Node"):
-        del node["metadata"]["labels"]["eks.amazonaws.com/nodegroup"]
-
-
-def limit_pools(cluster, rng):
-    for pool in of_kind(cluster, "NodePool"):
-        nodes = sum(node.pool == pool["metadata"]["name"] for node in cluster.nodes)
-        pool["spec"]["limits"] = {"cpu": str(8 * (nodes + int(rng.choice((0, 1, 20)))))}
-
-
-def add_quotas(cluster, rng):
-    for namespace in sorted({workload.namespace for workload in services(cluster)}):
-        own = [workload for workload in services(cluster) if workload.namespace == namespace]
-        peak = sum(workload.requests[0] * workload.replicas[_BURST - 10 : _BURST + 15].max() for workload in own)
-        hard = {"requests.cpu": f"{int(peak * rng.uniform(1.05, 1.6))}m"}
-        cluster.objects.append(made("v1", "ResourceQuota", namespace, "team", spec={"hard": hard}))
-
-
-def add_affinities(cluster, rng):
-    required = "requiredDuringSchedulingIgnoredDuringExecution"
-    for workload in services(cluster):
-        if workload.target or workload.replicas[0] > 3:
-            continue
-        neighbours = [other.name for other in services(cluster) if other.namespace == workload.namespace]
-        rule, key, app = "podAntiAffinity", HOST, workload.name
-        if rng.random() < 0.4:
-            rule, key, app = "podAffinity", str(rng.choice((ZONE, HOST))), str(rng.choice(neighbours))
-        for spec in pod_specs(cluster, workload):
-            spec["affinity"] = {
-                rule: {required: [{"topologyKey": key, "labelSelector": {"matchLabels": {"app": app}}}]}
-            }
-
-
-def add_priorities(cluster, rng):
-    cluster.objects.append(made("scheduling.k8s.io/v1", "PriorityClass", "", "high", value=1000))
-    for workload in services(cluster):
-        for spec in pod_specs(cluster, workload) if rng.random() < 0.3 else ():
-            spec |= {"priorityClassName": "high", "priority": 1000}
-
-
-def drop_daemon_sets(cluster):
-    """Keep only the two largest, since their pods take most of the time of a run."""
-    dropped = set(DAEMONS) - {"kube-proxy", "otel-agent"}
-    cluster.workloads = [workload for workload in cluster.workloads if workload.name not in dropped]
-    cluster.objects = [value for value in cluster.objects if app_of(template_in(value)) not in dropped]
-
-
-def add_burst(cluster, rng):
-    """Raise the load of the autoscaled workloads within a minute, and record the replicas that follow it."""
-    for workload in cluster.workloads:
-        if workload.target:
-            factor = rng.uniform(1.0, 1.7)
-            workload.cores = workload.cores * np.where(MINUTES >= _BURST, factor, 1.0)
-            workload.replicas = np.ceil(workload.replicas * np.where(MINUTES > _BURST, factor, 1.0))
-
-
-@lru_cache(maxsize=1)
-def cluster_of(number):
-    """Return a cluster's situation, the cluster and its history."""
-    situation, rng = SITUATIONS[number % len(SITUATIONS)], np.random.default_rng([1, number])
-    has_groups = situation == "node groups" or situation.endswith("fixed nodes")
-    cluster = TypicalCluster(
-        scale=0.1, from_hour=_FROM_HOUR, hours=25 / 60, seed=number, cores="8",
-        autoscaler="cluster-autoscaler" if has_groups else "karpenter",
-    )  # fmt: skip
-    drop_daemon_sets(cluster)
-    add_burst(cluster, rng)
-    if situation.endswith("fixed nodes"):
-        without_pools(cluster, copies=int(situation.startswith("roomy")))
-    if situation == "shared quota":
-        # Two namespaces would make every reach half of the cluster.
-        spread_over_namespaces(cluster)
-    additions = {
-        "pool near its limit": limit_pools,
-        "shared quota": add_quotas,
-        "affinity": add_affinities,
-        "priorities": add_priorities,
-    }
-    if situation in additions:
-        additions[situation](cluster, rng)
-    history = history_of(cluster)
-    if situation == "slow nodes":
-        for series in history.of(Signal.NODE_CLAIM_SECONDS):
-            series.values[:] *= 6
-    return situation, cluster, history
-
-
-def spread_over_namespaces(cluster):
-    namespaces = {workload.name: f"team-{index % 6}" for index, workload in enumerate(services(cluster))}
-    for workload in services(cluster):
-        workload.namespace = namespaces[workload.name]
-    for value in cluster.objects:
-        if namespace := namespaces.get(app_of(template_in(value)) or value["metadata"]["name"]):
-            value["metadata"]["namespace"] = namespace
+    description: str
+    reason: str = ""
+    figures: list[str] = field(default_factory=list)
+    faults: list[str] = field(default_factory=list)
+    needless_blocks: list[str] = field(default_factory=list)
 
 
 def random_edit(cluster, rng):
     """Return the description of an edit of one workload, and the change."""
-    scaled = [workload for workload in services(cluster) if workload.target]
-    pool = scaled if rng.random() < 0.5 else services(cluster)
-    workload = pool[rng.integers(len(pool))]
-    keys = ("target", "target", "min", "max") if workload.target else ("replicas", "replicas", "replicas")
-    key = str(rng.choice((*keys, "cpu", "memory", "limits", "limits", "load")))
-    factor = float(rng.choice((0.5, 0.7, 0.85, 0.9, 1.1, 1.2, 1.4, 2.0)))
+    services = [workload for workload in cluster.workloads if workload.kind != "DaemonSet"]
+    unusual = [workload for workload in services if not workload.name.startswith("app")]
+    choices = unusual if unusual and rng.random() < 0.4 else services
+    workload = choices[rng.integers(len(choices))]
+    keys = ("target", "min", "max") if workload.target else ("replicas", "replicas", "replicas")
+    key = str(rng.choice((*keys, "cpu", "memory", "limits", "load")))
+    factor = float(rng.choice((0.5, 0.7, 0.9, 1.1, 1.2, 1.4, 1.7, 2.0)))
     if key in {"limits", "max"}:
         # Only a lower one can do harm.
         factor = float(rng.choice((0.3, 0.5, 0.7, 0.85, 1.2)))
-    name = f"{workload.kind} {workload.namespace}/{workload.name}"
-    description = f"{name} {key} x{factor}"
+    description = f"{workload.name} {key} x{factor}"
     if key == "load":
-        return description, Change(load_factors={name: factor})
-    kind = "HorizontalPodAutoscaler" if key in {"target", "min", "max"} else workload.kind
-    edited = deepcopy(next(value for value in of_kind(cluster, kind) if value["metadata"]["name"] == workload.name))
+        return description, Change(load_factors={f"Deployment {workload.namespace}/{workload.name}": factor})
+    wanted = ("HorizontalPodAutoscaler" if key in {"target", "min", "max"} else "Deployment", workload.name)
+    edited = deepcopy(next(value for value in cluster.objects if (value["kind"], value["metadata"]["name"]) == wanted))
     edited["metadata"] = {"namespace": workload.namespace, "name": workload.name}
-    spec, replicas = edited["spec"], workload.replicas[_BURST + 5]
+    spec, replicas = edited["spec"], workload.replicas.max()
     if key == "target":
         spec["metrics"][0]["resource"]["target"]["averageUtilization"] = round(workload.target * min(factor, 1.5))
     elif key == "min":
@@ -201,87 +79,129 @@ def random_edit(cluster, rng):
         spec["replicas"] = max(spec["replicas"] + round(5 * (factor - 1) + np.sign(factor - 1) / 2), 1)
     else:
         resources = spec["template"]["spec"]["containers"][0]["resources"]
-        cpu, memory = f"{round(workload.cpu * factor)}m", f"{round(workload.memory * factor)}Mi"
-        requests = {"cpu": {"cpu": cpu}, "memory": {"memory": memory}, "limits": {"cpu": cpu, "memory": memory}}[key]
+        amounts = {"cpu": f"{round(workload.cpu * factor)}m", "memory": f"{round(workload.memory * factor)}Mi"}
+        requests = amounts if key == "limits" else {key: amounts[key]}
         resources["requests"] |= requests
-        if key == "limits" or (key == "memory" and factor > 1):
+        if key == "limits" or (key == "memory" and factor > 1 and "memory" in resources["limits"]):
             resources["limits"] |= requests
     return description, Change(files={"edit.yaml": [edited]})
 
 
-def passed_in_error(small, whole):
-    """Return the gates that `plan --quick` passes with the small run's answer, and that the whole cluster fails."""
-    failed = tripped(statuses_of(whole), OF_COMPARISONS)
-    missed = [name for name in failed if Gate([name]).is_surely_passed(small)]
-    for limit in COST_LIMITS:
-        if cost_objections(whole, limit, is_percent=False) and Gate(
-            (), CostLimit(limit, is_percent=False)
-        ).is_surely_passed(small):
-            missed.append(f"cost {limit}")
-    return missed
+class Truth:
+    """What whole runs show. The nodes add between `low` and `high` to the cost of a month."""
 
-
-def is_beyond_noise(gate, whole):
-    """Return whether the whole cluster fails a gate by more than what its seeds leave undecided."""
-    if gate in {"harm", "worse", "trade-off"}:
-        return any(
-            ruling.kind == "harm" or ruling.metric == "costPerMonth"
-            for ruling in whole.rulings
-            if ruling.kind in {"harm", "price"}
+    def __init__(self, report, root):
+        self.report = report
+        before, after = (
+            np.array([read_measures(str(Path(root, run.folder))).values["costPerMonth"] for run in candidate.runs])
+            for candidate in report.candidates
         )
-    return True
+        rises = after - before
+        noise = _STANDARD_ERRORS * rises.std(ddof=1) / np.sqrt(len(rises))
+        self.low, self.high = rises.mean() - noise, rises.mean() + noise
+        self.is_harm = bool(report.rulings_of("proposed", "harm"))
+        is_undecided = "harm" in statuses_of(report) and not self.is_harm
+        self.is_agreed = max(np.ptp(before), np.ptp(after)) <= _SAME_COST and not is_undecided
+        self._is_dearer = self.low > 0.01 * before.mean()
+
+    def failed_gates(self):
+        """Return the gates that it fails beyond its noise, by name. Of the cost limits, that is the widest."""
+        conditions = ["pods-missing", "not-evaluated"]
+        if self.is_harm:
+            conditions += ["harm", "worse", "trade-off"]
+        elif self._is_dearer:
+            conditions.append("worse")
+        gates = {name: Gate([name]) for name in tripped(statuses_of(self.report), conditions)}
+        return gates | _cost_gates([limit for limit in COST_LIMITS if limit < self.low][-1:])
+
+    def passed_gates(self):
+        """Return the gates that it passes beyond its noise, by name. Of the cost limits, that is the tightest."""
+        gates = {} if "harm" in statuses_of(self.report) else {"harm": Gate(["harm"])}
+        return gates | _cost_gates([limit for limit in COST_LIMITS if limit > self.high][:1])
 
 
-def ask(case, folder, *, measures_every_case=False):
-    """Return the outcome of a case. The whole cluster runs only where its answer is needed for a count."""
-    situation, cluster, history = cluster_of(case // PER_CLUSTER)
+def _cost_gates(limits):
+    return {f"cost {limit}": Gate((), CostLimit(limit, is_percent=False)) for limit in limits}
+
+
+def written_case(case, folder):
+    """Write the Simulation of a case, whose baseline runs are those of its cluster. Return its description and path."""
+    cluster, history = cluster_of(case // PER_CLUSTER)
     edit, change = random_edit(cluster, np.random.default_rng([2, case]))
-    root = str(Path(folder, f"cluster-{case // PER_CLUSTER}"))
-    files = fit(cluster.objects, history, change, Settings(catalog=cluster.catalog, seeds=2), kept=KeptFit(root))
-    source = write_directory(root, files)
-    plan = plan_of(source, most_seeds=MOST_SEEDS)
-    try:
-        small = small_run(plan, root, InProcess(), is_settled=Gate(["harm"]).is_settled)
-    except RestMattersError as error:
-        if not (measures_every_case and situation in ELASTIC) or str(error) == TOO_LARGE:
-            return Outcome(situation, edit, str(error), None, [])
-        whole = compare(replace(plan, most_seeds=0), root, InProcess())
-        return Outcome(situation, edit, str(error), not whole.rulings_of("proposed", "harm"), [])
-    whole = compare(replace(plan, most_seeds=0), root, InProcess())
-    if missed := passed_in_error(small, whole):
-        # Chance harms some workload in two seeds now and then.
-        whole = compare(plan_of(source, seeds=MOST_SEEDS), root, InProcess())
-        missed = [gate for gate in passed_in_error(small, whole) if is_beyond_noise(gate, whole)]
-    is_false_alarm = "harm" in statuses_of(small) and "harm" not in statuses_of(whole)
-    return Outcome(situation, edit, "", not whole.rulings_of("proposed", "harm"), missed, is_false_alarm)
+    root, baseline = Path(folder, f"case-{case}"), Path(folder, f"baseline-{case // PER_CLUSTER}").absolute()
+    source = write_directory(
+        str(root), fit(cluster.objects, history, change, Settings(catalog=cluster.catalog, seeds=2))
+    )
+    if not (root / "runs").exists():
+        (root / "runs").mkdir()
+        baseline.mkdir(exist_ok=True)
+        (root / "runs/current").symlink_to(baseline)
+    return f"{cluster.shape.name}; {edit}", source
+
+
+def ask(case, folder):
+    description, source = written_case(case, folder)
+    root, result = str(Path(source).parent), Result(description)
+    plan = larger = plan_of(source)
+    whole = compare(plan, root, InProcess())
+    truth = Truth(whole, root)
+    if not truth.is_agreed:
+        while len(larger.seeds) < _SEEDS:
+            larger = larger.with_another_seed()
+        truth = Truth(compare(larger, root, InProcess()), root)
+    result.figures.append(f"{'harm' if truth.is_harm else 'no harm'}, nodes {truth.low:+.0f} to {truth.high:+.0f}")
+
+    def small(gate):
+        """Return what `plan --quick` answers under a gate, or None if it goes on to the whole cluster."""
+        question = Question(
+            about=source, results=root, third_party={}, quick=True, fail_on=gate.fail_on, cost_limit=gate.limit
+        )
+        try:
+            return small_answer(question, plan, root, InProcess(), Silent())
+        except RestMattersError as error:
+            if "harm" in gate.fail_on:
+                result.reason = str(error)
+            return None
+
+    # Two whole runs are checked for their price. About harm, `plan` would add the seeds that it needs.
+    _check(result, truth, "whole", whole, lambda gate: whole if gate.limit else None)
+    # No gate lets a small run decide more than this one does.
+    if answer := small(Gate(["harm"])):
+        _check(result, truth, "small", answer, lambda gate: answer if "harm" in gate.fail_on else small(gate))
+    return result
+
+
+def _check(result, truth, scope, report, answer_under):
+    """Add the faults and the needless blocks of one scope to a result."""
+    for cost in (found for found in report.differences if found.metric == "costPerMonth"):
+        result.figures.append(f"{scope} {cost.median:+.0f} by {report.candidates[1].priced_by}")
+        if cost.outcome == "better" and cost.median < -_SAME_COST and truth.low >= 0:
+            result.faults.append(f"{scope} claims a saving")
+    for name, gate in truth.failed_gates().items():
+        if (answer := answer_under(gate)) and not gate.fails(answer):
+            result.faults.append(f"{scope} passes {name}")
+    for name, gate in truth.passed_gates().items():
+        if (answer := answer_under(gate)) and gate.fails(answer):
+            result.needless_blocks.append(f"{scope} fails {name}")
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("--cases", type=int, default=200)
+    parser.add_argument("--cases", type=int, default=CASES)
     parser.add_argument("--first", type=int, default=0)
+    parser.add_argument("--keep", metavar="FOLDER")
     options = parser.parse_args()
     relax_collector()
-    outcomes = []
+    results = []
     with tempfile.TemporaryDirectory() as folder:
         for case in range(options.first, options.first + options.cases):
-            outcomes.append(outcome := ask(case, folder, measures_every_case=True))
-            harm = {True: "harmless", False: "harmful", None: "not run"}[outcome.is_harmless]
-            flaws = [*(f"MISSED {gate}" for gate in outcome.missed), *["FALSE ALARM"] * outcome.is_false_alarm]
-            print(
-                case, outcome.situation, outcome.edit, harm, outcome.reason or "small run", *flaws, sep="; ", flush=True
-            )
-    decided = [outcome for outcome in outcomes if not outcome.reason]
-    elastic = [outcome for outcome in outcomes if outcome.situation in ELASTIC and outcome.is_harmless]
-    missed, went_on = sum(bool(outcome.missed) for outcome in decided), sum(bool(outcome.reason) for outcome in elastic)
-    print(
-        f"{len(decided)} of {len(outcomes)} decided by the small run:", dict(Counter(one.situation for one in decided))
-    )
-    print(f"of these, {sum(not outcome.is_harmless for outcome in decided)} harmful, {missed} passed in error, "
-          f"{sum(outcome.is_false_alarm for outcome in decided)} false alarms")  # fmt: skip
-    print(f"{went_on} of {len(elastic)} small, harmless edits of elastic clusters needed the whole cluster")
-    print(f"{sum(outcome.reason == TOO_LARGE for outcome in outcomes)} edits were too large for their pool")
-    return int(missed > 0)
+            results.append(result := ask(case, options.keep or folder))
+            flaws = [f"FAULT: {text}" for text in result.faults] + [f"BLOCK: {text}" for text in result.needless_blocks]
+            print(case, result.description, *result.figures, result.reason or "decided", *flaws, sep="; ", flush=True)
+    decided, faulty = sum(not result.reason for result in results), sum(bool(result.faults) for result in results)
+    blocked = sum(bool(result.needless_blocks) for result in results)
+    print(f"Of {len(results)} cases, the small run decided {decided}; {faulty} had a fault, {blocked} a needless block")
+    return int(faulty > 0 or (len(results) >= CASES and decided < LEAST_DECIDED * len(results)))
 
 
 if __name__ == "__main__":

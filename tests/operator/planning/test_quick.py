@@ -18,18 +18,18 @@ from stowplan_operator.snapshot.writing import SnapshotResult
 from support.commands import invoke
 from support.drill_clusters import Cluster
 from support.eks_dump import stored, workload
-from support.small_run_trial import PER_CLUSTER, SITUATIONS, ask, cluster_of
-from support.sweeps import sampled
+from support.small_run_trial import LEAST_DECIDED, ask
+from support.varied_clusters import cluster_named
 
-SERVICE, WEB = "team-00/svc-005", "team-00/web-001"
+SERVICE, WEB = "team-3/app-009", "team-2/app-001"
 
 
 @pytest.fixture
 def plan(tmp_path):
     """Return a function that plans on a small cluster, and returns the output and the comparison."""
 
-    def run(*options, situation="consolidation", code=0):
-        _, cluster, history = cluster_of(SITUATIONS.index(situation))
+    def run(*options, shape="small pods", code=0):
+        cluster, history = cluster_named(shape)
         contents = Contents(
             taken=history.end, objects=cluster.objects, listing=SnapshotResult(), histories=[history], usage=None,
             is_generated=True,
@@ -56,19 +56,20 @@ def on_one_line(text):
 @pytest.mark.slow
 @pytest.mark.smoke
 def test_a_small_run_names_its_workloads_and_leaves_out_what_did_not_run(plan, tmp_path):
-    result, comparison = plan("--quick", f"--set=deploy/{SERVICE}:replicas=5")
-    assert comparison["scope"] == {"isWholeCluster": False, "workloads": [f"Deployment {SERVICE}"], "reason": ""}
+    result, comparison = plan("--quick", f"--set=deploy/{SERVICE}:replicas=4")
+    assert comparison["scope"] == {
+        "isReplayed": True,
+        "isWholeCluster": False,
+        "workloads": [f"Deployment {SERVICE}"],
+        "reason": "",
+    }
     assert f"Only {SERVICE} ran" in on_one_line(result.stdout)
     metrics = comparison["candidates"][1]["metrics"]
     assert [name for name in metrics if name.startswith(("replicaHours.", "node", "requested", "evictions"))] == [
         "nodeLossRisk",
         f"replicaHours.{SERVICE}",
     ]
-    recorded = sum(
-        float(row.split(",")[-1]) * (node.row["name"] == row.split(",")[0]) * (0.4 if node.pool == "spot" else 1)
-        for row in cluster_of(0)[1].catalog.decode().splitlines()[1:]
-        for node in cluster_of(0)[1].nodes
-    )
+    recorded = 14 * 0.384
     assert comparison["candidates"][0]["metrics"]["costPerMonth"]["median"] == pytest.approx(730 * recorded, rel=0.01)
     page = (tmp_path / "out/report.html").read_text()
     assert ('id="time"' in page, 'id="packing"' in page) == (True, False)
@@ -78,11 +79,11 @@ def test_a_small_run_names_its_workloads_and_leaves_out_what_did_not_run(plan, t
 
 @pytest.mark.slow
 def test_both_scopes_fail_a_cost_gate_and_the_whole_run_shows_the_small_one_first(plan):
-    options = f"--set=deploy/{SERVICE}:replicas=5", "--max-cost-increase=1", "--no-report", "--seeds=1"
+    options = f"--set=deploy/{SERVICE}:replicas=4", "--max-cost-increase=1", "--no-report", "--seeds=1"
     _, small = plan("--quick", *options, code=3)
     result, whole = plan(*options, code=3)
     assert added_cost(small) == pytest.approx(added_cost(whole), rel=0.25)
-    assert whole["scope"] == {"isWholeCluster": True, "workloads": [], "reason": ""}
+    assert whole["scope"] == {"isReplayed": True, "isWholeCluster": True, "workloads": [], "reason": ""}
     assert "nodeHours" in whole["candidates"][1]["metrics"]
     assert f"Only {SERVICE} ran" in on_one_line(result.stderr)
     assert "--quick would stop at it" in result.stderr
@@ -91,7 +92,7 @@ def test_both_scopes_fail_a_cost_gate_and_the_whole_run_shows_the_small_one_firs
 
 @pytest.mark.slow
 def test_no_hint_promises_that_quick_would_stop_where_it_would_go_on(plan):
-    result, _ = plan(f"--set=deploy/{SERVICE}:replicas=5", "--fail-on=inconclusive", "--no-report", "--seeds=1")
+    result, _ = plan(f"--set=deploy/{SERVICE}:replicas=4", "--fail-on=inconclusive", "--no-report", "--seeds=1")
     assert "--quick would stop" not in result.stderr
 
 
@@ -109,8 +110,8 @@ def test_harm_ends_the_question(plan):
         (["--set=nodepool/general:consolidateAfter=5m"], "can affect other pods"),
         ([f"--set=deploy/{SERVICE}:replicas=1"], "without a spare replica"),
         ([f"--set=hpa/{WEB}:target=25"], "move by more than 5%"),
-        ([f"--set=deploy/{SERVICE}:replicas=5", "--fail-on=inconclusive"], "only it can tell"),
-        ([f"--set=deploy/{SERVICE}:replicas=5", "--no-prometheus"], "no history"),
+        ([f"--set=deploy/{SERVICE}:replicas=4", "--fail-on=inconclusive"], "only it can tell"),
+        ([f"--set=deploy/{SERVICE}:replicas=4", "--no-prometheus"], "no history"),
     ],
 )
 def test_the_whole_cluster_runs_where_it_matters_and_the_answer_says_why(plan, options, reason):
@@ -122,8 +123,39 @@ def test_the_whole_cluster_runs_where_it_matters_and_the_answer_says_why(plan, o
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("shape", "options", "reason"),
+    [
+        ("overcommitted memory", ["--set=deploy/team-3/app-012:replicas=10"], "team-4/cache uses more memory"),
+        ("limit of cores", ["--set=deploy/team-5/app-008:replicas=6"], "may not fit the room"),
+        ("steady small pods", ["--set=deploy/team-2/app-007:replicas=16"], "the freed room may save none"),
+        (
+            "steady small pods",
+            ["--set=deploy/team-2/app-007:replicas=18", "--max-cost-increase=100"],
+            "the gate allows",
+        ),
+        ("steady small pods", ["--set=deploy/team-2/app-007:replicas=18", "--max-cost-increase=400"], ""),
+        ("tight packing", ["--set=deploy/app-001:load=1.1x"], ""),
+        ("group at its minimum", ["--set=deploy/app-010:cpu=+10%"], ""),
+    ],
+)
+def test_a_small_run_declines_only_where_it_cannot_know(plan, shape, options, reason):
+    _, comparison = plan("--quick", *options, "--no-report", "--seeds=1", shape=shape)
+    assert reason in comparison["scope"]["reason"]
+    assert comparison["scope"]["isWholeCluster"] == bool(reason), comparison["scope"]
+
+
+@pytest.mark.slow
+def test_harm_outside_a_fluid_pool_fails_the_gate_without_a_price(plan):
+    lower = "--set=deploy/app-010:memory@app=10Mi", "--set=deploy/app-010:memoryLimit@app=10Mi"
+    result, comparison = plan("--quick", *lower, "--fail-on=harm", "--details", shape="tight packing", code=3)
+    assert "costPerMonth" not in comparison["candidates"][1]["metrics"]
+    assert "shows the harm but not the cost" in on_one_line(result.stdout)
+
+
+@pytest.mark.slow
 def test_a_new_workload_does_not_fail_the_gate_for_the_lack_of_a_backtest(plan, tmp_path):
-    new = stored("Deployment", "new", workload("Deployment", "new", 3)["spec"], namespace="team-00")
+    new = stored("Deployment", "new", workload("Deployment", "new", 3)["spec"], namespace="team-0")
     new["spec"]["template"]["spec"]["containers"][0]["resources"] = {"requests": {"cpu": "50m", "memory": "64Mi"}}
     (tmp_path / "new.json").write_text(json.dumps(new))
     _, comparison = plan("--quick", "-f", tmp_path / "new.json", "--fail-on=no-backtest", "--no-report", "--seeds=1")
@@ -176,9 +208,8 @@ def test_the_reach_follows_budgets_and_hard_placement_rules_in_both_directions(t
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "case", [PER_CLUSTER * cluster + edit for cluster in range(8) for edit in range(sampled(4) - 1)]
-)
-def test_a_small_run_passes_no_gate_that_the_whole_cluster_fails(tmp_path, case):
-    """`make test-small-run` asks 200 such cases."""
-    assert ask(case, tmp_path).missed == []
+def test_a_small_run_decides_its_share_and_passes_no_gate_that_the_nodes_fail(tmp_path):
+    """`make test-small-run` asks 200 such cases. These are of the clusters that run fastest."""
+    results = [ask(case, tmp_path) for first in (10, 20, 30, 40, 50, 70, 110) for case in (first, first + 1)]
+    assert [result for result in results if result.faults] == []
+    assert sum(not result.reason for result in results) >= LEAST_DECIDED * len(results)
