@@ -19,6 +19,7 @@ from stowplan_autoscaling.fitting import History, Series, Signal
 from stowplan_autoscaling.fitting.lookback import LongHistory
 from stowplan_autoscaling.fitting.output import duration, timestamp
 from stowplan_autoscaling.fitting.snapshot import Object
+from stowplan_autoscaling.fitting.windows import history_since, usage_since
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.sources import MAX_JSON_BYTES, limit_or
 from stowplan_autoscaling.one_line import one_line
@@ -96,10 +97,10 @@ class Recording:
         )
 
     def history(self, start: int, end: int) -> History:
-        """Return the history of exactly this window."""
+        """Return the history of a recorded window, or of its latest part."""
         for window in self._index.windows:
-            if (window.start, window.end) == (start, end):
-                return self._history(window)
+            if window.start <= start and window.end == end:
+                return history_since(self._history(window), start)
         raise self._error(
             f"holds the {duration(self.end - self.start)} before {timestamp(self.end)}, not the "
             f"{duration(end - start)} before {timestamp(end)}: leave out --history and --end, or record that window"
@@ -114,21 +115,27 @@ class Recording:
     def days(self, lookback: int, end: int, *, picks: bool) -> Days:
         """Return the days that were chosen from the lookback, or only the latest window without `picks`."""
         days = self._usage().days
-        if (lookback, end) != (self.lookback, self.end):
+        if lookback > self.lookback or end != self.end:
             raise self._error(
                 f"holds a lookback of {duration(self.lookback)} before {timestamp(self.end)}: leave out --lookback, "
                 "--history and --end, or record with them"
             )
+        if lookback < self.lookback:
+            # The days were chosen from all of the lookback, so one of them may be older than this part.
+            first = max(days.first, end - lookback)
+            typical, peak = (day if day and day - _DAY >= first else None for day in (days.typical, days.peak))
+            typical = typical or end
+            days = Days(first=first, typical=typical, peak=None if peak == typical else peak)
         return days if picks else replace(days, typical=self.end, peak=None)
 
-    def long_history(self) -> LongHistory:
-        """Return the usage of the lookback."""
+    def long_history(self, first: int = 0) -> LongHistory:
+        """Return the usage of the lookback, from the Unix time `first` on."""
         usage = self._usage()
         found: dict[str, Any] = {
             name: self._series(usage.members[name]) if name in usage.members else [] for name in LongHistory._fields
         }
         found["owners"] = self._history(usage.owners)
-        return LongHistory(**found)
+        return usage_since(LongHistory(**found), first)
 
     def _usage(self) -> StoredUsage:
         if self._index.usage is None:

@@ -113,7 +113,7 @@ def test_a_later_change_reuses_the_nightly_run_and_the_answer_gives_the_age(day,
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (("plan", "--history", "10m"), "holds the 30m"),
+        (("plan", "--history", "40m"), "holds the 30m"),
         (("plan", "--end", "2026-01-01T00:00:00Z"), "leave out --history and --end"),
         (("tune", "--lookback", "7d"), "holds a lookback of 30m"),
         (("tune", "--no-prometheus"), "no history (--no-prometheus)"),
