@@ -26,8 +26,14 @@ _MOST: Final = {BY_HAND: None, ELSEWHERE: _CHANGES}
 """What the patches need from the user is never cut."""
 
 
-def answer_of(report: TuningReport) -> Answer:
-    """Return the result, the changes, and then the notes."""
+def provisional_answer(report: TuningReport) -> Answer:
+    """Return the result and the largest changes of advice that is not checked yet."""
+    report = RealNames(report.rollouts).view(report)
+    return Answer("provisional advice", [Paragraph(report.summary, "headline"), _requests(report)])
+
+
+def answer_of(report: TuningReport, command: str = "stowplan tune") -> Answer:
+    """Return the result, the changes, and then the notes. `command` checks what a quick search did not."""
     report = RealNames(report.rollouts).view(report)
     repairs, savings = [], []
     for change in report.changes:
@@ -38,6 +44,7 @@ def answer_of(report: TuningReport) -> Answer:
             savings.append(cells)
     blocks: list[Block] = [
         Paragraph(report.summary, "headline"),
+        Paragraph(_unchecked(report, command)),
         Paragraph(how_to_resume(report)),
         Paragraph(f"{backtest_sentence(report.backtest)} {report.notice}".strip()),
         Table("Repairs", _REASONS, repairs, most=_CHANGES),
@@ -55,7 +62,17 @@ def answer_of(report: TuningReport) -> Answer:
         Listing("Evidence", [evidence(report)] if report.status == "tuned" else [], is_folded=True),
     ]
     title = "tuning advice" if report.name == WRITTEN_NAME else f"tuning {report.name}"
+    if report.is_quick:
+        return Answer(f"quick {title}", blocks)
     return Answer(f"{title}, not fully checked" if report.unchecked else title, blocks)
+
+
+def _unchecked(report: TuningReport, command: str) -> str:
+    if not report.is_quick:
+        return ""
+    *others, last = report.unchecked
+    what = "them, and what is left out," if report.left_out else "them"
+    return f"Unchecked: {', '.join(others)} and {last}. `{command}` checks {what} in runs of the whole cluster."
 
 
 def _requests(report: TuningReport) -> Table:
@@ -110,5 +127,5 @@ def _other_changes(report: TuningReport) -> list[str]:
         if any(amounts.advised_limit < amounts.limit for amounts in (row.cpu, row.memory)):
             lines.append(f"{name}: the limits of {row.container} fall with its requests")
         if edits := [edit.text for edit in row.hpa_edits if (name, edit) not in repairs]:
-            lines.append(f"{name}: {', '.join(edits)}")
+            lines.append(f"{name}: {', '.join(edits)}{' (not drilled)' if report.is_quick else ''}")
     return list(dict.fromkeys(lines))

@@ -10,12 +10,14 @@ from typing import Any, Final
 from stowplan_autoscaling.edits.candidate import candidate_patches, edit_of
 from stowplan_autoscaling.edits.edit import ObjectEdit
 from stowplan_autoscaling.edits.fields import combined
+from stowplan_autoscaling.experiment.wording import sentence
 from stowplan_autoscaling.loading.applying import CONTAINERS
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of, with_template
 from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.spec.merging import merged
 
+from .finalists import Subject
 from .queue_scalers import queue_edit
 from .result import Edit
 from .settings import Setting
@@ -49,6 +51,14 @@ class Change:
     opportunity: str = ""
     restarts: int = 0
     """The replicas that its rollout replaces."""
+
+
+def changes_of(subject: Subject, setting: Setting) -> list[Change]:
+    """Return a workload's repair and its saving, as far as the setting has them."""
+    workload, sizing = subject.workload, subject.sizing
+    repair = change_of(workload, workload.today, sizing.repaired)
+    repair = replace(repair, is_repair=True, reason=sentence("; ".join(sizing.faults)))
+    return [change for change in (repair, change_of(workload, sizing.repaired, setting)) if change.edits]
 
 
 def change_of(workload: Workload, before: Setting, after: Setting) -> Change:

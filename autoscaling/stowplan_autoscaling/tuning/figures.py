@@ -235,6 +235,12 @@ def figures_of(folder: str, loaded: LoadedSimulation, spans: Iterable[tuple[floa
     ]
 
 
+def use_between(begin: float, end: float, name: str, samples: Samples, demanded: Demanded, cover: float) -> Use:
+    """Return a workload's use between two seconds. Its main container reaches its request at `cover` of the pod's."""
+    hours = np.diff(np.clip(samples.seconds, begin, end), append=end) / _HOUR
+    return Use(*(float((rate * hours).sum()) for rate in _rates(name, samples, demanded, cover)))
+
+
 def lowest_request(name: str, samples: Samples, demanded: Demanded, split: float, added_risk: float) -> float:
     """Return the fewest cores that a main container can request, so that its risk grows by at most `added_risk`.
 

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.run_tables import Floats
 
-from .figures import Demanded, PodModel, Samples
+from .figures import Demanded, PodModel, Samples, Use
 from .rules import CPU, HPA, MEMORY, Rules
 from .screen import STEP, Lanes, Screened, screen
 from .settings import Setting
@@ -69,6 +69,16 @@ class Subject(NamedTuple):
     def fallback(self) -> Setting:
         """The setting that needs no search: the repairs, and the smaller requests if they are worth a change."""
         return self.sizing.sized if is_worthwhile(self.sizing) else self.sizing.repaired
+
+    @property
+    def has_grid(self) -> bool:
+        """Whether its CPU requests and its HPA are screened together."""
+        return bool(self.workload.hpa and self.main.cpu.level and {CPU, HPA} & self.workload.shrinkable)
+
+    def freed(self, before: Use, after: Use) -> float:
+        """Return the price of the requests that advice frees, against the setting that only repairs."""
+        repaired = before.price * self.sizing.repaired.pod_price / self.workload.today.pod_price
+        return max(repaired - after.price, 0.0)
 
     def is_searched(self, setting: Setting) -> bool:
         """Return whether a setting came from the screen, so that only exact runs speak for it."""

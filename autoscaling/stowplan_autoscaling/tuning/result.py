@@ -1,4 +1,4 @@
-"""This module defines the report of `stowplan tune`. All figures come from the exact engine; shares are from 0 to 1."""
+"""The report of `stowplan tune`. Unless it is quick, figures come from the exact engine. Shares are from 0 to 1."""
 
 from __future__ import annotations
 
@@ -134,7 +134,7 @@ class TuningReport(ReportPart, frozen=True, kw_only=True):
     trade_offs: tuple[Note, ...] = ()
     """The drills, such as "zone eu-west-1a", that end worse with the advice than today."""
     unchecked: tuple[str, ...] = ()
-    """The checks of the advice that did not finish."""
+    """The checks of the advice that did not finish, or that a quick search does not make."""
     containers: tuple[ContainerAdvice, ...] = ()
     saving: float | None = None
     """What all changes together save per month, if the runs showed a saving."""
@@ -144,3 +144,7 @@ class TuningReport(ReportPart, frozen=True, kw_only=True):
     """The advice holds if its patches are applied in at least so many batches."""
     risk_resolution: float = 0.0
     """Risk is measured on mean CPU use over so many seconds, and lacks shorter bursts. 0: not known."""
+    is_quick: bool = False
+    """Whether the whole cluster never ran. Costs are then estimates, and only workloads that scale were simulated."""
+    left_out: tuple[Note, ...] = ()
+    """The advice of a quick search that only runs of the whole cluster can check."""

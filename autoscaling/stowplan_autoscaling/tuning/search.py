@@ -10,22 +10,22 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.experiment.backtest import backtest_of
 from stowplan_autoscaling.experiment.plan import Plan
-from stowplan_autoscaling.experiment.wording import sentence
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import parse_simulation
 
-from .changes import Change, change_of
+from .changes import Change, changes_of
 from .cluster import Knob, has_autoscaler, knobs_of, opportunities_of
-from .figures import Demanded, Figures
+from .figures import Demanded, Figures, read_samples
 from .finalists import Grid, Subject, grids_of
 from .job_groups import JobGroups
 from .losses import Loss, Rehearse, with_more_reserve
 from .queues import QueueSearch, is_speed_known, why_target_stays
-from .rules import ARM64, BALANCED, CPU, HPA, SPOT, Budget, Rules
+from .rules import ARM64, BALANCED, HPA, SPOT, Budget, Rules
 from .settings import Setting
 from .sizing import sizing_of
-from .subjects import doubt_about_nodes, subjects_of
+from .subjects import Day, doubt_about_nodes, subjects_of
 from .trials import Run, Trial, Trials
 from .usage import Lookback
 from .validation import CLUSTER_GAIN, SCALING, SMALLER, Advice, Confirmed, Judge, described, is_dearer, saves
@@ -75,6 +75,7 @@ class Search:
         budget: Budget,
         lookback: Lookback | None = None,
         rehearse: Rehearse | None = None,
+        inventory: Inventory | None = None,
     ) -> None:
         """`plan` has the candidate `current` alone. `lookback` has more history than it. Raises InputError."""
         self.trials = trials
@@ -82,7 +83,7 @@ class Search:
         self.rules = rules
         self.budget = budget
         self.lookback = lookback
-        self.inventory = Inventory(trials.today, parse_simulation(trials.document_with(())).spec, rules)
+        self.inventory = inventory or Inventory(trials.today, parse_simulation(trials.document_with(())).spec, rules)
         self.job_groups = JobGroups(trials.today, rules)
         self.subjects: dict[str, Subject] = {}
         self.judge = Judge(plan, trials.peak, self.subjects, rules)
@@ -130,14 +131,9 @@ class Search:
 
     def changes(self, advice: Advice) -> list[Change]:
         """Return the repairs and the savings of the workloads, then the changes of the cluster."""
-        found = []
-        for name, setting in sorted(advice.settings.items()):
-            workload, sizing = self.subjects[name].workload, self.subjects[name].sizing
-            faults = "; ".join(sizing.faults)
-            repair = change_of(workload, workload.today, sizing.repaired)
-            found.append(replace(repair, is_repair=True, reason=sentence(faults)))
-            found.append(change_of(workload, sizing.repaired, setting))
-        return [*(each for each in found if each.edits), *(change for change, _ in advice.cluster)]
+        settings = sorted(advice.settings.items())
+        found = [change for name, setting in settings for change in changes_of(self.subjects[name], setting)]
+        return [*found, *(change for change, _ in advice.cluster)]
 
     def run(self) -> None:
         """Run all steps that fit the budget. Raises RunFailedError, InputError, and what the executor raises."""
@@ -210,15 +206,11 @@ class Search:
     def _screen(self, today: Run, backtest: Run, peak: Sequence[Run]) -> dict[str, Grid] | None:
         self.trials.progress.step("screening settings", 0)
         self.doubt = doubt_about_nodes(today, backtest)
-        self.subjects |= subjects_of(
-            self.inventory, [today, *peak], backtest, self.trials.split, self.lookback, self.rules
-        )
+        days = [Day(run.loaded, read_samples(run.folder, run.loaded), run) for run in (today, *peak)]
+        fit = backtest_of(today.loaded, [backtest.folder])
+        self.subjects |= subjects_of(self.inventory, days, fit, self.trials.split, self.lookback, self.rules)
         self.opportunities |= {name: each.choice for name, each in self.subjects.items() if each.choice}
-        scaled = [
-            each
-            for each in self.subjects.values()
-            if each.workload.hpa and each.main.cpu.level and {CPU, HPA} & each.workload.shrinkable
-        ]
+        scaled = [subject for subject in self.subjects.values() if subject.has_grid]
         grids = grids_of(scaled, Demanded(today.loaded), self.rules, self.trials.split, self._stop_checks)
         self.screened = len(self.subjects) + sum(len(each.settings) - 1 for each in (grids or {}).values())
         return grids

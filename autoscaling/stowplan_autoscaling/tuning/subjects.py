@@ -6,7 +6,7 @@ import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 import numpy as np
@@ -19,9 +19,10 @@ from stowplan_autoscaling.loading.limits import why_not_cleared
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
+from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.spec.gaps import NODES, applies
 
-from .figures import Demanded, Samples, lowest_request, read_samples
+from .figures import Demanded, Samples, lowest_request
 from .finalists import Subject
 from .floors import growth_floors, limit_floors, request_floors, todays_limits
 from .queues import misses_wait
@@ -44,25 +45,31 @@ _FEW_SCRAPES: Final = 120
 _FEW_RATES: Final = 600
 
 
+class Day(NamedTuple):
+    """A day with today's settings, and the samples of each workload. Without a run, they are the recorded ones."""
+
+    loaded: LoadedSimulation
+    samples: Mapping[str, Samples]
+    run: Run | None = None
+
+
 def subjects_of(
     inventory: Inventory,
-    runs: Sequence[Run],
-    replayed: Run,
+    days: Sequence[Day],
+    backtest: Backtest | None,
     split: int,
     lookback: Lookback | None,
     rules: Rules,
 ) -> dict[str, Subject]:
-    """Size each workload that the run can speak for. The inventory gets the reasons for what is left alone.
+    """Size each workload that the samples can speak for. The inventory gets the reasons for what is left alone.
 
-    `runs` have today's settings on each replayed day, the typical one first, and are judged before and after `split`
-    seconds. `replayed` is the run that the backtest compares with the recording.
+    The typical day comes first. Each is judged before and after `split` seconds.
     """
-    today = runs[0]
-    loaded, left_alone = today.loaded, inventory.left_alone
-    loads = [(Demanded(each.loaded), read_samples(each.folder, each.loaded)) for each in runs]
+    loaded, left_alone = days[0].loaded, inventory.left_alone
+    loads = [(Demanded(day.loaded), day.samples) for day in days]
     demanded, samples = loads[0]
     workloads = dict(inventory.workloads)
-    for name, held, reason in _doubts(workloads, today, replayed):
+    for name, held, reason in _doubts(workloads, loaded, backtest):
         if name in workloads:
             left_alone.setdefault(name, reason)
             workloads[name] = replace(workloads[name], held=workloads[name].held | held)
@@ -76,7 +83,7 @@ def subjects_of(
         )
         use = _with_startup(with_incidents(use, name, loaded), workload, demanded.pods[name].startup)
         subject = _subject(
-            _with_cpu_floor(workload, loads, split, rules), use, own, inventory.pods.get(name, ()), runs, rules
+            _with_cpu_floor(workload, loads, split, rules), use, own, inventory.pods.get(name, ()), days, rules
         )
         subjects[name] = subject
         if subject.sizing.unrepaired:
@@ -101,17 +108,18 @@ def doubt_about_nodes(today: Run, replayed: Run) -> str:
     return next(iter([*poor, *(each.reason for each in gaps)]), "")
 
 
-def _doubts(workloads: dict[str, Workload], today: Run, replayed: Run) -> Iterator[tuple[str, set[str], str]]:
+def _doubts(
+    workloads: dict[str, Workload], loaded: LoadedSimulation, backtest: Backtest | None
+) -> Iterator[tuple[str, set[str], str]]:
     """Yield what coverage calls unreliable: a workload, the settings that it holds (none: all), and the reason."""
-    backtest = backtest_of(today.loaded, [replayed.folder])
-    for figure in poorly_fitted(backtest.workloads if backtest else (), today.loaded):
+    for figure in poorly_fitted(backtest.workloads if backtest else (), loaded):
         error = "" if figure.error is None else f" ({percent(figure.error)})"
         yield figure.name, set(), f"its backtest is too far off{error}"
     for wait in backtest.missed_waits if backtest else ():
         yield wait.workload, set(), "the replay does not reproduce how long its pods waited"
-    for figure in poorly_fitted_backlogs(backtest, today.loaded):
+    for figure in poorly_fitted_backlogs(backtest, loaded):
         yield figure.name, {CPU, HPA}, "the backtest of its backlog is too far off"
-    for gap in today.loaded.gaps:
+    for gap in loaded.gaps:
         for name in list(workloads):
             if applies(gap, {name: ("Any",)}):
                 yield name, set(), gap.reason
@@ -168,13 +176,12 @@ def _subject(
     use: WorkloadUse,
     samples: Samples,
     pods: Sequence[Manifest],
-    runs: Sequence[Run],
+    days: Sequence[Day],
     rules: Rules,
 ) -> Subject:
-    days = [run.loaded for run in runs]
     is_throttled = any(each.cpu.strain > OFTEN for each in use.containers.values())
     is_throttled |= any(each.usage and each.usage.throttled for each in workload.demand)
-    wanted = _wanted_replicas(workload, use, samples, runs[0])
+    wanted = _wanted_replicas(workload, use, samples, days[0].run)
     if is_throttled or wanted:
         workload = replace(workload, held=workload.held | {CPU, HPA})
     workload = replace(workload, floors=growth_floors(workload, use))
@@ -189,18 +196,18 @@ def _subject(
     return Subject(workload, use, _with_maximum(workload, sizing, wanted, rules), samples, choice)
 
 
-def _objection(days: Sequence[LoadedSimulation], name: str, container: str, resource: str, limit: int) -> str | None:
+def _objection(days: Sequence[Day], name: str, container: str, resource: str, limit: int) -> str | None:
     """Say why the evidence does not clear a limit in millicores or bytes, or return None if every day clears it."""
     amount = limit / 1000 if resource == CPU else limit
-    return next(filter(None, (why_not_cleared(day, name, container, resource, amount) for day in days)), None)
+    return next(filter(None, (why_not_cleared(day.loaded, name, container, resource, amount) for day in days)), None)
 
 
-def _wanted_replicas(workload: Workload, use: WorkloadUse, samples: Samples, run: Run) -> int:
+def _wanted_replicas(workload: Workload, use: WorkloadUse, samples: Samples, run: Run | None) -> int:
     """Return at least how many replicas it wanted if its autoscaler's maximum was the ceiling, and otherwise 0."""
     today = workload.today
     if workload.scales_on_queue:
         # Its demand is known even at the maximum, and the wait of its messages says whether that is too low.
-        is_too_low = samples.replicas.max() >= today.maximum and misses_wait(workload, run)
+        is_too_low = samples.replicas.max() >= today.maximum and run is not None and misses_wait(workload, run)
         return today.maximum if is_too_low else 0
     is_full = (samples.replicas >= today.maximum) & (today.maximum > 0)
     if workload.hpa is None:

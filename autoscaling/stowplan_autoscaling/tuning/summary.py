@@ -8,7 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Difference
-from stowplan_autoscaling.experiment.wording import amount, counted, money, percent, seconds, share_of
+from stowplan_autoscaling.experiment.wording import money, percent, seconds, share_of
 from stowplan_autoscaling.experiment.wording.parts import cost_range
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
@@ -18,13 +18,22 @@ from stowplan_autoscaling.spec.measures import family_of
 from .changes import CURRENT, TUNED, Change, batches_of
 from .cluster import has_autoscaler
 from .containers import containers_of
-from .figures import GIB, Demanded, Figures, Use, total
+from .figures import GIB, Figures, Use, total
 from .queues import queue_effect
 from .releases import release_notes
 from .result import SCHEMA, ChangeReport, ContainerAdvice, Note, Point, TuningReport
-from .rules import CPU, MEMORY
 from .search import Search
-from .sizing import WEEK, short_history, used
+from .sentences import (
+    estimated_prices,
+    in_batches,
+    nothing_to_change,
+    repairs,
+    request_changes,
+    saving_reason,
+    slower_rollouts,
+    usage_caveats,
+)
+from .sizing import short_history
 from .trials import Run
 from .unpatched import operator_notes
 from .validation import SAME_COST, Confirmed, described
@@ -32,8 +41,6 @@ from .validation import SAME_COST, Confirmed, described
 _HOUR: Final = 3600
 _MONTH: Final = HOURS_PER_MONTH * _HOUR
 _NOTICEABLE: Final = 10
-_FEWER: Final = 0.95
-_UNEVEN: Final = 1.5
 
 
 def result_of(search: Search, comparison: ComparisonReport | None) -> TuningReport:
@@ -95,7 +102,7 @@ def result_of(search: Search, comparison: ComparisonReport | None) -> TuningRepo
         caveats=tuple(_caveats(search, comparison)),
     )
     if not confirmed.runs:
-        return replace(report, status="nothing to change", summary=_nothing(search, report))
+        return replace(report, status="nothing to change", summary=nothing_to_change(report, search.subjects))
     changes = tuple(sorted(_changes(search, confirmed), key=lambda each: (not each.is_repair, -each.share)))
     cost = _cost_difference(comparison)
     is_saving = cost is not None and cost.outcome == "better" and not _doubt_about_cost(search, comparison)
@@ -109,12 +116,7 @@ def result_of(search: Search, comparison: ComparisonReport | None) -> TuningRepo
         containers=tuple(_containers(search, confirmed, changes)),
         saving=round(-cost.median, 2) if cost and is_saving else None,
     )
-    sentences = [_summary(search, report, comparison), *_about_drills(search)]
-    if report.batches > 1:
-        sentences.append(
-            f"Apply the patches in at least {report.batches} batches of similar size, and let each finish its rollout: "
-            "all at once, they would saturate kube-controller-manager and delay scale-ups."
-        )
+    sentences = [_summary(search, report, comparison), *_about_drills(search), *in_batches(report)]
     if report.unchecked:
         sentences.insert(0, f"Not fully checked: {' and '.join(report.unchecked)} did not finish.")
     return replace(report, summary=" ".join(sentences))
@@ -214,9 +216,7 @@ def _changes(search: Search, confirmed: Confirmed) -> Iterator[ChangeReport]:
 
 
 def _freed(search: Search, name: str, confirmed: Confirmed) -> float:
-    subject = search.subjects[name]
-    repaired = _use(confirmed.todays, name).price * subject.sizing.repaired.pod_price / subject.workload.today.pod_price
-    return max(repaired - _use(confirmed.runs, name).price, 0.0)
+    return search.subjects[name].freed(_use(confirmed.todays, name), _use(confirmed.runs, name))
 
 
 def _part_of_workloads(search: Search, confirmed: Confirmed) -> float:
@@ -233,41 +233,22 @@ def _part_of_workloads(search: Search, confirmed: Confirmed) -> float:
 
 def _reason(search: Search, change: Change, confirmed: Confirmed) -> str:
     name, subject = change.subject, search.subjects[change.subject]
-    setting, sentences = confirmed.advice.settings[name], []
-    is_searched = subject.is_searched(setting)
-    if is_searched and subject.workload.scales_on_queue:
-        ratio = _use(confirmed.runs, name).replica_hours / _use(confirmed.todays, name).replica_hours
-        sentences.append(queue_effect(subject.workload, confirmed.todays[0], confirmed.runs[0], ratio))
-        is_searched = False
-    if is_searched:
-        before, after = _use(confirmed.todays, name), _use(confirmed.runs, name)
-        sentences.append(
-            f"It uses {amount(before.wanted / before.core_hours, 'share')} of the CPU that it requests. Effect: CPU "
-            f"requests {percent(after.core_hours / before.core_hours - 1)}, replica-hours "
-            f"{percent(after.replica_hours / before.replica_hours - 1)}, CPU use above requests "
-            f"{amount(after.risk, 'share')} (today {amount(before.risk, 'share')})."
-        )
-    for old, new in zip(subject.sizing.repaired.sizes, setting.sizes, strict=True):
-        use = subject.use.containers.get(new.container)
-        changed = [CPU] * (old.cpu != new.cpu and not is_searched) + [MEMORY] * (old.memory != new.memory)
-        if use is not None and changed:
-            who = f"Container {new.container}" if len(setting.sizes) > 1 else "Its busiest pod"
-            sentences.append(f"{who} {' and '.join(used(each, getattr(use, each)) for each in changed)}.")
-    return " ".join(sentences)
+    setting, on_queue = confirmed.advice.settings[name], ""
+    before, after = _use(confirmed.todays, name), _use(confirmed.runs, name)
+    if subject.is_searched(setting) and subject.workload.scales_on_queue:
+        ratio = after.replica_hours / before.replica_hours
+        on_queue = queue_effect(subject.workload, confirmed.todays[0], confirmed.runs[0], ratio)
+    return saving_reason(subject, setting, before, after, on_queue)
 
 
 def _summary(search: Search, report: TuningReport, comparison: ComparisonReport) -> str:
     """Say what is repaired and at what cost, what all changes together do, and what gets worse for it."""
     assert search.confirmed is not None
     before, after = report.totals
-    effects = ", ".join(
-        f"{title} {percent(getattr(after, name) / getattr(before, name) - 1)}"
-        for title, name in (("replica-hours", "replica_hours"), ("CPU requests", "cpu"), ("memory requests", "memory"))
-        if getattr(before, name)
-    )
-    repairs = sum(each.is_repair for each in report.changes)
-    sentences = [_repairs(search, report, repairs)] if repairs else []
-    lead = "With the savings" if 0 < repairs < len(report.changes) else "In total" if repairs else "Frees room"
+    effects = request_changes(report)
+    repaired = [search.subjects[change.subject] for change in report.changes if change.is_repair]
+    sentences = [repairs(repaired, report)] if repaired else []
+    lead = "With the savings" if 0 < len(repaired) < len(report.changes) else "In total" if repaired else "Frees room"
     cost = _cost_difference(comparison)
     if doubt := _doubt_about_cost(search, comparison):
         shown = f" (the runs show {percent(after.cost / before.cost - 1)})" if before.cost else ""
@@ -275,7 +256,7 @@ def _summary(search: Search, report: TuningReport, comparison: ComparisonReport)
     elif cost is not None and cost.outcome in {"better", "worse"}:
         verb = "Saves" if cost.outcome == "better" else "Adds"
         size = f"{'an estimated ' * comparison.is_estimate}{money(abs(cost.median), report.currency)}/month"
-        sentences.append(f"{verb} {size} ({share_of(cost.share or 0.0)}){' in total' * bool(repairs)}: {effects}.")
+        sentences.append(f"{verb} {size} ({share_of(cost.share or 0.0)}){' in total' * bool(repaired)}: {effects}.")
     elif not has_autoscaler(search.trials.today):
         sentences.append(f"{lead}: {effects}. The cost stays, because no node autoscaler adds or removes nodes.")
     elif abs(after.cost - before.cost) > SAME_COST * before.cost:
@@ -300,42 +281,9 @@ def _summary(search: Search, report: TuningReport, comparison: ComparisonReport)
         if family_of(ruling.metric) == "workRepeated":
             sentences.append(f"Side effect: evicted jobs begin again, which {ruling.text}.")
             break
-    if comparison.review is not None and comparison.review.slowed:
-        first, *others = comparison.review.slowed
-        sentences.append(f"The advice {first.message.rstrip('.')}.")
-        if others:
-            sentences.append(f"It also affects the rollouts of {some_of([other.workload for other in others], 2)}.")
+    if comparison.review is not None:
+        sentences += slower_rollouts(comparison.review.slowed)
     return " ".join(sentences)
-
-
-def _repairs(search: Search, report: TuningReport, count: int) -> str:
-    assert search.confirmed is not None
-    cores = size = 0.0
-    for name, setting in search.judge.repairs(search.confirmed.advice).settings.items():
-        today, pods = search.subjects[name].workload.today, float(search.subjects[name].samples.pods.mean())
-        cores, size = (
-            cores + pods * (setting.pod_cpu - today.pod_cpu),
-            size + pods * (setting.pod_memory - today.pod_memory),
-        )
-    adds = [f"{cores / 1000:,.2f} cores"] * bool(cores) + [f"{size / GIB:,.2f} GiB"] * bool(size)
-    text = f"Repairs {counted(count, 'workload')}" + f", with {' and '.join(adds)} more in requests" * bool(adds)
-    if report.repair_cost is not None and report.repair_cost > 0:
-        text += f", for {money(report.repair_cost, report.currency)}/month"
-    return f"{text}."
-
-
-def _nothing(search: Search, report: TuningReport) -> str:
-    if search.unfinished:
-        return "Nothing worth changing was found so far, but the search is not finished."
-    if any(each.sizing.faults or each.sizing.unrepaired for each in search.subjects.values()):
-        return "Nothing is patched, although workloads need repairs: see why below."
-    if report.by_hand or any(each.choice for each in search.subjects.values()):
-        return "Nothing is patched, but there are changes to consider: see below."
-    if search.dropped:
-        return "Nothing worth changing: every change that looked promising was dropped in the exact runs."
-    if not search.screened:
-        return "Nothing worth changing: no workload can be tuned."
-    return "Nothing worth changing: no setting saves enough within the tolerance."
 
 
 def _unconfirmed(search: Search) -> str:
@@ -344,13 +292,12 @@ def _unconfirmed(search: Search) -> str:
     return f"No advice yet: {cause}{step}, before any change was confirmed."
 
 
-def _busier_under_a_limit(search: Search) -> Iterator[str]:
-    """Yield the workloads with a CPU limit whose load goes to fewer replicas."""
+def _replica_ratios(search: Search) -> dict[str, float]:
+    """Return each changed workload's replica-hours over today's."""
     assert search.confirmed is not None
     advice, todays, runs, _ = search.confirmed
-    for name, setting in advice.settings.items():
-        if setting.sizes[0].cpu.limit and _use(runs, name).replica_hours < _FEWER * _use(todays, name).replica_hours:
-            yield name
+    before = {name: _use(todays, name).replica_hours for name in advice.settings}
+    return {name: _use(runs, name).replica_hours / hours for name, hours in before.items() if hours}
 
 
 def _caveats(search: Search, comparison: ComparisonReport) -> Iterator[str]:
@@ -361,21 +308,9 @@ def _caveats(search: Search, comparison: ComparisonReport) -> Iterator[str]:
         yield spread
     for premise in comparison.premises:
         yield f"Assumed: {premise}"
-    if busier := list(_busier_under_a_limit(search)):
-        yield f"Each pod of {some_of(busier)} gets more load under its CPU limit: watch its throttled periods."
-    if search.lookback and search.lookback.seconds >= WEEK:
-        # The history of a CronJob lacks the time before its first and after its last Job.
-        uses = {name: each.use for name, each in search.subjects.items() if not each.workload.is_batch}
-        if young := [name for name, use in uses.items() if use.containers and use.seconds < WEEK]:
-            yield f"There is less than a week of history of {some_of(young)}; a weekly peak may be missing."
-    pods = Demanded(search.trials.today).pods
-    if uneven := [name for name in search.subjects if pods[name].skew >= _UNEVEN]:
-        yield f"One pod of {some_of(uneven)} gets far more than its share of the load; even balancing would free more."
-    if any(entry.usage for entry in search.trials.today.spec.demand):
-        yield "Recorded usage has no latency: busier pods may answer more slowly."
-    if search.rules.lower_limits:
-        yield "A heap size that is set in an image, a file or envFrom cannot be seen: check each lower memory limit."
+    ratios = _replica_ratios(search)
+    yield from usage_caveats(search.trials.today, search.subjects, ratios, search.lookback, search.rules)
     if comparison.is_estimate:
-        yield f"Prices are estimates; name your own with {'--prices' if search.lookback else 'spec.prices.file'}."
+        yield estimated_prices(search.lookback)
     if search.rules.trials is not None and search.tried >= search.rules.trials:
         yield "All trials were used; more of them may find more."

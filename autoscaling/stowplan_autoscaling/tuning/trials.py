@@ -82,7 +82,7 @@ class Trials:
         self.source = source
         self.document = document
         self.progress = progress
-        self._executor = executor
+        self.executor = executor
         self._third_party = third_party
         self._root = str(Path(source).with_name(TRIALS_FOLDER))
         self._runs: dict[str, Run] = {}
@@ -110,6 +110,8 @@ class Trials:
             return self.today
         if trial.on_peak and self.peak is not None:
             first = self.peak.first
+            if trial == Trial(on_peak=True) and first.is_reseedable:
+                return first.with_seed(seed)
             # A workload that was created after that day is not in its Simulation.
             there = {each.ref for each in (*first.objects, *first.pool_objects)}
             changes = [
@@ -134,7 +136,7 @@ class Trials:
         """
         by_key: dict[str, LoadedSimulation] = {}
         runner = Runner(self._root, lambda cell: by_key[cell.candidate], stop)
-        jobs = self._executor.jobs_for(self.today) if isinstance(self._executor, LocalExecutor) else 1
+        jobs = self.executor.jobs_for(self.today) if isinstance(self.executor, LocalExecutor) else 1
         missing: list[Cell] = []
         for position, trial in enumerate((*trials, *later)):
             if stop() or (position >= len(trials) and len(missing) % jobs == 0):
@@ -150,7 +152,7 @@ class Trials:
         if missing:
             # The judge's rehearsals leave reference cycles, and commands make collections rare.
             gc.collect()
-        runner.step(what, missing, self._executor, self.progress)
+        runner.step(what, missing, self.executor, self.progress)
         for cell, measures in runner.found.items():
             self._runs[cell.candidate] = self._run_of(folder_of(cell, self._root), by_key[cell.candidate], measures)
         return [self._runs.get(self._keys.get(_name_of(trial), "")) for trial in trials]

@@ -103,7 +103,7 @@ class Judge:
         for plan, before, after, day in days:
             # Advice that already fails will be cut back and judged again, so its rollouts can wait until then.
             fails = bool(objections) or any(risks(before[0], after[0], advice.settings, self._rules))
-            compared = Compared(replace(plan, rehearses=not fails), before, after, self._rules)
+            compared = Compared(replace(plan, rehearses=plan.rehearses and not fails), before, after, self._rules)
             where = f" on {day}" if day else ""
             harms += [each._replace(text=each.text + where) for each in compared.harms()]
             where = where or " in the held-out history"

@@ -60,6 +60,13 @@ def evidence(report: TuningReport) -> str:
     smoothing = ""
     if report.risk_resolution:
         smoothing = f" That is in means over {seconds(report.risk_resolution)}; shorter bursts add to both."
+    if report.is_quick:
+        runs = (
+            f"Workloads that scale ran with {counted(report.seeds, 'seed')}" if report.seeds else "Nothing had to run"
+        )
+        return (
+            f"Sized from {length}. {runs}. CPU use above requests in {held_out} is {after}, today {before}.{smoothing}"
+        )
     return (
         f"Sized from {length}, searched on {seconds(report.searched)}, validated on {held_out} with "
         f"{counted(report.seeds, 'seed')}: CPU use above requests there is {after}, today {before}.{smoothing}"
@@ -82,6 +89,7 @@ def notes(report: TuningReport) -> list[tuple[str, list[str]]]:
         (BY_HAND, [f"{each.subject}: {each.manual}" for each in report.changes if each.manual]),
         (ELSEWHERE, [f"{each.subject}: {each.reason}." for each in report.by_hand]),
         ("Opportunities", _by_reason(report.opportunities)),
+        ("Left out", _by_reason(report.left_out)),
         ("Dropped", _by_reason(report.dropped)),
         ("Left alone", _by_reason(report.left_alone)),
         ("Caveats", list(report.caveats)),

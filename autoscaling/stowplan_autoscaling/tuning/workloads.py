@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from copy import copy
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -112,6 +113,11 @@ class Workload:
         """Return whether the LimitRanges accept a setting. A run hides a refusal, as the old pods keep running."""
         if not self.limit_ranges:
             return True
+        spec = self.pod_with(setting).spec
+        return not any(complaint(spec, each) for each in self.limit_ranges)
+
+    def pod_with(self, setting: Setting) -> Pod:
+        """Return its pod with the requests and limits of a setting."""
         replace, sizes = msgspec.structs.replace, {each.container: each.resources for each in setting.sizes}
 
         def sized(containers: Sequence[Container]) -> Iterator[Container]:
@@ -123,7 +129,7 @@ class Workload:
 
         spec = self.pod.spec
         spec = replace(spec, containers=(*sized(spec.containers),), init_containers=(*sized(spec.init_containers),))
-        return not any(complaint(spec, each) for each in self.limit_ranges)
+        return replace(self.pod, spec=spec)
 
 
 class Inventory:
@@ -172,6 +178,13 @@ class Inventory:
             chain = self._owners.chain(pods[0])
             if Key.parse(chain[-1]).kind not in WORKLOAD_KINDS and resized.keys().isdisjoint(chain):
                 self._add_managed(name, chain, pods)
+
+    def narrowed(self, names: Collection[str]) -> Inventory:
+        """Return a copy in which only these workloads may be tuned."""
+        narrow, wanted = copy(self), set(names)
+        narrow.workloads = {name: workload for name, workload in self.workloads.items() if name in wanted}
+        narrow.left_alone = dict(self.left_alone)
+        return narrow
 
     def is_selected(self, manifest: Manifest) -> bool:
         """Return whether `only` and `skip` let a workload be changed. kube-system needs to be named."""

@@ -1,0 +1,24 @@
+"""Find the workloads that are down while one of their pods moves."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from stowplan_autoscaling.loading.rebuilding import replicas_of
+
+from .placeholders import placeholders_of
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+
+
+def without_spare_replica(loaded: LoadedSimulation) -> list[str]:
+    """Return the running Deployments and StatefulSets that need every one of their replicas."""
+    placeholders, names = placeholders_of(loaded), []
+    for workload in loaded.of("Deployment", "StatefulSet"):
+        name = workload.described
+        if (need := loaded.needs.get(name)) and name not in placeholders:
+            replicas = need.replicas if need.peers else replicas_of(workload)
+            if 0 < replicas <= need.at(replicas):
+                names.append(name)
+    return sorted(names)

@@ -1,0 +1,1 @@
+"""Advice without a run of the whole cluster, for `stowplan tune --quick`."""

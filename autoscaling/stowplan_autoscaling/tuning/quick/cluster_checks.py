@@ -1,0 +1,137 @@
+"""Check all patches together against the whole cluster, and take back those that only a run of it could clear."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from stowplan_autoscaling.experiment.footprints import Footprint
+from stowplan_autoscaling.experiment.pricing.holds import pool_holds
+from stowplan_autoscaling.experiment.pricing.placement import MEMORY, PODS
+from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
+from stowplan_autoscaling.experiment.rollout_check import Releases, rollout_findings
+from stowplan_autoscaling.experiment.small_run.neighbours import Neighbours
+from stowplan_autoscaling.experiment.small_run.room import SpareCapacity
+from stowplan_autoscaling.experiment.static_checks import static_findings
+from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.load import LoadedSimulation
+from stowplan_autoscaling.results.review import StaticFinding
+from stowplan_autoscaling.tuning.rules import Rules
+from stowplan_autoscaling.tuning.trials import Trial, Trials
+from stowplan_autoscaling.tuning.validation import SMALLER
+
+from .drains import harm_of_drains
+from .effects import Effect, changes_in, cluster_with
+
+_REPAIR: Final = "repair of {}"
+
+
+class _Objection(NamedTuple):
+    """A reason against a workload's advice. With `to_growth`, it is one against its repair too."""
+
+    workload: str
+    reason: str
+    to_growth: bool = False
+
+
+class ClusterChecks:
+    """After `run`, `effects` have passed, and `left_out` says by subject why the other advice has not.
+
+    `slowed` are the rollouts that the remaining advice makes slower.
+    """
+
+    def __init__(self, trials: Trials, cluster: RecordedCluster, effects: Mapping[str, Effect], rules: Rules) -> None:
+        self._trials, self._rules = trials, rules
+        self._before = cluster_with(cluster, (effect.undone() for effect in effects.values()))
+        self.effects = dict(effects)
+        self.left_out: dict[str, str] = {}
+        self.slowed: list[StaticFinding] = []
+
+    def run(self) -> None:
+        """Take back advice until the rest passes. Raises InputError."""
+        while objections := self._objections():
+            for objection in {objection.workload: objection for objection in reversed(objections)}.values():
+                self._take_back(objection)
+
+    def _take_back(self, objection: _Objection) -> None:
+        name, effect = objection.workload, self.effects[objection.workload]
+        repair = effect.only_repaired()
+        if effect.is_saving and not (objection.to_growth and repair.grows):
+            self.effects[name], self.left_out[SMALLER.format(name)] = repair, objection.reason
+        else:
+            faults = "; ".join(effect.subject.sizing.faults)
+            self.effects[name] = effect.undone()
+            self.left_out[_REPAIR.format(name)] = f"{faults}, but with more, {objection.reason}"
+
+    def _objections(self) -> list[_Objection]:
+        """Return the objections of the first check that has any. The cheap checks come first."""
+        self.slowed = []
+        if not (changed := {name: effect for name, effect in self.effects.items() if effect.is_change}):
+            return []
+        after = cluster_with(self._before, changed.values())
+        if objections := [*self._tighter_packing(changed, after), *self._lack_of_room(changed, after)]:
+            return objections
+        tuned = self._trials.load(Trial(changes_in(changed)))
+        failed = {finding.workload: finding.message for finding in static_findings(self._trials.today, tuned)}
+        failed = failed or self._hanging_rollouts(changed, tuned, after)
+        return [
+            _Objection(name, message.rstrip("."), to_growth=True)
+            for victim, message in failed.items()
+            for name in _suspects(changed, victim)
+        ]
+
+    def _tighter_packing(self, changed: Mapping[str, Effect], after: RecordedCluster) -> Iterator[_Objection]:
+        """Object to savings where fuller nodes may run out of what pods really use, or where drains do harm."""
+        savings = [name for name, effect in changed.items() if effect.is_saving]
+        drained = {
+            node: harm
+            for hold in pool_holds(after)
+            if (harm := harm_of_drains(after.placement, hold, self._rules))
+            for node in hold.nodes
+        }
+        neighbours = Neighbours(after)
+        moved = sum(float(after.requested[name].peak[MEMORY]) for name in changed)
+        for name in savings:
+            # The pods of all patched workloads are placed again, so a node may get those of the others too.
+            requested = after.requested[name]
+            pods = max(moved / max(requested.pod[MEMORY], 1.0), requested.peak[PODS])
+            if found := neighbours.overcommit(name, pods):
+                reason = f"{found.workload} uses more {found.resource} than it requests, so fuller nodes may run out"
+                yield _Objection(name, reason)
+            elif harms := [drained[node] for node in after.placement.nodes_for(name) if node in drained]:
+                yield _Objection(name, f"nodes would be drained, and {harms[0]}")
+
+    def _lack_of_room(self, changed: Mapping[str, Effect], after: RecordedCluster) -> Iterator[_Objection]:
+        """Object to growth on nodes whose number has a bound, unless all workloads fit there at their peaks."""
+        spare = SpareCapacity(after)
+        for name, effect in changed.items():
+            if not effect.grows:
+                continue
+            size = after.requested[name].pod
+            if place := spare.tight_place(after.placement.pod(name), size, np.zeros_like(size)):
+                yield _Objection(name, f"its pods may not fit on {place.name}", to_growth=True)
+
+    def _hanging_rollouts(
+        self, changed: Mapping[str, Effect], tuned: LoadedSimulation, after: RecordedCluster
+    ) -> dict[str, str]:
+        """Return why the next rollout does not finish, by workload."""
+        rollouts = rollout_findings(_releases(self._trials.today, self._before), _releases(tuned, after), list(changed))
+        self.slowed = rollouts.slowed
+        unknown = dict.fromkeys(rollouts.unfinished, "too many pods stay Pending to rehearse the next rollout")
+        return unknown | {finding.workload: finding.message for finding in rollouts.hanging}
+
+
+def _releases(loaded: LoadedSimulation, cluster: RecordedCluster) -> Releases:
+    peaks = {name: Footprint(peak_replicas=int(requested.peak[PODS])) for name, requested in cluster.requested.items()}
+    return Releases(loaded, peaks)
+
+
+def _suspects(changed: Mapping[str, Effect], victim: str) -> list[str]:
+    """Return the workloads whose advice is the likeliest cause of a failed check. Quotas are by namespace."""
+    growing = [name for name, effect in changed.items() if effect.grows]
+    if victim in growing:
+        return [victim]
+    nearby = [name for name in growing if Key.parse(name).namespace == Key.parse(victim).namespace]
+    return nearby or growing or ([victim] if victim in changed else list(changed))

@@ -1,0 +1,179 @@
+"""Size workloads from their recorded usage, confirm those that scale in a small run, and check all of it together."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+from functools import cached_property
+from sys import maxsize
+
+from stowplan_autoscaling.experiment.backtest import backtest_of
+from stowplan_autoscaling.experiment.plan import Plan
+from stowplan_autoscaling.experiment.pricing.placement import Placement
+from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
+from stowplan_autoscaling.experiment.small_run.reach import reach_of
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.loading.load import LoadedSimulation, parse_simulation
+from stowplan_autoscaling.results.backtest import Backtest
+from stowplan_autoscaling.results.review import StaticFinding
+from stowplan_autoscaling.tuning.cluster import has_autoscaler
+from stowplan_autoscaling.tuning.figures import Demanded, read_samples
+from stowplan_autoscaling.tuning.finalists import Subject, grids_of
+from stowplan_autoscaling.tuning.queues import queue_effect
+from stowplan_autoscaling.tuning.rules import Budget, Rules
+from stowplan_autoscaling.tuning.subjects import subjects_of
+from stowplan_autoscaling.tuning.trials import Trial, Trials
+from stowplan_autoscaling.tuning.usage import Lookback
+from stowplan_autoscaling.tuning.validation import Confirmed
+from stowplan_autoscaling.tuning.workloads import Inventory, Workload
+
+from .cluster_checks import ClusterChecks
+from .effects import Effect, recorded_day
+from .small_search import SmallSearch, SmallTrials, lacks_nodes
+
+
+class QuickSearch:
+    """One search without a run of the whole cluster. After `run`, `effects` has its advice by workload.
+
+    `left_out` says by subject which advice only a whole run could check. `small` is the search of the workloads in
+    `reach`, if there are any, and `backtest` is theirs.
+    """
+
+    def __init__(self, trials: Trials, plan: Plan, rules: Rules, budget: Budget, lookback: Lookback | None) -> None:
+        """Take the arguments of `Search`. Raises InputError."""
+        self.trials, self.lookback = trials, lookback
+        self.plan, self._budget = plan, budget
+        # Only a drill shows whether fewer replicas survive the loss of a node.
+        self.rules = replace(rules, min_replicas=maxsize)
+        self.inventory = Inventory(trials.today, parse_simulation(trials.document_with(())).spec, self.rules)
+        self.cluster = RecordedCluster(Placement(trials.today))
+        self.effects: dict[str, Effect] = {}
+        self.left_alone = dict(self.inventory.left_alone)
+        self.left_out: dict[str, str] = {}
+        self.slowed: list[StaticFinding] = []
+        self.small: SmallSearch | None = None
+        self.backtest: Backtest | None = None
+
+    @cached_property
+    def reach(self) -> frozenset[str]:
+        """The workloads whose advice needs a run, with those that are tied to them."""
+        names = [name for name, workload in self.inventory.workloads.items() if self._needs_run(workload)]
+        return frozenset(reach_of(names, [self.cluster.placement]))
+
+    def provisional(self) -> dict[str, Effect]:
+        """Return the advice from the recording and the lean model alone. Nothing has checked it."""
+        effects = {name: Effect.of(subject, subject.fallback) for name, subject in self._recorded.items()}
+        scaled = [subject for subject in self._recorded.values() if subject.has_grid]
+        grids = grids_of(scaled, Demanded(self.trials.today), self.rules, self.trials.split, self._budget.stop())
+        for name, grid in (grids or {}).items():
+            if ranked := grid.ranked(self.rules.search_risk, more_replicas=False):
+                hours = grid.screened.replica_hours
+                ratio = hours[grid.settings.index(ranked[0])] / hours[0]
+                effects[name] = Effect.of(self._recorded[name], ranked[0], ratio)
+        return effects
+
+    def run(self) -> None:
+        """Find the advice and check it. Raises RunFailedError, InputError, and what the executor raises."""
+        effects = {name: Effect.of(subject, subject.fallback) for name, subject in self._recorded.items()}
+        effects = {name: effect for name, effect in effects.items() if name not in self.reach}
+        if self.reach:
+            effects |= self._searched()
+        self.trials.progress.step("checking all patches together", 0)
+        checks = ClusterChecks(self.trials, self.cluster, effects, self.rules)
+        checks.run()
+        self.effects, self.slowed = checks.effects, checks.slowed
+        self.left_out |= checks.left_out
+
+    def _needs_run(self, workload: Workload) -> bool:
+        may_get_lower_limits = workload.is_guaranteed and self.rules.lower_limits
+        return workload.scaler is not None or may_get_lower_limits or not self._is_recorded(workload)
+
+    def _is_recorded(self, workload: Workload) -> bool:
+        """Return whether a workload's usage and replicas are known without a run."""
+        recording = self.trials.today.recording
+        has_replicas = workload.scaler is None or (recording is not None and workload.name in recording.columns)
+        return has_replicas and all(entry.usage is not None for entry in workload.demand)
+
+    @cached_property
+    def _recorded(self) -> dict[str, Subject]:
+        """The workloads that can be sized without a run."""
+        names = [name for name, workload in self.inventory.workloads.items() if self._is_recorded(workload)]
+        inventory, clusters = self.inventory.narrowed(names), [self.cluster]
+        if self.trials.peak is not None:
+            clusters.append(RecordedCluster(Placement(self.trials.peak.first)))
+        days = [recorded_day(cluster, inventory.workloads.values()) for cluster in clusters]
+        subjects = subjects_of(inventory, days, None, self.trials.split, self.lookback, self.rules)
+        self._note_left_alone(inventory, set(names) - self.reach)
+        return subjects
+
+    def _note_left_alone(self, inventory: Inventory, names: Collection[str]) -> None:
+        self.left_alone |= {name: reason for name, reason in inventory.left_alone.items() if name in names}
+
+    def _searched(self) -> dict[str, Effect]:
+        """Return the effects that the small run confirms."""
+        trials, plan = self._small_trials(), self.plan
+        if trials.delay and len(plan.seeds) == 1:
+            plan = plan.with_another_seed()
+        plan = replace(plan, loaded={plan.baseline: trials.today}, rehearses=False)
+        inventory = self.inventory.narrowed(self.reach)
+        small = self.small = SmallSearch(trials, plan, self.rules, self._budget, self.lookback, inventory=inventory)
+        small.run()
+        self._note_left_alone(inventory, self.reach)
+        if small.backtest is not None:
+            self.backtest = backtest_of(trials.today, [small.backtest.folder])
+        if small.confirmed is None or small.unchecked:
+            self.left_out |= dict.fromkeys(inventory.workloads, "the small run did not finish")
+            return {}
+        return _effects_of(small, small.confirmed)
+
+    def _small_trials(self) -> SmallTrials:
+        """Return the trials on fixed nodes, or with the node autoscaler if the workloads outgrow those."""
+        trials, budget = SmallTrials(self.trials, self.reach), self._budget
+        if not has_autoscaler(self.trials.today):
+            return trials
+        days = [Trial(), Trial(on_peak=True)] if trials.peak else [Trial()]
+        stop = budget.is_interrupted if budget.bounds_only_search else budget.stop()
+        runs = trials.run("simulating the workloads that scale", days, stop, later=[Trial(seed=1)])
+        if any(run and lacks_nodes(run) for run in runs):
+            return SmallTrials(self.trials, self.reach, keeps_pools=True)
+        return trials
+
+
+def check_separable(loaded: LoadedSimulation, source: str) -> None:
+    """Raise InputError if a Simulation has a part that only a run of all of its workloads can honor."""
+    spec = loaded.spec
+    parts = {
+        "spec.goals": spec.goals,
+        "spec.slo": spec.slo,
+        "spec.faults": spec.faults,
+        "spec.drill": spec.drill,
+        "spec.provider.stockOuts": spec.provider.stock_outs,
+        "spec.cluster.podIPs": spec.cluster.pod_ips,
+        "spec.nodePools[].changes": any(pool.changes for pool in loaded.pools),
+        "spec.demand[].jobs": any(not entry.target for entry in spec.demand),
+    }
+    for field, is_set in parts.items():
+        if is_set:
+            raise InputError(source, "", field, "needs runs of the whole cluster: remove it, or tune the whole cluster")
+
+
+def _effects_of(search: SmallSearch, confirmed: Confirmed) -> dict[str, Effect]:
+    effects = {
+        name: Effect(subject, subject.workload.today, subject.samples) for name, subject in search.subjects.items()
+    }
+    if not confirmed.runs:
+        return effects
+    today, run = confirmed.todays[0], confirmed.runs[0]
+    samples = read_samples(run.folder, run.loaded)
+    for name, setting in confirmed.advice.settings.items():
+        subject = search.subjects[name]
+        if not subject.is_searched(setting) and setting.maximum == subject.workload.today.maximum:
+            # Any difference in its replicas would be chance.
+            effects[name] = Effect.of(subject, setting)
+            continue
+        on_queue = ""
+        if subject.workload.scales_on_queue and subject.is_searched(setting):
+            ratio = samples[name].replicas.mean() / subject.samples.replicas.mean()
+            on_queue = queue_effect(subject.workload, today, run, ratio)
+        effects[name] = Effect(subject, setting, samples[name], on_queue)
+    return effects

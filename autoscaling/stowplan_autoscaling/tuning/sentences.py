@@ -1,0 +1,138 @@
+"""Word the parts of a tuning report that are the same with and without runs of the whole cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from stowplan_autoscaling.experiment.wording import amount, counted, money, percent
+from stowplan_autoscaling.loading.load import LoadedSimulation
+from stowplan_autoscaling.results.review import StaticFinding
+from stowplan_autoscaling.spec.errors import some_of
+
+from .figures import GIB, Demanded, Use
+from .finalists import Subject
+from .result import TuningReport
+from .rules import CPU, MEMORY, Rules
+from .settings import Setting
+from .sizing import WEEK, used
+from .usage import Lookback
+
+_FEWER: Final = 0.95
+_UNEVEN: Final = 1.5
+
+
+def saving_reason(subject: Subject, setting: Setting, before: Use, after: Use, on_queue: str) -> str:
+    """Say why a workload can do with a setting. `on_queue` is the effect of a searched setting on its messages."""
+    sentences = [on_queue] if on_queue else []
+    scales_on_cpu = subject.is_searched(setting) and not on_queue
+    if scales_on_cpu:
+        sentences.append(
+            f"It uses {amount(before.wanted / before.core_hours, 'share')} of the CPU that it requests. Effect: CPU "
+            f"requests {percent(after.core_hours / before.core_hours - 1)}, replica-hours "
+            f"{percent(after.replica_hours / before.replica_hours - 1)}, CPU use above requests "
+            f"{amount(after.risk, 'share')} (today {amount(before.risk, 'share')})."
+        )
+    for old, new in zip(subject.sizing.repaired.sizes, setting.sizes, strict=True):
+        if (use := subject.use.containers.get(new.container)) is None:
+            continue
+        clauses = []
+        if old.cpu != new.cpu and not scales_on_cpu:
+            clauses.append(used(CPU, use.cpu))
+        if old.memory != new.memory:
+            clauses.append(used(MEMORY, use.memory))
+        if clauses:
+            who = f"Container {new.container}" if len(setting.sizes) > 1 else "Its busiest pod"
+            sentences.append(f"{who} {' and '.join(clauses)}.")
+    return " ".join(sentences)
+
+
+def request_changes(report: TuningReport) -> str:
+    """Say in a clause how the cluster's replicas and requests change."""
+    before, after = report.totals
+    return ", ".join(
+        f"{title} {percent(getattr(after, name) / getattr(before, name) - 1)}"
+        for title, name in (("replica-hours", "replica_hours"), ("CPU requests", "cpu"), ("memory requests", "memory"))
+        if getattr(before, name)
+    )
+
+
+def repairs(repaired: Sequence[Subject], report: TuningReport) -> str:
+    """Say how many workloads are repaired, and what that adds."""
+    cores = gib = 0.0
+    for subject in repaired:
+        today, setting, pods = subject.workload.today, subject.sizing.repaired, float(subject.samples.pods.mean())
+        cores += pods * (setting.pod_cpu - today.pod_cpu) / 1000
+        gib += pods * (setting.pod_memory - today.pod_memory) / GIB
+    text = f"Repairs {counted(len(repaired), 'workload')}"
+    if adds := [f"{added:,.2f} {unit}" for added, unit in ((cores, "cores"), (gib, "GiB")) if added]:
+        text += f", with {' and '.join(adds)} more in requests"
+    if report.repair_cost is not None and report.repair_cost > 0:
+        text += f", for {money(report.repair_cost, report.currency)}/month"
+    return f"{text}."
+
+
+def slower_rollouts(slowed: Sequence[StaticFinding]) -> Iterator[str]:
+    """Yield the sentences about the rollouts that the advice makes slower."""
+    if slowed:
+        yield f"The advice {slowed[0].message.rstrip('.')}."
+    if others := [finding.workload for finding in slowed[1:]]:
+        yield f"It also affects the rollouts of {some_of(others, 2)}."
+
+
+def in_batches(report: TuningReport) -> Iterator[str]:
+    """Yield a sentence if the patches are too many to apply at once."""
+    if report.batches > 1:
+        yield (
+            f"Apply the patches in at least {report.batches} batches of similar size, and let each finish its rollout: "
+            "all at once, they would saturate kube-controller-manager and delay scale-ups."
+        )
+
+
+def nothing_to_change(report: TuningReport, subjects: Mapping[str, Subject]) -> str:
+    """Say why a report has no patch."""
+    if report.unfinished:
+        return "Nothing worth changing was found so far, but the search is not finished."
+    if report.left_out:
+        return (
+            f"Nothing is patched: only runs of the whole cluster can check {counted(len(report.left_out), 'change')}."
+        )
+    if any(subject.sizing.faults or subject.sizing.unrepaired for subject in subjects.values()):
+        return "Nothing is patched, although workloads need repairs: see why below."
+    if report.by_hand or any(subject.choice for subject in subjects.values()):
+        return "Nothing is patched, but there are changes to consider: see below."
+    if report.dropped:
+        return "Nothing worth changing: every change that looked promising was dropped in the exact runs."
+    if not report.screened:
+        return "Nothing worth changing: no workload can be tuned."
+    return "Nothing worth changing: no setting saves enough within the tolerance."
+
+
+def usage_caveats(
+    loaded: LoadedSimulation,
+    subjects: Mapping[str, Subject],
+    replica_ratios: Mapping[str, float],
+    lookback: Lookback | None,
+    rules: Rules,
+) -> Iterator[str]:
+    """Yield what the usage cannot show. `replica_ratios` has each changed workload's replicas over today's."""
+    fewer = [name for name, ratio in replica_ratios.items() if ratio < _FEWER]
+    if busier := [name for name in fewer if subjects[name].workload.today.sizes[0].cpu.limit]:
+        yield f"Each pod of {some_of(busier)} gets more load under its CPU limit: watch its throttled periods."
+    if lookback and lookback.seconds >= WEEK:
+        # The history of a CronJob lacks the time before its first and after its last Job.
+        uses = {name: subject.use for name, subject in subjects.items() if not subject.workload.is_batch}
+        if young := [name for name, use in uses.items() if use.containers and use.seconds < WEEK]:
+            yield f"There is less than a week of history of {some_of(young)}; a weekly peak may be missing."
+    pods = Demanded(loaded).pods
+    if uneven := [name for name in subjects if pods[name].skew >= _UNEVEN]:
+        yield f"One pod of {some_of(uneven)} gets far more than its share of the load; even balancing would free more."
+    if any(entry.usage for entry in loaded.spec.demand):
+        yield "Recorded usage has no latency: busier pods may answer more slowly."
+    if rules.lower_limits:
+        yield "A heap size that is set in an image, a file or envFrom cannot be seen: check each lower memory limit."
+
+
+def estimated_prices(lookback: Lookback | None) -> str:
+    """Say how to replace estimated prices. Only a Simulation file has no lookback."""
+    return f"Prices are estimates; name your own with {'--prices' if lookback else 'spec.prices.file'}."
