@@ -42,4 +42,4 @@ def snapshot_cost(objects: Sequence[Object], prices: History | None, settings: S
         parts.append(f"plus {counted(unpriced, 'node')} without a price")
     if loaded.prices.commitments:
         parts.append("before commitments")
-    return f"{', '.join(parts)}; the answer averages the nodes over a run"
+    return f"{', '.join(parts)}; the answer averages the nodes over time"

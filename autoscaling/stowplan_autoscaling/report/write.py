@@ -30,6 +30,10 @@ def render(
     comparison: ComparisonReport, folder: Path, advice: TuningReport | None = None, drills: DrillReport | None = None
 ) -> str:
     """The page as text."""
+    if not comparison.scope.is_replayed or (advice is not None and not comparison.seeds):
+        from .first_answer import first_answer_page
+
+        return first_answer_page(comparison, folder, advice)
     if not comparison.seeds:
         sections = [("verdict", "Verdict", answer_section("verdict", answer_of(comparison)))]
         return page("What would the change do?", "Decided without a simulation", sections, None)

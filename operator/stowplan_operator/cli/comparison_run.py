@@ -140,7 +140,10 @@ class _Terminal(Listener):
 
         text = StringIO()
         print_answer(answer_of(report, options=self.showing.input_options), text, {})
-        self.note("provisional: the answer of a small run follows; --quick would stop at it")
+        if report.scope.is_replayed:
+            self.note("provisional: the answer of a small run follows; --quick would stop at it")
+        else:
+            self.note("provisional: the answer without a replay follows; --no-replay would stop at it")
         if self._display is not None:
             self._display.show(text.getvalue().rstrip())
         self.note("the whole cluster runs now, and decides")

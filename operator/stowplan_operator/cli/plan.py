@@ -113,7 +113,8 @@ INPUT_NAMES = ["history", *(each.name or "" for each in input_options(click.Comm
 @click.command(cls=GroupedCommand, short_help="what a change would do to your cluster under its recorded load")
 @click.option(
     "--example", is_flag=True,
-    help="Replay the bundled, generated recording; needs no cluster. Without a change, a bundled one is planned.",
+    help="Replay the bundled, generated recording; needs no cluster. Without a change or --no-replay, a "
+    "bundled change is planned.",
 )  # fmt: skip
 @click.option(
     "-f", "--file", "files", metavar="FILE", multiple=True,
@@ -136,6 +137,11 @@ INPUT_NAMES = ["history", *(each.name or "" for each in input_options(click.Comm
     "--quick", is_flag=True,
     help="Run only the workloads that the change can reach, which takes seconds. The whole cluster still runs if it "
     "matters, and the answer says why.",
+)  # fmt: skip
+@click.option(
+    "--no-replay", is_flag=True,
+    help="Without a change: take costs and symptoms from the history, and simulate only some minutes of today's "
+    "state. There is no backtest, and no finding about churn or outages.",
 )  # fmt: skip
 @input_options
 @click.option(
@@ -186,6 +192,7 @@ def plan(ctx: click.Context, /, **options: Any) -> None:
     \b
     Examples:
       stowplan plan --example
+      stowplan plan --no-replay
       stowplan plan
       stowplan plan --example --set hpa/storefront:target=70,80
       stowplan plan --set deploy/shop/web:cpu=500m --set nodepool/default:capacityType=spot
@@ -216,7 +223,7 @@ def plan(ctx: click.Context, /, **options: Any) -> None:
         options["snapshot"] = example_recording(
             ctx, {*INPUT_NAMES, "migrate"} - {"prices", "catalog", "scheduler_config"}
         )
-        if not any(options[name] for name in ("files", "base", "sets", "patches")):
+        if not any(options[name] for name in ("files", "base", "sets", "patches", "no_replay")):
             options["files"] = (example_change(quiet=options["quiet"]),)
     options["input_options"] = repeated_options(ctx, ["example", *INPUT_NAMES])
     ctx.exit(run_plan(options))

@@ -46,6 +46,7 @@ def run_plan(options: Mapping[str, Any]) -> int:
         only=options["only"],
         all_rows=options["all_rows"],
         quick=options["quick"],
+        replays=not options["no_replay"],
         executor=lambda: executor_of(options["executor"], options["jobs"]),
     )
     price_options = []

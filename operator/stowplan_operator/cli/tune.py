@@ -16,7 +16,11 @@ from .options.types import given_options, max_input_option
 from .plan import INPUT_NAMES, history_option, history_seconds, input_options
 
 _SETTINGS = ("cpu", "memory", "hpa", "consolidation", "families", "scheduler")
-_EXAMPLE_TRIALS = 0
+_REPEATED = (
+    "example", "file", *INPUT_NAMES, "lookback", "only", "skip", "keep", "repairs", "lower_limits", "tolerance",
+    "allowed", "margin", "max_target", "min_replicas", "include",
+)  # fmt: skip
+"""A command that the answer suggests repeats these options."""
 
 
 def _share(ctx: click.Context, param: click.Parameter, value: str | None) -> float | None:
@@ -52,8 +56,13 @@ def _allowed(ctx: click.Context, param: click.Parameter, values: tuple[str, ...]
 @click.command(cls=GroupedCommand, short_help="repair requests that are too low, and find settings that cost less")
 @click.option(
     "--example", is_flag=True,
-    help=f"Tune the bundled, generated recording; needs no cluster. Implies --trials {_EXAMPLE_TRIALS}, unless you "
+    help="Tune the bundled, generated recording; needs no cluster. Implies --trials 0, unless you "
     "give --trials or --budget.",
+)  # fmt: skip
+@click.option(
+    "--quick", is_flag=True,
+    help="Size from the recorded usage, and simulate only the workloads that scale. Pools, profiles and drills stay "
+    "unchecked, and the saving is an estimate. Implies --trials 0, unless you give --trials or --budget.",
 )  # fmt: skip
 @click.option("-f", "--file", metavar="FILE", help="Tune this Simulation instead of a cluster.")
 @history_option("Replay only this much history, from 30m to 31d. Default: a typical day and the most demanding day.")
@@ -118,7 +127,8 @@ def _allowed(ctx: click.Context, param: click.Parameter, values: tuple[str, ...]
 )  # fmt: skip
 @click.option(
     "--seeds", type=click.IntRange(1, 1000), metavar="NUMBER",
-    help="Seeds that the advice is validated with. Default: 3, or spec.seeds of -f; up to 8 while undecided.",
+    help="Seeds that the advice is validated with. Default: 3, or spec.seeds of -f; up to 8 while undecided. "
+    "With --quick: 2.",
 )  # fmt: skip
 @click.option("--seed", type=click.IntRange(0, 2**62), metavar="NUMBER", help="The first seed, instead of spec.seed.")
 @click.option(
@@ -142,7 +152,8 @@ def tune(ctx: click.Context, /, **options: Any) -> None:
 
     \b
     Examples:
-      stowplan tune --example
+      stowplan tune --example --quick
+      stowplan tune --quick
       stowplan tune
       stowplan tune --budget 1h --only shop --no-repairs
       stowplan tune -f simulation.yaml --trials 12 -o markdown
@@ -162,8 +173,10 @@ def tune(ctx: click.Context, /, **options: Any) -> None:
         raise click.UsageError("--lookback must not be shorter than --history", ctx)
     if options["example"]:
         options["snapshot"] = example_recording(ctx, [*INPUT_NAMES, "file", "lookback"])
-        if "trials" not in given and "budget" not in given:
-            options["trials"] = _EXAMPLE_TRIALS
+    if (options["example"] or options["quick"]) and "trials" not in given and "budget" not in given:
+        options["trials"] = 0
+    from .options.repeating import repeated_options
     from .tune_run import run_tune
 
+    options["repeated_options"] = repeated_options(ctx, _REPEATED)
     ctx.exit(run_tune(options, has_history="history" in given, has_budget="budget" in given))

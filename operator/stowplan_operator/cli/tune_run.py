@@ -1,14 +1,16 @@
-"""This module runs `stowplan tune`: it turns the options into a Tuning, shows the progress and prints the answer."""
+"""This module runs `stowplan tune`: it turns the options into a question, shows the progress and prints the answer."""
 
 from __future__ import annotations
 
 import math
+import shlex
 import sys
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import fields
 from functools import partial
+from io import StringIO
 from pathlib import Path
 from typing import Any, Final
 
@@ -19,21 +21,23 @@ from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER
 from stowplan_autoscaling.experiment import ExecutorError, WorkerLostError
 from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE
 from stowplan_autoscaling.experiment.run_tables import DamagedTableError
-from stowplan_autoscaling.experiment.runner import RunFailedError
+from stowplan_autoscaling.experiment.runner import Progress, RunFailedError
 from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
-from stowplan_autoscaling.tuning.answer import answer_of
+from stowplan_autoscaling.tuning.answer import answer_of, provisional_answer
 from stowplan_autoscaling.tuning.containers import csv_of
 from stowplan_operator.garbage import relax_collector
-from stowplan_operator.planning.tuning import REPORT_PAGE, Tuning, opened, searched, write_page
+from stowplan_operator.planning.advice import REPORT_PAGE, write_page
+from stowplan_operator.planning.driver import advised
+from stowplan_operator.planning.question import DEFAULT_LOOKBACK, Listener, Question, TuningOptions
 
 from .application import Failure, reader_may_leave
 from .comparison_run import executor_of
 from .configurations import third_party_plugins
 from .output.answer import print_answer
 from .output.documents import print_document
-from .output.progress import FASTER_READING, FASTER_REPLAY, progress, say
+from .output.progress import FASTER_READING, FASTER_REPLAY, Display, Report, progress, say
 from .plan_run import inputs_of, planning_errors
-from .stopping import stop_on_signals
+from .stopping import Stop, stop_on_signals
 
 _FEWEST_STEPS: Final = 4
 """An answer needs today's run, a validation, another one after advice was dropped, and some slack."""
@@ -46,39 +50,75 @@ def run_tune(options: Mapping[str, Any], *, has_history: bool, has_budget: bool)
     quiet = options["quiet"]
     # Drills run in this process and in its forks.
     relax_collector()
-    # A plugin that cannot be loaded gets the command line's message.
-    third_party_plugins()
-    tuning = Tuning(
-        inputs=inputs_of(options),
-        file=options["file"],
-        lookback=options["lookback"] or (options["history"] if has_history else Tuning().lookback),
-        picks_days=not has_history,
-        rules=Rules(**{each.name: options[each.name] for each in fields(Rules)}),
-        seeds=options["seeds"],
-        seed=options["seed"],
-        with_report=False,
-    )
 
     def left() -> float:
         return deadline - time.monotonic()
 
-    note = partial(say, quiet=quiet)
     with ExitStack() as lock:
+        terminal = _Terminal(lock, left if has_budget else lambda: math.inf, quiet=quiet, is_quick=options["quick"])
+        question = Question(
+            about=partial(inputs_of, options) if options["file"] is None else options["file"],
+            results=str(root),
+            third_party=third_party_plugins(),
+            seeds=options["seeds"],
+            seed=options["seed"],
+            quick=options["quick"],
+            executor=lambda: executor,
+            stop=terminal.is_stopped,
+        )
+        tuning = TuningOptions(
+            rules=Rules(**{field.name: options[field.name] for field in fields(Rules)}),
+            budget=Budget(left=left, bounds_only_search=not has_budget),
+            lookback=options["lookback"] or (options["history"] if has_history else DEFAULT_LOOKBACK),
+            picks_days=not has_history,
+        )
         with _errors(root):
-            with progress(quiet=quiet, faster=FASTER_READING) as report:
-                document = lock.enter_context(opened(tuning, str(root), note, report))
-            stop = lock.enter_context(stop_on_signals())
-            budget = Budget(left=left, is_interrupted=stop, bounds_only_search=not has_budget)
-            with progress(quiet=quiet, left=left if has_budget else lambda: math.inf, faster=FASTER_REPLAY) as shown:
-                result = searched(document, tuning, root, budget, executor, shown)
-        if result.status == "unconfirmed" and not stop() and shown.pace:
-            minutes = math.ceil(_FEWEST_STEPS * shown.pace / 60)
-            note(f"at this pace a first answer needs about --budget {minutes}m, or a shorter --history")
+            result = lock.enter_context(advised(question, tuning, terminal)).tuning
+        if result.status == "unconfirmed" and not terminal.is_stopped() and terminal.display.pace:
+            minutes = math.ceil(_FEWEST_STEPS * terminal.display.pace / 60)
+            say(f"at this pace a first answer needs about --budget {minutes}m, or a shorter --history", quiet=quiet)
         _print(result, options)
         if not options["no_report"]:
             with _errors(root):
                 write_page(result, root)
-    return stop.exit_code if stop() else 0
+    return terminal.stop.exit_code if terminal.is_stopped() else 0
+
+
+class _Terminal(Listener):
+    """Shows each step on standard error. From the search on, and until `lock` ends, a signal only asks to stop."""
+
+    display: Display
+
+    def __init__(self, lock: ExitStack, left: Callable[[], float], *, quiet: bool, is_quick: bool) -> None:
+        self._lock, self._left, self._quiet, self._is_quick = lock, left, quiet, is_quick
+        self.shows_early_figures = not quiet
+        self.stop = Stop()
+
+    def is_stopped(self) -> bool:
+        """Return whether a signal has asked the search to stop."""
+        return self.stop()
+
+    @contextmanager
+    def reading(self) -> Iterator[Report]:
+        with progress(quiet=self._quiet, faster=FASTER_READING) as self.display:
+            yield self.display
+
+    def warning(self, line: str) -> None:
+        say(line, quiet=self._quiet)
+
+    @contextmanager
+    def searching(self) -> Iterator[Progress]:
+        self.stop = self._lock.enter_context(stop_on_signals())
+        with progress(quiet=self._quiet, left=self._left, faster=FASTER_REPLAY) as self.display:
+            yield self.display
+
+    def early_advice(self, report: TuningReport) -> None:
+        text = StringIO()
+        print_answer(provisional_answer(report), text, {})
+        self.display.note("provisional: this advice is from the recorded usage, and is not checked yet")
+        self.display.show(text.getvalue().rstrip())
+        if not self._is_quick:
+            self.display.note("the whole cluster runs now, and decides; --quick would check this advice without that")
 
 
 @contextmanager
@@ -105,7 +145,8 @@ def _print(result: TuningReport, options: Mapping[str, Any]) -> None:
                     paths[name] = str(root / folder)
             if (root / COMPARISON_FILE).exists() and not options["no_report"]:
                 paths["report"] = str(root / REPORT_PAGE)
-            print_answer(answer_of(result), sys.stdout, paths, details=options["details"])
+            command = shlex.join(["stowplan", "tune", *options["repeated_options"]])
+            print_answer(answer_of(result, command), sys.stdout, paths, details=options["details"])
         elif options["output"] == "markdown":
             click.echo(markdown(answer_of(result)).encode(), nl=False)
         elif options["output"] == "csv":

@@ -1,7 +1,7 @@
 """Take a question to its answer: the diff, the static checks, the runs, the drills and the gates.
 
-The command line, the Python API and the operator all call `answered`. What only a run needs is imported where it is
-used, since imports are most of the time of a question that the diff decides.
+The command line, the Python API and the operator all call `answered`, or `advised` for advice. What only a run needs
+is imported where it is used, since imports are most of the time of a question that the diff decides.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -22,7 +22,7 @@ from stowplan_autoscaling.inputs.errors import InputError
 
 from .change import Proposal, ProposedChange
 from .gate import cost_objections, statuses_of, tripped
-from .question import Answer, Listener, Question
+from .question import Answer, Listener, Question, TuningAnswer, TuningOptions
 from .without_runs import write_answer
 
 if TYPE_CHECKING:
@@ -30,8 +30,12 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.experiment import Executor, Plan
     from stowplan_autoscaling.experiment.runner import Progress
 
+    from .present import Present
     from .sources import Inputs
     from .steps import Prepared
+
+_LONG_REPLAY: Final = 3600
+"""A replay of fewer seconds is over about as soon as an answer without it, which is then not shown first."""
 
 
 def plan(
@@ -42,6 +46,7 @@ def plan(
     seeds: int | None = None,
     executor: Executor | None = None,
     quick: bool = False,
+    replays: bool = True,
 ) -> ComparisonReport:
     """Do what `stowplan plan --no-report` does, and return the comparison. Raises as `prepared` and `compare` do."""
     from stowplan_scheduler.plugins.registry import load_third_party
@@ -53,6 +58,7 @@ def plan(
         proposal=proposal or Proposal(),
         seeds=seeds,
         quick=quick,
+        replays=replays,
         executor=None if executor is None else lambda: executor,
     )
     with answered(question) as answer:
@@ -73,6 +79,28 @@ def answered(question: Question, listener: Listener | None = None) -> Iterator[A
         yield _Driver(question, listener or Listener(), lock).answer()
 
 
+@contextmanager
+def advised(question: Question, options: TuningOptions, listener: Listener | None = None) -> Iterator[TuningAnswer]:
+    """Yield the advice for a question's cluster or Simulation. Its results stay locked until the block ends.
+
+    With `question.quick`, the whole cluster does not run. Raises as `answered` does, and RunFailedError.
+    """
+    from .advice import searched
+    from .tuning_input import read_for_tuning
+
+    listener, results = listener or Listener(), question.results or "stowplan-tune"
+    with ExitStack() as lock:
+        with listener.reading() as report:
+            read = read_for_tuning(question, options, results, lock, listener, report)
+        cluster = None
+        if read.present is not None:
+            driver = _Driver(question, listener, lock)
+            cluster = driver.without_replay(read.latest, read.present)
+        with listener.searching() as progress:
+            tuning = searched(read.document, question, options, Path(results), listener, progress)
+        yield TuningAnswer(tuning=tuning, results=results, cluster=cluster)
+
+
 @dataclass(frozen=True, slots=True)
 class _Written:
     """A Simulation to run. It holds neither the cluster nor its history, whose memory the runs need."""
@@ -82,17 +110,26 @@ class _Written:
     decided: ComparisonReport | None = None
 
 
+def _has_change(proposal: Proposal) -> bool:
+    return any((proposal.files, proposal.base, proposal.sets, proposal.patches, proposal.migrate))
+
+
 class _Driver:
     def __init__(self, question: Question, listener: Listener, lock: ExitStack) -> None:
         self._question, self._listener, self._lock = question, listener, lock
         self._results = question.results or ""
         self._why_whole = ""
         """Why the small run could not decide, once it has been tried."""
+        self._present: Present | None = None
+        """Set until the answer without a replay has been shown, if that is to come first."""
 
     def answer(self) -> Answer:
         question = self._question
         if isinstance(question.about, str):
             return self._simulated(_Written(question.about))
+        if not question.replays and _has_change(question.proposal):
+            message = "describes the cluster as it is; for a fast answer about a change, use --quick"
+            raise InputError("--no-replay", "", "", message)
         proposed = ProposedChange(question.proposal, question.third_party, question.texts)
         if proposed.ends_at_diff and question.drills is None:
             return self._judged(write_answer(proposed, proposed.review("diff"), self._results, self._lock))
@@ -121,8 +158,32 @@ class _Driver:
                 prepared = steps.write_whole(report, keeps_recording=question.keeps_recording)
         self._listener.written(prepared)
         written = _Written(prepared.source, prepared.originals, prepared.decided)
+        self._present = self._present_of(prepared)
         del steps, prepared
+        if self._present is not None and not question.replays:
+            described = self.without_replay(written.source, self._present)
+            write_comparison(described, self._results)
+            return self._judged(described)
         return self._with_predictions(self._simulated(written), proposed)
+
+    def without_replay(self, source: str, present: Present) -> ComparisonReport:
+        """Return the answer about the cluster of a written Simulation, which does not run."""
+        loaded = self._loaded(source)
+        with self._listener.running(loaded, self._results) as progress:
+            progress.step("simulating some minutes of today's state", 0)
+            return present.described(loaded, self._question.stop)
+
+    def _present_of(self, prepared: Prepared) -> Present | None:
+        """Return what the answer without a replay needs, if that is the answer or is shown before it."""
+        history = prepared.history
+        is_long = history is None or history.end - history.start >= _LONG_REPLAY
+        is_shown_first = self._listener.shows_early_figures and prepared.change is None and is_long
+        if self._question.replays and not is_shown_first:
+            return None
+        from .present import Present
+
+        with self._listener.loading():
+            return Present.of(prepared)
 
     def _with_predictions(self, answer: Answer, proposed: ProposedChange) -> Answer:
         if answer.report.is_complete:
@@ -231,6 +292,15 @@ class _Driver:
             if report.is_complete:
                 self._listener.early_answer(report)
 
+    def _preview_cluster(self, loaded: Plan, present: Present) -> None:
+        """Show the answer without a replay. If its run fails, the replay says why."""
+        from stowplan_autoscaling.experiment.runner import RunFailedError
+
+        with suppress(RunFailedError, InputError):
+            report = present.described(loaded, self._question.stop)
+            if report.is_complete:
+                self._listener.early_answer(report)
+
     def _run(self, loaded: Plan, executor: Executor, progress: Progress) -> ComparisonReport:
         from stowplan_autoscaling.experiment import compare
 
@@ -240,7 +310,10 @@ class _Driver:
         self._lock.enter_context(claimed(results))
         # Only the Simulations of real clusters, which have a recording, get provisional figures.
         is_early = self._listener.shows_early_figures and loaded.first.spec.recording is not None
-        if is_early and not self._question.quick and not isinstance(self._question.about, str):
+        if self._present is not None:
+            self._preview_cluster(loaded, self._present)
+            self._present = None
+        elif is_early and not self._question.quick and not isinstance(self._question.about, str):
             self._preview(loaded, executor)
         return compare(
             loaded, results, executor, stop=stop, listener=progress, early=self._listener.note if is_early else None,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.answers.gates import CostLimit
 
@@ -17,10 +17,14 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.experiment import ComparisonReport, Executor, Plan
     from stowplan_autoscaling.experiment.runner import Progress
     from stowplan_autoscaling.extenders import ExtenderFunction
+    from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
     from stowplan_scheduler.framework.handle import PluginFactory
 
     from .sources import Inputs, Report, Sources
     from .steps import Prepared
+
+DEFAULT_LOOKBACK: Final = 14 * 86_400
+"""With a recording, this stands for the lookback that it holds."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -46,6 +50,8 @@ class Question:
     all_rows: bool = False
     quick: bool = False
     """Whether the small run is the answer where it decides."""
+    replays: bool = True
+    """If false, a cluster is described from its recording and a short run of its present state, and has no change."""
     needs_figures: bool = True
     """Whether a change without a base is simulated although its review has decided. Programs read its metrics."""
     keeps_recording: bool = True
@@ -59,6 +65,18 @@ class Question:
     """The bytes that the drills may use, if the process has a limit."""
     executor: Callable[[], Executor] | None = None
     stop: Callable[[], bool] = lambda: False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class TuningOptions:
+    """What a question for advice adds. Fields without a remark are those of `Tuning`."""
+
+    rules: Rules
+    budget: Budget
+    lookback: int = DEFAULT_LOOKBACK
+    picks_days: bool = True
+    describes_cluster: bool = False
+    """Whether the answer also has that of `plan --no-replay`, from the same reading of the cluster."""
 
 
 class Listener:
@@ -76,7 +94,13 @@ class Listener:
         """Take a line about what is known before the answer."""
 
     def early_answer(self, report: ComparisonReport) -> None:
-        """Take the answer of the small run, before the whole cluster runs. It needs `shows_early_figures`."""
+        """Take the answer that needs no whole run, before the whole cluster runs. It needs `shows_early_figures`."""
+
+    def early_advice(self, report: TuningReport) -> None:
+        """Take the advice from the recorded usage, before anything has checked it. It needs `shows_early_figures`."""
+
+    def warning(self, line: str) -> None:
+        """Take a line about the input of a search."""
 
     def written(self, written: Prepared) -> None:
         """Take the Simulation of the whole cluster, once it is written."""
@@ -89,6 +113,11 @@ class Listener:
     @contextmanager
     def running(self, plan: Plan, results: str) -> Iterator[Progress]:
         """Enclose the runs of a comparison, and yield what is told of their progress."""
+        yield _silent()
+
+    @contextmanager
+    def searching(self) -> Iterator[Progress]:
+        """Enclose the search for advice, and yield what is told of its progress."""
         yield _silent()
 
     @contextmanager
@@ -107,6 +136,15 @@ class Answer:
     met: Sequence[str] = ()
     """The conditions of `fail_on` that are met."""
     cost_objections: Sequence[str] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class TuningAnswer:
+    """The advice, whose patches are in `results`, and the description of the cluster if that was asked for."""
+
+    tuning: TuningReport
+    results: str
+    cluster: ComparisonReport | None = None
 
 
 def _silent() -> Progress:

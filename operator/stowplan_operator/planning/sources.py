@@ -40,6 +40,7 @@ from stowplan_operator.snapshot.writing import SnapshotResult
 from stowplan_scheduler.plugins.registry import load_third_party
 
 from .change import storable
+from .question import DEFAULT_LOOKBACK
 from .scheduler_baseline import read_scheduler_config, with_scheduler_config
 from .scheduler_documents import SchedulerDocument
 
@@ -47,8 +48,7 @@ NOT_FOUND: Final = "no Prometheus was found; name it with --prometheus-url or --
 SHORTEST_HISTORY: Final = 300
 LONGEST_HISTORY: Final = 31 * 86_400
 DEFAULT_HISTORY: Final = 86_400
-DEFAULT_LOOKBACK: Final = 14 * 86_400
-"""With a recording, these two defaults stand for the lengths that it holds."""
+"""With a recording, this stands for the window that it holds."""
 
 Report = Callable[[str, int, int], None]
 """This progress callback gets the current step, the amount done, and the total (0 if unknown)."""
@@ -189,7 +189,7 @@ class Sources:
     def read_long_history(self, first: int, report: Report = silent, rate_window: int = 0) -> LongHistory:
         """Return the usage since `first`, which `read_days` gave. Raises InputError, PrometheusError."""
         if self.recording is not None:
-            return self.recording.long_history()
+            return self.recording.long_history(first)
         with self._required_client() as client:
             return read_long_history(client, first, self.end, self.labels, report, rate_window)
 

@@ -126,12 +126,13 @@ class Steps:
             )  # fmt: skip
 
     @cached_property
-    def _sources(self) -> Sources:
+    def sources(self) -> Sources:
+        """The cluster and its Prometheus. A caller may set another window until the history is read."""
         return self._inputs.connect() if isinstance(self._inputs, Inputs) else self._inputs
 
     @cached_property
     def _listed(self) -> Cluster:
-        return self._sources.read_cluster(self._report)
+        return self.sources.read_cluster(self._report)
 
     @cached_property
     def _cluster(self) -> Cluster:
@@ -143,8 +144,8 @@ class Steps:
 
     @cached_property
     def _history(self) -> History | None:
-        self._sources.check_size(self._cluster)
-        return self._sources.read_history(self._report, self._cluster.objects)
+        self.sources.check_size(self._cluster)
+        return self.sources.read_history(self._report, self._cluster.objects)
 
     @cached_property
     def _recorded_pods(self) -> list[Object]:
@@ -152,7 +153,7 @@ class Steps:
         if self._history is None:
             return []
         files = fit_simulation(
-            self._sources, self._cluster, self._history, None, self._settings, self._report, kept=self._kept
+            self.sources, self._cluster, self._history, None, self._settings, self._report, kept=self._kept
         )
         return templates_in(files)
 
@@ -181,14 +182,14 @@ class Steps:
         """Write the Simulation of the whole cluster, and keep what was read from Prometheus for the next question."""
         self._report, self._settings = report, replace(self._settings, surveys_nodes=True)
         written = self.write(keeps_placement=keeps_placement)
-        if written.history is None or self._sources.recording is not None or not keeps_recording:
+        if written.history is None or self.sources.recording is not None or not keeps_recording:
             return written
         self._report("writing the recording", 0, 0)
-        return replace(written, recording=keep_recording(self._sources, self._listed, written.history, self._results))
+        return replace(written, recording=keep_recording(self.sources, self._listed, written.history, self._results))
 
     def write(self, *, keeps_placement: bool = False) -> Prepared:
         """Read the history, and write the Simulation."""
-        sources, cluster, change = self._sources, self._cluster, self._change
+        sources, cluster, change = self.sources, self._cluster, self._change
         sources.check_size(cluster)
         self._claim()
         self._proposed.write_patches(self._results)
@@ -207,7 +208,7 @@ class Steps:
 
         The Simulation is not kept, and neither is its history: either would pass for that of the whole cluster.
         """
-        sources, cluster, change = self._sources, self._cluster, self._change
+        sources, cluster, change = self.sources, self._cluster, self._change
         if change is None or not (namespaces := change.namespaces):
             return None
         sources.check_size(cluster)
@@ -229,16 +230,16 @@ class Steps:
         """Remove the Simulation of an earlier question from the results, once a small run has answered this one."""
         files = {
             SIMULATION_FILE: HEADER + _NO_SIMULATION,
-            NAME_FILE: self._sources.cluster_name.encode(errors="replace"),
+            NAME_FILE: self.sources.cluster_name.encode(errors="replace"),
         }
         write_directory(self._results, files)
 
     def _written(self, root: str, files: dict[str, bytes], history: History | None, settings: Settings) -> Prepared:
-        files[NAME_FILE] = self._sources.cluster_name.encode(errors="replace")
+        files[NAME_FILE] = self.sources.cluster_name.encode(errors="replace")
         if (undone := self._proposed.undone) is not None:
             files[UNDO_FILE] = report_bytes(undone)
         return Prepared(
-            source=write_directory(root, files), sources=self._sources, cluster=self._cluster, history=history,
+            source=write_directory(root, files), sources=self.sources, cluster=self._cluster, history=history,
             change=self._change, settings=settings, has_patches=self._proposed.has_patches,
         )  # fmt: skip
 
@@ -277,7 +278,7 @@ class Steps:
         objects, change, plugins = self._cluster.objects, self._change, self._settings.third_party
         with TemporaryDirectory(prefix="stowplan-") as folder:
             try:
-                source = write_directory(folder, self._sources.fit(objects, None, change, self._settings))
+                source = write_directory(folder, self.sources.fit(objects, None, change, self._settings))
                 loaded = [load_simulation(source, candidate=name, third_party=plugins) for name in (CURRENT, PROPOSED)]
             except InputError:
                 # The history may supply what is missing. If not, the later steps report it with the user's file names.

@@ -18,7 +18,7 @@ from support.recorded_cluster import START, Life, RecordedCluster
 
 REUSED = "reusing the fit of this history"
 
-AVERAGES = "; the answer averages the nodes over a run"
+AVERAGES = "; the answer averages the nodes over time"
 
 
 class Questions:

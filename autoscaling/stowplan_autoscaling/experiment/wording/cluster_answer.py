@@ -88,6 +88,7 @@ def cluster_answer(
         Paragraph(job_sentence(report.candidates[0])),
         Paragraph(_spare_nodes(report.nodes)),
         Paragraph(parts.backtest_sentence(report.backtest), "note", link=("See the curves", "backtest")),
+        Paragraph(_left_to_replay(report), "note"),
         *cost_tables.who_pays(report),
         Listing("Coverage", _coverage(report)),
         Listing("Assumptions", [text for text in assumptions if text != extrapolated], most=3),
@@ -128,14 +129,35 @@ def _headline(report: ComparisonReport) -> str:
 def _fullness(report: ComparisonReport) -> str:
     medians = {name: band.median for name, band in report.candidates[0].metrics.items()}
     cpu, memory = medians["requested.cpu"], medians["requested.memory"]
-    used_cpu, used_memory = medians["used.cpu"], medians["used.memory"]
     text = f"Pods request {cpu:.0%} of its CPU and {memory:.0%} of its memory"
-    if report.backtest is None:
+    if not _has_history(report):
         return f"{text}."
+    used_cpu, used_memory = medians["used.cpu"], medians["used.memory"]
     text += f", and use {used_cpu:.0%} and {used_memory:.0%}."
     if used_cpu < _MOSTLY_IDLE * cpu or used_memory < _MOSTLY_IDLE * memory:
-        text += " `stowplan tune` looks for smaller requests."
+        command = "stowplan tune" if report.scope.is_replayed else "stowplan tune --quick"
+        text += f" `{command}` looks for smaller requests."
     return text
+
+
+def _has_history(report: ComparisonReport) -> bool:
+    return report.backtest is not None if report.scope.is_replayed else "used.cpu" in report.candidates[0].metrics
+
+
+def _left_to_replay(report: ComparisonReport) -> str:
+    """Say what an answer without a replay rests on, and what it lacks."""
+    if report.scope.is_replayed:
+        return ""
+    if not _has_history(report):
+        return (
+            "Costs are those of the snapshot, and causes come from a run of some minutes. Without --no-replay, a "
+            "longer run adds where the nodes settle, and the outages on the way."
+        )
+    return (
+        "Costs are as recorded, and causes and their amounts are today's. A replay adds the backtest and what needs "
+        "time to show: outages, node churn, late or flapping scaling, idle minReplicas, and faults that are over. "
+        "`stowplan plan` replays unless you give --no-replay."
+    )
 
 
 def _gpus(report: ComparisonReport) -> str:

@@ -15,7 +15,8 @@ _GROUPS: Final = {
     _OWN: "",
     "Cluster and prices": "--kubeconfig --context --scheduler-config --prices --catalog",
     "Prometheus": "--prometheus-* --no-prometheus --cluster-label --end --lookback",
-    "Runs and results": "--quick --results --seeds --seed --jobs --executor --report --no-report --parquet --all-rows "
+    "Runs and results": "--quick --no-replay --results --seeds --seed --jobs --executor --report --no-report "
+    "--parquet --all-rows "
     "--max-input --quiet",
     "Scheduler extenders": "--extender --call-extenders --*-url-*",
 }

@@ -22,7 +22,7 @@ def repeated_options(ctx: click.Context, names: Collection[str]) -> tuple[str, .
         value = ctx.params[name]
         if name not in names or value is None:
             continue
-        if value is True:
+        if isinstance(value, bool):
             words.append(flag)
             continue
         for text in _texts(name, value):
@@ -32,17 +32,19 @@ def repeated_options(ctx: click.Context, names: Collection[str]) -> tuple[str, .
 
 def _texts(name: str, value: Any) -> list[str]:
     match name:
-        case "history":
+        case "history" | "lookback":
             return [format_duration(value * _NANOS)]
         case "prometheus_timeout":
             return [format_duration(value)]
         case "end":
             return [format_time(value * _NANOS)]
-        case "labels":
+        case "tolerance" | "margin" | "max_target":
+            return [f"{100 * value:g}%"]
+        case "labels" | "allowed":
             return [f"{label}={text}" for label, text in value.items()]
         case "headers":
             return ["..." for _ in value]
         case "prometheus_url" if "@" in value or "?" in value:
             return ["..."]
         case _:
-            return [str(value)]
+            return list(value) if isinstance(value, tuple) else [str(value)]

@@ -1,0 +1,29 @@
+"""The page of an answer for which the whole cluster did not run. It has no charts."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from stowplan_autoscaling.ecosystem.real_names import RealNames
+from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.experiment.wording.answer import answer_of
+from stowplan_autoscaling.results.survey import read_cluster_name
+from stowplan_autoscaling.tuning.answer import answer_of as advice_of
+from stowplan_autoscaling.tuning.result import TuningReport
+
+from . import costs
+from .answer import answer_section
+from .page import page
+
+
+def first_answer_page(comparison: ComparisonReport, folder: Path, advice: TuningReport | None) -> str:
+    """Return the page with the advice, if there is any, and the cluster's findings and costs, if they are known."""
+    sections = []
+    if advice is not None:
+        sections.append(("advice", "Advice", answer_section("advice", advice_of(advice))))
+    if comparison.seeds:
+        sections.append(("verdict", "Verdict", answer_section("verdict", answer_of(comparison, with_costs=False))))
+        sections.append(("costs", "Who costs what", costs.build(RealNames(comparison.rollouts).view(comparison))))
+    question = "what does it cost, and why?" if advice is None else "what should its settings be?"
+    cluster = read_cluster_name(folder) or comparison.name
+    return page(f"{cluster}: {question}", "From what the cluster recorded", sections, None)

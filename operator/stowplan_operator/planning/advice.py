@@ -1,0 +1,198 @@
+"""Search a Simulation for advice, and write the patches and the report into its directory."""
+
+from __future__ import annotations
+
+import math
+import shutil
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any, Final
+
+import msgspec
+
+from stowplan_autoscaling.answers.markdown import markdown
+from stowplan_autoscaling.drills.advice import worse_losses
+from stowplan_autoscaling.drills.runs import StoppedError
+from stowplan_autoscaling.edits.component import Components
+from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER, replace_components
+from stowplan_autoscaling.edits.origins import rollouts_of
+from stowplan_autoscaling.edits.undo import Prediction
+from stowplan_autoscaling.experiment import ComparisonReport, Executor, LocalExecutor, compare, plan_of
+from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, TABLE_FILE, read_comparison
+from stowplan_autoscaling.experiment.plan import FIRST_SEEDS, MOST_SEEDS
+from stowplan_autoscaling.experiment.runner import Progress
+from stowplan_autoscaling.experiment.writing import write_comparison
+from stowplan_autoscaling.fitting.directory import HEADER, SIMULATION_FILE
+from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.inputs.yaml_writer import dumped
+from stowplan_autoscaling.results.folder import replace_file
+from stowplan_autoscaling.results.report import report_bytes
+from stowplan_autoscaling.tuning import Budget, Search, Trials, TuningReport, result_of
+from stowplan_autoscaling.tuning.answer import answer_of
+from stowplan_autoscaling.tuning.changes import TUNED, Change
+from stowplan_autoscaling.tuning.component import component_of
+from stowplan_autoscaling.tuning.losses import Loss
+from stowplan_autoscaling.tuning.quick.effects import changes_in
+from stowplan_autoscaling.tuning.quick.report import quick_comparison, quick_report
+from stowplan_autoscaling.tuning.quick.search import QuickSearch
+from stowplan_autoscaling.tuning.result import TUNING_FILE
+from stowplan_autoscaling.tuning.trials import PEAK_FOLDER, TRIALS_FOLDER
+from stowplan_autoscaling.tuning.usage import LOOKBACK_FILE, Lookback
+from stowplan_autoscaling.tuning.workloads import Inventory
+from stowplan_scheduler.plugins.registry import load_third_party
+
+from .predictions import prediction_of
+from .question import Listener, Question, TuningOptions
+from .tuning_input import UNFINISHED
+
+REPORT_PAGE: Final = "report.html"
+
+_FOR_WRITING: Final = 0.1
+"""The search leaves this share of its time for the comparison, the patches and the report."""
+
+
+def searched(
+    document: dict[str, Any], question: Question, options: TuningOptions, root: Path, listener: Listener,
+    progress: Progress,
+) -> TuningReport:  # fmt: skip
+    """Search the Simulation that `read_for_tuning` gave, and write the answer into its directory."""
+    source, plugins = root / SIMULATION_FILE, question.third_party
+    file = question.about if isinstance(question.about, str) else None
+    seeds = {
+        name: number for name, number in (("seeds", question.seeds), ("seed", question.seed)) if number is not None
+    }
+    document = {**document, "spec": {**document["spec"], **seeds}}
+    _write_simulation(source, document)
+    if question.quick:
+        plan = plan_of(str(source), third_party=plugins, seeds=question.seeds or FIRST_SEEDS)
+    else:
+        plan = plan_of(str(source), third_party=plugins, most_seeds=question.seeds or MOST_SEEDS)
+    if question.check_plan is not None:
+        question.check_plan(plan)
+    for warning in plan.first.warnings:
+        progress.note(f"warning: {file or source}: {warning}")
+    lookback = None if file else msgspec.json.decode((root / LOOKBACK_FILE).read_bytes(), type=Lookback)
+    peak = root / PEAK_FOLDER / SIMULATION_FILE
+    executor = question.executor() if question.executor else LocalExecutor(None)
+    peak_source = str(peak) if lookback and peak.exists() else None
+    trials = Trials(str(source), document, executor, progress, plugins, peak_source, plan.first)
+    budget = _for_searching(options.budget, question.stop)
+    if question.quick:
+        result = _quick_answer(QuickSearch(trials, plan, options.rules, budget, lookback), root, listener)
+    else:
+        if listener.shows_early_figures:
+            _show_provisional(QuickSearch(trials, plan, options.rules, budget, lookback), listener)
+        drill = partial(_losses, source, executor, progress)
+        result = _whole_answer(Search(trials, plan, options.rules, budget, lookback, drill), root)
+    if not result.unfinished:
+        (root / UNFINISHED).unlink(missing_ok=True)
+    return result
+
+
+def _show_provisional(search: QuickSearch, listener: Listener) -> None:
+    effects = search.provisional()
+    if any(effect.is_change for effect in effects.values()):
+        listener.early_advice(quick_report(search, effects))
+
+
+def _quick_answer(search: QuickSearch, root: Path, listener: Listener) -> TuningReport:
+    _remove_answer(root)
+    if listener.shows_early_figures:
+        _show_provisional(search, listener)
+    search.run()
+    result, changes = quick_report(search, search.effects), changes_in(search.effects)
+    search.trials.publish([])
+    _write_simulation(root / SIMULATION_FILE, search.trials.document_with(changes))
+    write_comparison(quick_comparison(search, result), str(root))
+    prediction = None
+    if result.saving is not None:
+        cost = search.cluster.hourly * HOURS_PER_MONTH
+        prediction = Prediction(saving=result.saving, cost=cost, currency=result.currency)
+    _write_advice(root, result, changes, search.inventory, prediction)
+    if search.small is not None and not result.unfinished:
+        search.small.trials.prune()
+    return result
+
+
+def _whole_answer(search: Search, root: Path) -> TuningReport:
+    _remove_answer(root)
+    search.run()
+    confirmed = search.confirmed
+    changes = search.changes(confirmed.advice) if confirmed else []
+    todays = confirmed.todays if confirmed else [search.today] if search.today and search.backtest else []
+    search.trials.publish([*todays, *(confirmed.runs if confirmed else ())], search.backtest)
+    comparison: ComparisonReport | None = None
+    if todays:
+        document = search.trials.document_with(changes)
+        _write_simulation(root / SIMULATION_FILE, {**document, "spec": {**document["spec"], "seeds": len(todays)}})
+        plan = plan_of(search.trials.source, third_party=search.plan.third_party)
+        comparison = compare(replace(plan, rehearsed=search.plan.rehearsed), str(root), search.trials.executor)
+    result = msgspec.structs.replace(result_of(search, comparison), rollouts=rollouts_of([search.trials.today]))
+    _write_advice(root, result, changes, search.inventory, prediction_of(comparison, TUNED) if comparison else None)
+    if not result.unfinished:
+        search.trials.prune()
+    return result
+
+
+def _write_advice(
+    root: Path, result: TuningReport, changes: Sequence[Change], inventory: Inventory, prediction: Prediction | None
+) -> None:
+    if changes:
+        components = component_of(changes, result, inventory.objects, prediction)
+        components.patches["README.md"] = markdown(answer_of(result)).encode()
+        replace_components(str(root), {"": components})
+    replace_file(root / TUNING_FILE, report_bytes(result))
+
+
+def _write_simulation(source: Path, document: Mapping[str, Any]) -> None:
+    replace_file(source, HEADER + dumped(document, compact=True))
+
+
+def _remove_answer(root: Path) -> None:
+    """Remove an earlier answer, which must not pass for that of a search that fails or finds nothing.
+
+    Raises InputError if a user has taken its patches over.
+    """
+    if (root / TUNING_FILE).exists() and not (root / UNDO_FOLDER).exists():
+        # Version 0.4 wrote no undo, and did not mark its patches as replaceable.
+        shutil.rmtree(root / PATCHES_FOLDER, ignore_errors=True)
+    replace_components(str(root), {"": Components({}, {})})
+    for name in (TUNING_FILE, COMPARISON_FILE, TABLE_FILE, REPORT_PAGE):
+        (root / name).unlink(missing_ok=True)
+
+
+def _for_searching(budget: Budget, stop: Callable[[], bool]) -> Budget:
+    kept = _FOR_WRITING * budget.left() if math.isfinite(budget.left()) else 0.0
+    return replace(budget, left=lambda: budget.left() - kept, is_interrupted=lambda: stop() or budget.is_interrupted())
+
+
+def _losses(
+    source: Path, executor: Executor, progress: Progress, document: Mapping[str, Any], stop: Callable[[], bool]
+) -> list[Loss] | None:
+    """Drill the advice. The search cannot do that itself, because drills are a layer above it."""
+    folder, plugins = str(source.with_name(TRIALS_FOLDER)), load_third_party()
+    try:
+        found = worse_losses(
+            str(source),
+            folder,
+            TUNED,
+            document=document,
+            executor=executor,
+            stop=stop,
+            third_party=plugins,
+            progress=progress,
+        )
+    except StoppedError:
+        return None
+    return [Loss(each.drill, each.workloads) for each in found]
+
+
+def write_page(result: TuningReport, root: Path) -> None:
+    """Write the HTML report of a search, unless it ended before there was a comparison."""
+    from stowplan_autoscaling.report import write_report
+
+    if (path := root / COMPARISON_FILE).exists():
+        comparison = read_comparison(path.read_bytes())
+        write_report(comparison, str(root), str(root / REPORT_PAGE), result)

@@ -1,0 +1,142 @@
+"""`tune --quick` sizes from usage, runs only what scales, and leaves out what only the whole cluster could clear."""
+
+import json
+
+import pytest
+
+from stowplan_autoscaling.experiment import compare, plan_of
+from stowplan_autoscaling.fitting import Settings, fit, write_directory
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.tuning import Budget, Rules
+from stowplan_operator.planning import Tuning, tune
+from support.recorded_cluster import hpa
+from support.simulations import write
+from support.sweeps import EXHAUSTIVE
+from support.tuning import Here, deployment, searched, simulation, usage
+from support.varied_clusters import SHAPES, cluster_named
+
+WEB = "Deployment shop/web"
+SMALL_NODES = {"nodeGroups": [{"name": "plain", "count": 2, "capacity": {"cpu": "4", "memory": "8Gi"}, "price": "1"}]}
+
+
+def quick(folder, source, here=None, budget=None, **rules):
+    """Tune a Simulation, given as a document or as a file."""
+    file = write(folder, source) if isinstance(source, dict) else source
+    tuning = Tuning(file=file, rules=Rules(trials=0, margin=0.15, **rules), quick=True, with_report=False)
+    return tune(tuning, str(folder / "out"), executor=here or Here(), budget=budget)
+
+
+def fitted(folder, shape, edit=lambda objects: objects):
+    cluster, history = cluster_named(shape)
+    objects = edit(json.loads(json.dumps(cluster.objects)))
+    return write_directory(str(folder / "fit"), fit(objects, history, None, Settings(catalog=cluster.catalog)))
+
+
+def edits(changes):
+    return {(change.subject, edit.field): edit.after for change in changes for edit in change.edits}
+
+
+def reasons(notes):
+    return " ".join(f"{note.subject}: {note.reason}" for note in notes)
+
+
+def test_workloads_that_do_not_scale_get_the_whole_searchs_advice_without_a_run(tmp_path):
+    objects = [deployment("web"), deployment("cache", memory="128Mi"), deployment("api", limits={"cpu": "500m"})]
+    demand = [usage("web", {0: 0.1, 20: 0.4, 30: 0.1}, memoryPerCore="1Gi"), usage("cache", 0.1), usage("api", 1.5)]
+    here, document = Here(), simulation(objects, demand)
+    report = quick(tmp_path, document, here)
+    whole = searched(tmp_path / "whole", document, trials=0)
+    assert here.runs == 0
+    # A throttled pod of a run also asks for the work that it is behind with.
+    expected = edits(whole.changes(whole.confirmed.advice)) | {("Deployment shop/api", "cpu"): "880m"}
+    assert edits(report.changes) == expected
+    assert edits(report.changes)["Deployment shop/api", "cpu limit"] == "1"
+    assert report.unchecked == ("node pools", "scheduler profiles", "drills")
+    assert report.saving is None
+
+
+@pytest.mark.slow
+def test_only_workloads_that_scale_run_and_no_minimum_is_lowered(tmp_path):
+    scaler = hpa("web", 40)
+    scaler["spec"]["minReplicas"] = 6
+    objects = [deployment("web", replicas=6), scaler, deployment("api")]
+    report = quick(tmp_path, simulation(objects, [usage("web", 0.5), usage("api", 0.1)]))
+    assert (WEB, "cpu") in edits(report.changes)
+    assert (WEB, "minReplicas") not in edits(report.changes)
+    assert "not drilled" in next(change.reason for change in report.changes if change.subject == WEB)
+    tables = [path.read_text() for path in (tmp_path / "out").rglob("series/workloads.csv")]
+    assert len(tables) == 4
+    assert not any("shop/api" in table for table in tables)
+
+
+def test_without_time_for_the_small_run_only_its_workloads_are_left_out(tmp_path):
+    objects = [deployment("web"), hpa("web", 40), deployment("api")]
+    document = simulation(objects, [usage("web", 0.3), usage("api", 0.1)])
+    report = quick(tmp_path, document, budget=Budget(left=lambda: 0.0))
+    assert {change.subject for change in report.changes} == {"Deployment shop/api"}
+    assert reasons(report.left_out) == f"{WEB}: the small run did not finish"
+
+
+@pytest.mark.parametrize(("quota", "objection"), [("1Gi", "quota"), ("2Gi", "rollout"), ("8Gi", "")])
+def test_a_repair_is_left_out_if_its_quota_refuses_it_or_its_next_rollout(quota, objection, tmp_path):
+    limit = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "team", "namespace": "shop"}}
+    objects = [deployment("web", memory="256Mi"), limit | {"spec": {"hard": {"requests.memory": quota}}}]
+    report = quick(tmp_path, simulation(objects, [usage("web", 0.8, memory="700Mi")]))
+    assert objection in reasons(report.left_out).lower()
+    assert bool(report.left_out) == bool(objection)
+    assert (tmp_path / "out/patches").exists() == (not objection)
+
+
+@pytest.mark.parametrize(("replicas", "fits"), [(2, True), (7, False)])
+def test_a_repair_needs_room_on_fixed_nodes(replicas, fits, tmp_path):
+    objects, demand = [deployment("web", replicas=replicas)], [usage("web", 0.4 * replicas, memory="2Gi")]
+    report = quick(tmp_path, simulation(objects, demand, cluster=SMALL_NODES))
+    assert ((WEB, "memory") in edits(report.changes)) == fits
+    assert ("may not fit" in reasons(report.left_out)) != fits
+
+
+def test_a_simulation_with_goals_of_its_own_is_refused(tmp_path):
+    document = simulation([deployment("web")], [usage("web", 0.1)], goals=[{"metric": "cost"}])
+    with pytest.raises(InputError, match=r"spec\.goals: needs runs of the whole cluster"):
+        quick(tmp_path, document)
+
+
+def test_requests_stay_beside_a_neighbour_that_keeps_using_more_memory_than_it_requests(tmp_path):
+    source = fitted(tmp_path, "overcommitted memory")
+    report = quick(tmp_path, source, repairs=False)
+    assert not report.changes
+    assert "cache uses more memory than it requests" in reasons(report.left_out)
+    assert not quick(tmp_path, source).left_out
+
+
+@pytest.mark.parametrize(
+    ("shape", "saves"), [("steady small pods", True), ("pod limit", False), ("one pod for each node", False)]
+)
+def test_lower_requests_save_only_where_they_hold_the_pool(shape, saves, tmp_path):
+    report = quick(tmp_path, fitted(tmp_path, shape))
+    assert report.status == "tuned"
+    assert (report.saving is not None) == saves
+    assert ("Saves an estimated" in report.summary) == saves
+
+
+def test_a_bound_on_downtime_keeps_the_requests_where_a_single_replica_would_be_drained(tmp_path):
+    source = fitted(tmp_path, "tight packing", lambda objects: [*objects, deployment("web", replicas=1)])
+    assert "1 workload without a spare replica (shop/web)" in quick(tmp_path, source).summary
+    report = quick(tmp_path, source, allowed={"downtime": "0s"})
+    assert not report.changes
+    assert f"{WEB} has no spare replica" in reasons(report.left_out)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("shape", [shape.name for shape in (SHAPES if EXHAUSTIVE else SHAPES[::5])])
+def test_whole_runs_find_no_harm_in_the_advice_and_save_at_least_its_estimate(shape, tmp_path):
+    report = quick(tmp_path, fitted(tmp_path, shape))
+    assert report.status == "tuned"
+    whole = compare(plan_of(str(tmp_path / "out/simulation.yaml"), seeds=2), str(tmp_path / "whole"), Here())
+    before, after = (candidate.metrics["costPerMonth"].median for candidate in whole.candidates)
+    print(f"{shape}: {len(report.changes)} kept, {len(report.left_out)} not; {report.saving} of {before - after:.0f}")
+    assert [ruling.text for ruling in whole.rulings if ruling.blocks] == []
+    if report.saving is not None:
+        # The nodes take a part of the 40 minutes to go, and the estimate is a rate.
+        costs = [next(curve for curve in side.curves if curve.name == "cost").median[-1] for side in whole.candidates]
+        assert report.saving <= 1.1 * max(before - after, 730 * (costs[0] - costs[1]))

@@ -1,0 +1,132 @@
+"""`plan --no-replay` and `tune --quick` answer from the recording, and are shown first without those options."""
+
+import json
+from copy import deepcopy
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from stowplan_autoscaling.experiment.runner import InProcess
+from stowplan_autoscaling.loading.owners import template_in
+from stowplan_autoscaling.tuning import Budget, Rules
+from stowplan_operator.cli.example import example_directory
+from stowplan_operator.planning import Inputs, plan
+from stowplan_operator.planning.driver import advised
+from stowplan_operator.planning.question import Question, TuningOptions
+from stowplan_operator.recording import Contents, write_recording
+from stowplan_operator.snapshot.writing import SnapshotResult
+from support.commands import invoke
+from support.tuning import deployment
+from support.varied_clusters import cluster_named
+
+EXAMPLE = Inputs(snapshot=str(example_directory() / "generated.stowplan"))
+
+
+@pytest.fixture(autouse=True)
+def _in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def recorded(shape, objects=None):
+    cluster, history = cluster_named(shape)
+    contents = Contents(
+        taken=history.end, objects=objects or cluster.objects, listing=SnapshotResult(), histories=[history],
+        usage=None, is_generated=True,
+    )  # fmt: skip
+    with Path("day.stowplan").open("wb") as file:
+        write_recording(contents, file)
+    Path("types.csv").write_bytes(cluster.catalog)
+    return Inputs(snapshot="day.stowplan", catalog="types.csv")
+
+
+def findings(inputs):
+    return {found.code: found for found in plan(inputs, "out", replays=False).candidates[0].findings}
+
+
+def on_one_line(text):
+    return " ".join(text.split())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("shape", ["example", "roomy fixed nodes"])
+def test_costs_and_shares_are_those_of_the_replay(shape):
+    inputs = EXAMPLE if shape == "example" else recorded(shape)
+    (ours,) = plan(inputs, "ours", replays=False).candidates
+    (replayed,) = plan(inputs, "replayed", seeds=1, executor=InProcess()).candidates
+    for name in ("costPerMonth", "requested.cpu", "requested.memory", "used.cpu", "used.memory"):
+        assert ours.metrics[name].median == pytest.approx(replayed.metrics[name].median, rel=0.1), name
+    costs, true_costs = ({row.name: row.monthly for row in side.allocation.by_workload} for side in (ours, replayed))
+    assert costs == pytest.approx(true_costs, rel=0.1, abs=1)
+
+
+def test_a_standing_cause_and_the_single_replicas_are_named():
+    stuck = deployment("stuck")
+    template_in(stuck)["spec"]["nodeSelector"] = {"disk": "ssd"}
+    objects = [*cluster_named("three nodes")[0].objects, stuck, deployment("single", replicas=1)]
+    found = findings(recorded("three nodes", objects))
+    assert found["no-spare-replica"].objects == ("Deployment shop/single",)
+    assert any("shop/stuck" in finding.text and "disk" in finding.text for finding in found.values())
+    assert not Path("out/runs").exists()
+
+
+def test_an_hpa_that_was_short_of_replicas_earlier_in_the_history_is_named():
+    cluster, _ = cluster_named("three nodes")
+    assert findings(recorded("three nodes")).keys().isdisjoint({"hpa-at-max", "no-spare-replica"})
+    objects, workload = deepcopy(cluster.objects), cluster.workloads[0]
+    spec = next(value["spec"] for value in objects if value["kind"] == "HorizontalPodAutoscaler")
+    spec["maxReplicas"] = int(workload.replicas.max())
+    spec["metrics"][0]["resource"]["target"]["averageUtilization"] = 42
+    assert findings(recorded("three nodes", objects))["hpa-at-max"].evidence["wanted"] > spec["maxReplicas"]
+
+
+def test_a_recording_gives_the_end_of_its_window():
+    inputs = recorded("three nodes")
+    whole, last = (replace(inputs, history=seconds).connect().read_history() for seconds in (2400, 900))
+    assert (last.start, last.end) == (whole.end - 900, whole.end)
+    assert min(series.times[0] for found in last.signals.values() for series in found) == last.start
+    assert plan(replace(inputs, history=900), "out", seeds=1, executor=InProcess()).backtest.duration == 900
+
+
+def test_a_change_is_refused_before_anything_is_written():
+    result = invoke("plan", "--example", "--no-replay", "--set", "hpa/storefront:target=70", code=2)
+    assert "for a fast answer about a change, use --quick" in result.stderr
+    assert not Path("stowplan-plan").exists()
+
+
+@pytest.mark.slow
+def test_the_example_is_described_without_its_change_and_says_what_a_replay_adds():
+    result = invoke("plan", "--example", "--no-replay", "--details")
+    assert "This cluster costs" in result.stdout
+    assert "A replay adds the backtest" in on_one_line(result.stdout)
+    assert "proposed change" not in result.stderr
+    assert "Who costs what" in Path("stowplan-plan/report.html").read_text()
+
+
+@pytest.mark.slow
+def test_without_the_option_that_answer_comes_first_on_standard_error():
+    result = invoke("plan", "--snapshot", EXAMPLE.snapshot, "--seeds=1", "-j1", "--no-report", "-o", "json")
+    assert "This cluster costs" in result.stderr.partition("--no-replay would stop at it")[2]
+    assert json.loads(result.stdout)["scope"]["isReplayed"]
+
+
+@pytest.mark.slow
+def test_quick_advice_is_first_provisional_and_names_the_command_that_checks_the_rest():
+    result = invoke("tune", "--example", "--quick", "--only", "bookshop/search", "--margin", "20%")
+    assert "bookshop/search" in result.stderr.partition("provisional")[2]
+    assert "`stowplan tune --example --margin 20% --only bookshop/search` checks" in on_one_line(result.stdout)
+    written = {path.name for path in Path("stowplan-tune").iterdir()}
+    assert written >= {"patches", "undo", "tuning.json", "comparison.json", "simulation.yaml", "report.html"}
+
+
+@pytest.mark.slow
+def test_one_reading_of_a_shorter_window_gives_the_advice_and_the_costs():
+    inputs = replace(EXAMPLE, history=2400)
+    question = Question(about=inputs.connect, results="out", third_party={}, quick=True, executor=InProcess)
+    options = TuningOptions(
+        rules=Rules(only=["bookshop/search"]), budget=Budget(), lookback=2400, picks_days=False, describes_cluster=True
+    )
+    with advised(question, options) as answer:
+        assert answer.tuning.status == "tuned"
+        assert 1800 <= answer.tuning.history <= 2400
+        assert answer.cluster.candidates == plan(inputs, "plan", replays=False).candidates
