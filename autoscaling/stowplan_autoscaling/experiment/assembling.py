@@ -14,7 +14,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.pools.group_objects import group_names
 from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.results.report import KUBERNETES
-from stowplan_autoscaling.results.survey import read_survey, read_symptoms
+from stowplan_autoscaling.results.survey import read_pool_sizes, read_survey, read_symptoms
 from stowplan_autoscaling.results.undo import read_undo
 from stowplan_autoscaling.spec.candidates import Goal
 from stowplan_autoscaling.spec.measures import (
@@ -202,6 +202,7 @@ def report_of(
         has_own_goals=bool(own),
         only=plan.only,
         rollouts=rollouts_of(plan.loaded.values()),
+        pool_sizes=read_pool_sizes(plan.source) if spec.recording else (),
         node_groups=group_names(whole.first.written),
         nodes=read_survey(plan.source) if spec.recording else (),
         rulings=tuple(ruling for each in decisions.values() for ruling in each.rulings),

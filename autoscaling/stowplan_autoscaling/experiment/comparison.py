@@ -17,7 +17,7 @@ from stowplan_autoscaling.results.coverage import Coverage
 from stowplan_autoscaling.results.report import Finding as RunFinding
 from stowplan_autoscaling.results.report import ReportPart
 from stowplan_autoscaling.results.review import Review
-from stowplan_autoscaling.results.survey import SurveyedNode
+from stowplan_autoscaling.results.survey import PoolSize, SurveyedNode
 from stowplan_autoscaling.results.transition import Transition
 from stowplan_autoscaling.spec.selection import is_selected
 
@@ -360,6 +360,8 @@ class ComparisonReport(ReportPart, frozen=True, kw_only=True):
     """Whether something that bears on the verdict is undecided."""
     nodes: tuple[SurveyedNode, ...] = ()
     """The real nodes of the snapshot, in the result of `stowplan plan` without a change."""
+    pool_sizes: tuple[PoolSize, ...] = ()
+    """What holds the pools of those nodes at their size."""
     node_groups: tuple[str, ...] = ()
     """The snapshot's node groups. The other fields call them NodePools."""
     has_own_goals: bool = False

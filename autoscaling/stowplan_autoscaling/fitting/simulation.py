@@ -14,6 +14,7 @@ import msgspec
 import numpy as np
 
 from stowplan_autoscaling.cosim.diagnosis.survey import survey_nodes
+from stowplan_autoscaling.experiment.pool_sizes import pool_sizes
 from stowplan_autoscaling.inputs.config_maps import HPA_SYNC_PERIOD
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
@@ -24,7 +25,7 @@ from stowplan_autoscaling.loading.pools.objects import is_pool_kind
 from stowplan_autoscaling.loading.rebuilding import LACKING
 from stowplan_autoscaling.loading.recording import COST, NODES, SECONDS
 from stowplan_autoscaling.loading.running_schedulers import snapshot_data
-from stowplan_autoscaling.results.survey import SURVEY_FILE, SYMPTOMS_FILE
+from stowplan_autoscaling.results.survey import POOL_SIZES_FILE, SURVEY_FILE, SYMPTOMS_FILE
 from stowplan_autoscaling.spec.merging import merged
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 from stowplan_autoscaling.spec.recording import Gap
@@ -214,6 +215,7 @@ def fit(
     if symptoms := symptoms_of(objects, history):
         survey[SYMPTOMS_FILE] = msgspec.json.encode(symptoms)
     if settings.surveys_nodes and change is None:
+        survey[POOL_SIZES_FILE] = msgspec.json.encode(pool_sizes(snapshot()))
         survey[SURVEY_FILE] = msgspec.json.encode(survey_nodes(snapshot(), taken_at(objects) or snapshot().spec.start))
     if history is None:
         fitted = _finished(spec | _of_present_load(objects, change, snapshot()), objects, None, out)

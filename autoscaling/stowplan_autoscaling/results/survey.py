@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Final, Literal
+from typing import Final, Literal, TypeVar
 
 import msgspec
 
 from .report import Finding, ReportPart
 
 SURVEY_FILE: Final = "data/nodes.json"
+POOL_SIZES_FILE: Final = "data/pool-sizes.json"
 SYMPTOMS_FILE: Final = "data/symptoms.json"
 NAME_FILE: Final = "data/cluster-name.txt"
+
+_Part = TypeVar("_Part", bound=ReportPart)
 
 NodeState = Literal["spare", "replaceable", "needed", "unmanaged", "not-ready"]
 
@@ -42,18 +45,41 @@ class SurveyedNode(ReportPart, frozen=True, kw_only=True):
     blockers: tuple[NodeBlocker, ...] = ()
 
 
+class PoolSize(ReportPart, frozen=True, kw_only=True):
+    """Pools of the snapshot that share their pods. Of the pods' constraints, `constraint` forces most nodes: `needed`.
+
+    `subject` is its resource, workload or port. No autoscaler removes `fixed` of the nodes, and `minimum` of the others
+    stay for the pools' minimum sizes.
+    """
+
+    pools: tuple[str, ...]
+    nodes: tuple[str, ...]
+    constraint: str
+    subject: str
+    needed: int
+    fixed: int
+    minimum: int
+
+
 def read_survey(source: str) -> tuple[SurveyedNode, ...]:
     """Return the nodes that are stored beside a Simulation file, if there are any."""
-    try:
-        return msgspec.json.decode((Path(source).parent / SURVEY_FILE).read_bytes(), type=tuple[SurveyedNode, ...])
-    except (OSError, msgspec.DecodeError):
-        return ()
+    return _stored(source, SURVEY_FILE, SurveyedNode)
+
+
+def read_pool_sizes(source: str) -> tuple[PoolSize, ...]:
+    """Return the pools that are stored beside a Simulation file, if there are any."""
+    return _stored(source, POOL_SIZES_FILE, PoolSize)
 
 
 def read_symptoms(source: str) -> tuple[Finding, ...]:
     """Return the symptoms that are stored beside a Simulation file, if there are any."""
+    return _stored(source, SYMPTOMS_FILE, Finding)
+
+
+def _stored(source: str, name: str, kind: type[_Part]) -> tuple[_Part, ...]:
     try:
-        return msgspec.json.decode((Path(source).parent / SYMPTOMS_FILE).read_bytes(), type=tuple[Finding, ...])
+        items = msgspec.json.decode((Path(source).parent / name).read_bytes(), type=list[msgspec.Raw])
+        return tuple(msgspec.json.decode(item, type=kind) for item in items)
     except (OSError, msgspec.DecodeError):
         return ()
 

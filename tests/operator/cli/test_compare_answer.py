@@ -1,5 +1,6 @@
 """The answer fits one screen, and users' text stays text in the terminal and in a pull-request comment."""
 
+import re
 from io import StringIO
 from types import SimpleNamespace
 
@@ -143,4 +144,4 @@ def test_columns_keep_their_order_whatever_differs_and_a_loss_is_the_last_to_go(
     report = crowd("short", 2)
     reports = [replace(report, differences=(found,)) for found in report.differences]
     assert len({tuple(ranking_table(one).columns) for one in reports}) == 1
-    assert all("! is worse than the baseline" in shown(one) for one in reports)
+    assert all(re.search(r" worse  +\d|[\dsh%] +worse$|\d \+50.0%", shown(one), re.MULTILINE) for one in reports)

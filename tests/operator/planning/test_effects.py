@@ -98,3 +98,24 @@ def test_a_long_fix_is_a_patch_that_plan_takes(tmp_path, monkeypatch):
     patch = re.search(r"--patch (\S+/fixes/node-kept-\w+)", plan(tmp_path, cluster))[1]
     assert "Fixed - 2 nodes were kept" in plan(tmp_path, cluster, "--patch", patch)
     assert all(found["code"] != "node-kept" for found in candidates(tmp_path)[1]["findings"])
+
+
+@pytest.mark.parametrize(
+    ("cluster", "words"),
+    [
+        (
+            fixed_group(),
+            "4 nodes that no autoscaler removes (ip-10-0-0-0.ec2.internal and 3 more): the CPU requests need 2",
+        ),
+        (
+            grouped([("work", 3, 3, 5)], flags=None).deployment("web", 3),
+            "3 nodes in node group work: the CPU requests need 1; 2 could go but for the minimum size",
+        ),
+        (
+            Cluster(karpenter=["on-demand"]).deployment("web", 3, cpu="2100m"),
+            "3 nodes in NodePool default: the CPU requests need 2; 1 more has pods that fit on no other node",
+        ),
+    ],
+)
+def test_the_answer_about_a_cluster_says_what_holds_each_pool(tmp_path, cluster, words):
+    assert words in plan(tmp_path, cluster)

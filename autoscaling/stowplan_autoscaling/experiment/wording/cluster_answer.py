@@ -3,25 +3,23 @@
 from __future__ import annotations
 
 import shlex
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table
+from stowplan_autoscaling.answers.blocks import Answer, Block, Listing, Paragraph
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.findings import is_broken, top
 from stowplan_autoscaling.results.findings.symptoms import CODES as SYMPTOM_CODES
-from stowplan_autoscaling.results.findings.wording import kept_by
 from stowplan_autoscaling.results.report import FixEdit
-from stowplan_autoscaling.results.survey import NodeBlocker, NodeState, SurveyedNode
 from stowplan_autoscaling.spec.errors import some_of
 
-from . import cost_tables, counted, extrapolation, money, parts
+from . import cost_tables, extrapolation, money, parts
 from .explanations import cluster_explanations
 from .jobs import job_sentence
 from .narrowing import selection_sentence
+from .nodes import node_table, pool_listing
 from .transitions import present_cost
 
 Patches = Mapping[tuple[FixEdit, ...], str]
@@ -39,14 +37,6 @@ _PASSING: Final = frozenset({"single-replica-moved"})
 _LINES: Final = 50
 _MONTH: Final = 730 * 3600
 _MOSTLY_IDLE: Final = 0.5
-_STATES: Final[dict[NodeState, str]] = {
-    "spare": "nothing but the autoscaler's timers",
-    "replaceable": "its blockers",
-    "needed": "its pods fit on no other node that stays",
-    "unmanaged": "no node autoscaler manages it",
-    "not-ready": "it is NotReady",
-}
-"""What keeps a node without a blocker, in the order of the table."""
 
 
 def is_about_cluster(report: ComparisonReport) -> bool:
@@ -83,17 +73,17 @@ def cluster_answer(
         parts.incomplete(report),
         Paragraph(" ".join(filter(None, sentences)), "headline"),
         *([problems, why] if is_urgent else [why, problems]),
-        Paragraph(_fullness(report), is_apart=bool(findings or report.only)),
+        pool_listing(report),
+        Paragraph(_fullness(report), is_apart=True),
         Paragraph(_gpus(report)),
         Paragraph(job_sentence(report.candidates[0])),
-        Paragraph(_spare_nodes(report.nodes)),
         Paragraph(parts.backtest_sentence(report.backtest), "note", link=("See the curves", "backtest")),
         Paragraph(_left_to_replay(report), "note"),
         *cost_tables.who_pays(report),
         Listing("Coverage", _coverage(report)),
         Listing("Assumptions", [text for text in assumptions if text != extrapolated], most=3),
         Listing("How to read the costs", cost_notes, is_folded=True),
-        _node_table(report),
+        node_table(report),
         *(costs if with_costs else ()),
         Listing("Warnings", parts.warnings(report), is_folded=True),
     ]
@@ -128,8 +118,10 @@ def _headline(report: ComparisonReport) -> str:
 
 def _fullness(report: ComparisonReport) -> str:
     medians = {name: band.median for name, band in report.candidates[0].metrics.items()}
+    if not (medians.get("requested.cpu") or medians.get("requested.memory")):
+        return ""
     cpu, memory = medians["requested.cpu"], medians["requested.memory"]
-    text = f"Pods request {cpu:.0%} of its CPU and {memory:.0%} of its memory"
+    text = f"Pods request {cpu:.0%} of the cluster's CPU and {memory:.0%} of its memory"
     if not _has_history(report):
         return f"{text}."
     used_cpu, used_memory = medians["used.cpu"], medians["used.memory"]
@@ -166,13 +158,6 @@ def _gpus(report: ComparisonReport) -> str:
         return ""
     requested, stranded = metrics["requested.gpu"].median, metrics["stranded.gpu"].median
     return f"Pods request {requested:.0%} of its GPUs, and {stranded:.0%} are stranded on nodes that no GPU pod fits."
-
-
-def _spare_nodes(nodes: Sequence[SurveyedNode]) -> str:
-    text = f"The snapshot has {counted(len(nodes), 'node')}"
-    if spare := [node.name for node in nodes if node.state == "spare"]:
-        text += f", and its pods would fit without {some_of(spare, 2)}"
-    return f"{text}; --details says what keeps each." if spare else f"{text}."
 
 
 def _coverage(report: ComparisonReport) -> list[str]:
@@ -219,47 +204,3 @@ def _command(found: Finding, options: Sequence[str], patches: Patches) -> str:
     for edit in found.edits:
         words += ["--set", set_argument(edit)]
     return shlex.join(words)
-
-
-# ---- nodes -----------------------------------------------------------------------------------------------------------
-
-
-def _node_table(report: ComparisonReport) -> Table:
-    columns = [
-        Column("node", "name"),
-        Column("type", "name"),
-        Column("CPU", "figure", "requested"),
-        Column("memory", "figure", "requested"),
-        Column("cost/month", "figure", report.currency),
-        Column("state", "status"),
-        Column("what keeps it"),
-    ]
-    order = list(_STATES)
-    nodes = sorted(report.nodes, key=lambda node: (order.index(node.state), -(node.monthly or 0), node.name))
-    title = f"Nodes in the snapshot: CPU and memory requested, {report.currency or 'cost'} a month, what keeps each"
-    return Table(title, columns, [_node_row(node) for node in nodes], is_folded=True)
-
-
-def _node_row(node: SurveyedNode) -> list[Cell]:
-    kind = node.instance_type or "-"
-    return [
-        Cell(node.name),
-        Cell(f"{kind} (spot)" if node.capacity_type == "spot" else kind),
-        Cell(f"{node.cpu:.0%}"),
-        Cell(f"{node.memory:.0%}"),
-        Cell("-" if node.monthly is None else f"{node.monthly:,.0f}"),
-        Cell(node.state),
-        Cell(_blockers(node) or _STATES[node.state]),
-    ]
-
-
-def _blockers(node: SurveyedNode) -> str:
-    by_cause: dict[str, list[NodeBlocker]] = defaultdict(list)
-    for blocker in node.blockers:
-        by_cause[blocker.cause].append(blocker)
-    clauses = []
-    for cause, blockers in by_cause.items():
-        objects = sorted({blocker.object for blocker in blockers})
-        details = sorted({blocker.detail for blocker in blockers})
-        clauses.append(kept_by(cause, objects, some_of(details)))
-    return "; ".join(clauses)
