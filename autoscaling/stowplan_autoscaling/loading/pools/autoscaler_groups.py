@@ -1,6 +1,6 @@
 """This module derives the node groups of a Cluster Autoscaler cluster from its dump.
 
-Node labels say which group a node is in; on OpenShift, the name of its Machine does. The autoscaler's status
+A node's labels, provider ID or OpenShift Machine say which group it is in. The autoscaler's status
 ConfigMap, its --nodes flags or the annotations of MachineSets say how far it may scale. The status names a group as the
 cloud does, so `_is_named` matches the two.
 """
@@ -65,6 +65,8 @@ class _Group:
     nodes: list[Manifest] = field(default_factory=list)
     ids: list[str] = field(default_factory=list)
     empty_zone: str = ""
+    provider_groups: set[str] = field(default_factory=set)
+    """The groups that the provider IDs of its nodes name."""
 
 
 class DumpedGroup(NamedTuple):
@@ -304,17 +306,21 @@ def _groups(
     """Return the groups by the name of their pool. A GKE pool is one group per zone, unless it is among `whole`."""
     deployments = {meta["name"]: _deployment_of(meta) for _, meta in settings.machine_groups}
     found: dict[tuple[str, str], _Group] = {}
+    listed = {group_id.rpartition("/")[2].lower() for group_id in limits}
     for node in objects:
         labels = labels_of_node(node) if node.kind == "Node" else None
         if labels is None or not labels.keys().isdisjoint((POOL_LABEL, KARPENTER_POOL_LABEL, GROUP_LABEL)):
             continue
         notes = at(node.value, "metadata", "annotations")
         owner = notes.get(_OWNER) or _machine_set(str(notes.get(_MACHINE, "")), limits)
-        label = group_of(labels) or deployments.get(owner) or owner
+        in_id = listed.intersection(_groups_in_id(node))
+        label = group_of(labels) or deployments.get(owner) or owner or min(in_id, default="")
         if label:
             is_split = service_of_group(labels).has_group_per_zone and pool_name_of(label) not in whole
             zone = labels.get(ZONE_LABEL, "") if is_split else ""
-            found.setdefault((label, zone), _Group(label)).nodes.append(node)
+            members = found.setdefault((label, zone), _Group(label))
+            members.nodes.append(node)
+            members.provider_groups |= in_id
     for group_id in limits:
         # With pools "web" and "web-spot", eks-web-spot-1234 is the second.
         named = [group for group in found.values() if _is_named(group, group_id)]
@@ -328,6 +334,17 @@ def _groups(
         name = pool_name_of(f"{label[: _NAME_LENGTH - len(zone) - 1]}-{zone}" if zones[label] > 1 else label)
         groups[name if name not in groups else f"{name[: _NAME_LENGTH - 5]}-{len(groups)}"] = group
     return groups
+
+
+def _groups_in_id(node: Manifest) -> list[str]:
+    """Return the scale set or the instance group that a node's provider ID names, in lower case."""
+    provider_id = str(at(node.value, "spec").get("providerID")).lower()
+    instance_groups = re.findall(r"^gce://.*/([^/]+)-\w{4}$", provider_id)
+    return [
+        *re.findall(r"/virtualmachinescalesets/([^/]+)/", provider_id),
+        *instance_groups,
+        *(f"{name}-grp" for name in instance_groups),
+    ]
 
 
 def _machine_set(machine: str, limits: Mapping[str, Limits]) -> str:
@@ -359,6 +376,8 @@ def pool_name_of(label: str) -> str:
 
 def _is_named(group: _Group, group_id: str) -> bool:
     name = group_id.rpartition("/")[2]
+    if name.lower() in group.provider_groups:
+        return True
     if name.endswith(("-grp", "-vmss")):
         # GKE and AKS name nodes after their instance group or scale set.
         return any(node.name.startswith(name.removesuffix("grp")) for node in group.nodes)
