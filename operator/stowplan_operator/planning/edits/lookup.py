@@ -225,6 +225,9 @@ class Lookup:
             # A written patch also matches `default`, where Kustomize has objects without a namespace.
             named = [namespace for namespace in wanted.namespaces if namespace != "default"] or wanted.namespaces
             path = "/".join((*named[-1:], wanted.name))
+            if self._has_pods_of(wanted):
+                problem = f"the snapshot has only the pods of {wanted.kind} {path}"
+                raise FieldError("", f"{problem}: `stowplan snapshot` writes a whole one")
             raise FieldError("", f"the cluster has no {wanted.kind} {path}{self._hint(wanted)}")
         if len(found) > 1:
             with_group = len({Identity.of(value).group for value in found}) > 1
@@ -241,6 +244,18 @@ class Lookup:
         if kind not in _KINDS.values():
             return None
         return self._by_key.get(written_key(value)._replace(kind=kind, name=str(reference.get("name"))))
+
+    def _has_pods_of(self, wanted: Reference) -> bool:
+        """Return whether a pod or a ReplicaSet shows a workload that is not among the objects."""
+        for value in self.objects:
+            if wanted.namespaces and Identity.of(value).namespace not in wanted.namespaces:
+                continue
+            owner, digest = controller_in(value), at(value, "metadata", "labels").get("pod-template-hash")
+            if (owner.get("kind"), owner.get("name")) == (wanted.kind, wanted.name):
+                return not wanted.group
+            if wanted.kind == "Deployment" and owner.get("name") == f"{wanted.name}-{digest}":
+                return not wanted.group
+        return False
 
     def _hint(self, wanted: Reference) -> str:
         editable = self._editable
