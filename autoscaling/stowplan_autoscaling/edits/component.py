@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.yaml_writer import dumped
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER
+from stowplan_autoscaling.loading.managers import reconciler_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.pools.group_objects import is_group_object
 from stowplan_autoscaling.one_line import one_line
@@ -84,9 +85,13 @@ def _component(
 
     def add(manifest: Manifest, own: Iterable[Patch], reasons: Sequence[str]) -> None:
         target = exact_target(manifest, may_be_bare=namesakes[manifest.kind, manifest.name] == 1)
+        owner = reconciler_of(manifest.value)
+        if owner:
+            reasons = [f"Make this change through {owner}, which owns the object and would undo a patch.", *reasons]
         for patch in own:
             path = _file_name(manifest, files)
-            files[path] = _patch_command(manifest, patch, path) + commented(reasons, patch.body)
+            command = b"" if owner else _patch_command(manifest, patch, path)
+            files[path] = command + commented(reasons, patch.body)
             patches.append({"path": path, "target": target})
         targets.append(manifest)
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.providers.charges import other_charges
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import split_metric
 from stowplan_autoscaling.spec.node_pools import BootTime
@@ -40,6 +41,8 @@ def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[str]:
     yield from _unpaid_savings(plan, bands)
     if is_estimate:
         yield "Prices are estimates; use your own with plan --prices or spec.prices.file."
+    if spec.recording is not None and (charges := other_charges(plan.first.objects)):
+        yield f"The cost is that of the nodes alone, without {some_of(charges)}."
     if (frozen := plan.first.frozen) and frozen.is_notable:
         yield (
             f"{frozen.cpu_share:.1%} of CPU requests and {frozen.memory_share:.1%} of memory requests are frozen: they "

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.changes.memory_metrics import off_memory
+from stowplan_autoscaling.changes.other_controllers import owner_assumptions, sidecar_assumptions
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.owners import at, entries, template_of
 from stowplan_autoscaling.loading.run_times import RUN_TIME, without_run_time
@@ -15,7 +16,7 @@ from stowplan_scheduler.config import default_configuration
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 from .monthly.weekdays import days_seen
-from .wording import share_of
+from .wording import sentence, share_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.changes.effects import Changes
@@ -37,6 +38,13 @@ def change_assumptions(
     for name, change in changes.items():
         loaded = plan.loaded[name]
         for text in (
+            *owner_assumptions(change),
+            *sidecar_assumptions(change, loaded),
+            *(
+                sentence(gap.reason)
+                for gap in loaded.gaps
+                if gap.code == "cost-incomplete" and not change.is_affected_by(gap)
+            ),
             *days_seen(change, loaded),
             *_scheduler(plan.first, loaded),
             *_skipped_rollouts(plan, name),

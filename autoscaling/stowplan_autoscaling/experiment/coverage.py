@@ -55,6 +55,7 @@ def coverage_of(
     with a poor backtest is a gap.
     """
     from stowplan_autoscaling.changes.job_gaps import job_limit_gaps
+    from stowplan_autoscaling.changes.other_controllers import copy_gaps, pause_gaps
     from stowplan_autoscaling.loading.limits import limit_gaps
 
     recording, frozen = plan.first.spec.recording or RecordingSpec(), plan.first.frozen
@@ -68,6 +69,7 @@ def coverage_of(
         fit |= {each.name: each for each in (*figures, *nodes)}
         own = [
             *change.gaps(),
+            *pause_gaps(change, loaded),
             *loaded.gaps,
             *(of_runs or {}).get(name, ()),
             *_poor_backlogs(change, backtest, plan.first),
@@ -85,7 +87,14 @@ def coverage_of(
             poor = [figure for figure in poor if figure not in misfits]
         own += _poor_fit(poor, recording.max_error_percent)
         own += _poor_fit(nodes, max(recording.max_error_percent, _SAVING_ERROR))
+        copied: set[str] = set()
+        for gap in copy_gaps(changes[name], plan.first):
+            blocked.setdefault(gap, []).append(name)
+            copied.update(gap.workloads)
         for gap in dict.fromkeys((*own, *common)):
+            if gap.workloads and copied.issuperset(gap.workloads):
+                # No history would show the usage of a workload that runs only as a copy.
+                continue
             blocked.setdefault(gap, [])
             if change.is_affected_by(gap) and not off_memory(gap, change, loaded):
                 blocked[gap].append(name)

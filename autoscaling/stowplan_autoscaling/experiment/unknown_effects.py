@@ -1,4 +1,4 @@
-"""Keep figures out of a comparison if they rest on a replayed backlog, or on a speed that the history did not show."""
+"""Keep figures out of a comparison if they rest on a replayed backlog, an unknown speed or an unknown node."""
 
 from __future__ import annotations
 
@@ -8,12 +8,15 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.changes.headroom import without_unused_headroom
 from stowplan_autoscaling.loading.queue_workers import accepted_waits, safe_wait
+from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.spec.gaps import applies, new_gap
 from stowplan_autoscaling.spec.measures import BACKLOG, LOSS_RISKS, MESSAGE_WAIT, PER_WORKLOAD, family_of, measure_of
 from stowplan_autoscaling.spec.recording import Gap
 
 from .judging.outcomes import FOOTPRINT, HARMS
+from .unplaced import unplaced_gaps
 from .wording import seconds
 from .workload_metrics import member_names
 
@@ -27,6 +30,8 @@ if TYPE_CHECKING:
 
 _SIZE_GROUPS: Final = ("cost", "nodes", "utilisation", "provisioning")
 _OF_WORST: Final = ("unserved", "capacityWait", "throttledShare", "throttleDelay", MESSAGE_WAIT, BACKLOG)
+_OF_PENDING: Final = ("notRunning", "downtime", "autoscalerFailing")
+"""Pending pods cause these outcomes too, whose totals are sums."""
 _SAME_WAIT: Final = 5.0
 """Seconds."""
 
@@ -40,9 +45,14 @@ class UnknownEffects:
         self._of_cluster = set(filter(_follows_replicas, {name for run in found.values() for name in run.values}))
         self.gaps = {name: list(self._unproven(name, change)) for name, change in changes.items()}
         self.workloads: dict[str, set[str]] = {}
+        self._of_pending: dict[str, list[str]] = {}
         for name, change in changes.items():
+            unplaced = list(unplaced_gaps(plan, name, change, found))
+            self.gaps[name] += unplaced
+            members = [self._members.get(workload) for gap in unplaced for workload in gap.workloads]
+            self._of_pending[name] = [f"{family}.{member}" for family in _OF_PENDING for member in members if member]
             workloads = {workload for gap in self.gaps[name] for workload in gap.workloads}
-            if workloads := workloads.union(self._replayed(change)):
+            if workloads := workloads.union(self._replayed(without_unused_headroom(change, plan.first))):
                 self.workloads[name] = workloads
             self.gaps[name] += self._near_limits(name)
 
@@ -55,6 +65,10 @@ class UnknownEffects:
                 continue
             unknown = self._metrics(self.workloads[cell.candidate])
             values = run.values | {name: value for name, value in baseline[cell.seed].items() if name in unknown}
+            for name in filter(values.__contains__, self._of_pending[cell.candidate]):
+                usual = baseline[cell.seed].get(name, 0.0)
+                values[family_of(name)] = rounded(values[family_of(name)] - values[name] + usual)
+                values[name] = usual
             for family in _OF_WORST:
                 if members := [value for name, value in values.items() if name.startswith(f"{family}.")]:
                     values[family] = max(members)
@@ -66,7 +80,9 @@ class UnknownEffects:
 
         Scripts expect replica-hours of every candidate, so these keep the baseline's values and are marked as unknown.
         """
-        unknown = {name: self._metrics(workloads) for name, workloads in self.workloads.items()}
+        unknown = {
+            name: self._metrics(workloads).union(self._of_pending[name]) for name, workloads in self.workloads.items()
+        }
         candidates = {candidate.name: candidate for candidate in report.candidates}
         for name, metrics in unknown.items():
             candidate = candidates[name]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, BinaryIO
 
@@ -14,6 +14,7 @@ from stowplan_autoscaling.inputs.managed_schedulers.eks import as_object
 from stowplan_autoscaling.inputs.sources import STDIN, Progress, find_files, open_source
 from stowplan_autoscaling.loading.owners import controller_in, target_in
 from stowplan_autoscaling.loading.owners import dig as dig  # noqa: PLC0414 - the fit imports it from here
+from stowplan_autoscaling.loading.paused import previews_in
 from stowplan_scheduler.quantity import NANOS, QuantityError, parse_quantity
 from stowplan_scheduler.timestamps import TimestampError, parse_time
 
@@ -107,7 +108,7 @@ def target_key(scaler: Object) -> Key:
 class Owners:
     """This class finds the owners of ReplicaSets and Jobs in the snapshot, or in the history if they were deleted."""
 
-    def __init__(self, objects: Iterable[Object], history: History) -> None:
+    def __init__(self, objects: Sequence[Object], history: History) -> None:
         self._above: dict[Key, Key] = {}
         self._cron_jobs: set[Key] = set()
         for signal, kind, label in (
@@ -121,6 +122,10 @@ class Owners:
                 self._above[key_of(each)] = owner
             elif each["kind"] == "CronJob":
                 self._cron_jobs.add(key_of(each))
+        self.previews = list(previews_in(objects))
+        """These run as workloads of their own."""
+        for preview in self.previews:
+            self._above.pop(preview.replica_set, None)
 
     def top(self, key: Key) -> Key:
         """Return the Deployment of a ReplicaSet, the CronJob of a Job, and otherwise the object itself."""

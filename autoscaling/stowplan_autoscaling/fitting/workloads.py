@@ -72,6 +72,11 @@ def recorded_replicas(history: History, owners: Owners) -> dict[Key, Floats]:
     for key, replicas in found.items():
         if (absent := recording & np.isnan(replicas)).any():
             replicas[absent & np.isnan(on_grid(cpu.get(key, ()), times))] = 0.0
+    for preview in owners.previews:
+        if (total := found.get(preview.workload.simulated)) is not None:
+            # The recorded replicas are the sum over the ReplicaSets, and a canary grows in steps.
+            stable = np.maximum(total - preview.replicas, np.minimum(total, preview.stable_replicas))
+            np.copyto(total, stable, where=~np.isnan(on_grid(cpu.get(preview.replica_set, ()), times)))
     return found
 
 

@@ -6,8 +6,10 @@ value is dropped, and a checksum tells whether it changed (see `stowplan_operato
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Mapping
 from enum import Enum
+from hashlib import sha256
 from typing import Any, Final
 
 
@@ -43,3 +45,13 @@ def everything(**rules: Rule) -> dict[str, Rule]:
 def presence(_key: str, _value: Any) -> dict[str, Any]:
     """Return an empty mapping, which says only that the field is set."""
     return {}
+
+
+def checksum(values: list[Any]) -> str:
+    """Return what is stored in place of the values of a withheld field."""
+    try:
+        text = json.dumps(values, sort_keys=True, default=str)
+    except TypeError:
+        # YAML allows keys of mixed types, which cannot be sorted.
+        text = repr(values)
+    return sha256(text.encode()).hexdigest()[:4]

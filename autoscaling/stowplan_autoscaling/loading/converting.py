@@ -16,6 +16,7 @@ from stowplan_autoscaling.inputs.keys import Key
 
 from .manifests import Manifest
 from .owners import at, changed, controller_ref, owner_of, put, target_of, template_of, with_template
+from .paused import previews_of
 from .rebuilding import replicas_of
 
 
@@ -28,7 +29,8 @@ def as_deployments(objects: Sequence[Manifest], live: Sequence[Manifest]) -> lis
     if not workloads:
         return list(objects)
     known, before = ({each.described: each for each in some} for some in (objects, live))
-    stable = _stable_sets(live)
+    previews = {str(preview.replica_set): str(preview.workload) for preview in previews_of(live)}
+    stable = _stable_sets([manifest for manifest in live if manifest.described not in previews])
     new: dict[str, Manifest | None] = {}
     names: dict[str, str] = {}
     """The name of the Deployment that stands for an object from now on."""
@@ -45,6 +47,10 @@ def as_deployments(objects: Sequence[Manifest], live: Sequence[Manifest]) -> lis
             label = traits_of(workload.kind).revision_label
             new[current.described] = with_template(current, _hashed(running, current, label))
             new[workload.described] = with_template(made, _hashed(made, current, label))
+            # A new template replaces the preview. Until then, it runs apart, or the Deployment would scale it down.
+            for name, owner in previews.items():
+                if owner == workload.described and name in known and template_of(made) == template_of(running):
+                    new[name] = changed(known[name], ("metadata", "ownerReferences"), [])
         ref, source = CONVERTERS[workload.kind].template_ref(workload.value), referenced(workload, known)
         if ref is not None and source is not None and ref.is_scaled_down:
             new[source.described] = changed(source, ("spec", "replicas"), 0)

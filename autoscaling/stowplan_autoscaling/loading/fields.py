@@ -275,7 +275,7 @@ _WRITTEN_BY_CONTROLLERS: Final = re.compile(
     r"(deployment\.kubernetes\.io|rollout\.argoproj\.io|karpenter\.k8s\.aws|checksum)/.*|karpenter\.sh/nodepool-hash.*"
     r"|autoscaling\.alpha\.kubernetes\.io/(conditions|current-metrics)"
 )
-_INJECTS: Final = re.compile(r"inject|^istio\.io/rev$|^dapr\.io/enabled$")
+INJECTS: Final = re.compile(r"[Ii]nject|^istio\.io/rev$|^dapr\.io/enabled$")
 _STEERS: Final = re.compile(r"scal(e|er|ing)\b|replicas|cpu|memory|node-selector|tolerations|^kueue\.", re.IGNORECASE)
 """These match the keys with which webhooks and other controllers are told to add containers, resize or scale."""
 
@@ -296,9 +296,9 @@ def use_of(rules: Rules, path: str) -> Use:
             return Use.NO_BEARING
         if _READ_ANNOTATION.fullmatch(key):
             return Use.PLACEMENT
-        if _INJECTS.search(key) or _STEERS.search(key):
+        if INJECTS.search(key) or _STEERS.search(key):
             return Use.AS_RECORDED
-    if _INJECTS.search(path.partition("metadata.labels.")[2]):
+    if INJECTS.search(path.partition("metadata.labels.")[2]):
         return Use.AS_RECORDED
     if "metadata.labels.kueue." in path:
         return Use.PLACEMENT

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
+from .kinds import kind_of
 from .owners import at, entries
 
 HELM: Final = ("helm.sh", "Helm release")
 HELM_RELEASE: Final = ("helm.toolkit.fluxcd.io", "HelmRelease")
 KUSTOMIZATION: Final = ("kustomize.toolkit.fluxcd.io", "Kustomization")
 APPLICATION: Final = ("argoproj.io", "Application")
+_ADD_ON: Final = ("addonmanager.kubernetes.io/mode", "Reconcile")
 
 
 class Manager(NamedTuple):
@@ -46,3 +48,14 @@ def managers_of(value: Mapping[str, Any]) -> Iterator[Manager]:
         # An Application outside Argo CD's own namespace is tracked as namespace_name.
         its_namespace, _, name = str(application).rpartition("_")
         yield Manager(*APPLICATION, its_namespace, name)
+
+
+def reconciler_of(value: Mapping[str, Any]) -> str:
+    """Return the name of the owner that would undo an edit of an object, or "" if it has none."""
+    metadata = at(value, "metadata")
+    for owner in sorted(entries(metadata, "ownerReferences"), key=lambda owner: not owner.get("controller")):
+        kind, api_version = str(owner.get("kind")), str(owner.get("apiVersion"))
+        if "." in api_version and kind_of(kind, api_version) is None:
+            # The reference does not say whether the owner has a namespace.
+            return f"{kind} {owner.get('name')}"
+    return "the provider's add-on manager" if _ADD_ON in at(metadata, "labels").items() else ""

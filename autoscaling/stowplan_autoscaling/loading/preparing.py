@@ -33,9 +33,13 @@ from .needs import needs_of, with_counted_budgets
 from .observed import observed_loads
 from .owners import Owners, at, template_of, with_template
 from .patching import other_work, patched
+from .paused import preview_gaps
 from .providers import gke, kueue
+from .providers.unknown_nodes import unknown_node_gaps
+from .providers.unmodelled import unmodelled_features
 from .rebuilding import LACKING, rebuilt, with_live_replicas
 from .runtime_classes import RuntimeClasses
+from .sidecars import new_sidecars
 from .typed import check_manifest
 from .vertical import Verticals
 
@@ -116,7 +120,8 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
     verticals = Verticals(owners, objects)
     objects, mutations = verticals.objects(), verticals.others(mutations)
     runtimes = RuntimeClasses(written, owners)
-    notices.gap(*verticals.gaps(), *overwritten(mutations, changed), *runtimes.gaps(changed))
+    notices.gap(*verticals.gaps(), *overwritten(mutations, changed), *runtimes.gaps(changed), *preview_gaps(given))
+    sidecars = new_sidecars(changed, written, owners, mutations, made, notices) if spec.recording else {}
     dumped = {schedulers.scheduler_name(each) for each in map(template_of, filter(_is_dumped, live)) if each}
     others = dumped - {DEFAULT_SCHEDULER_NAME}
     absent = others - profiles
@@ -127,6 +132,9 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
         template = template_of(manifest) if mutations and manifest.kind != "Pod" else None
         if template and (mutation := mutations.get(owners.top(manifest))):
             manifest = with_template(manifest, {**template, "spec": mutation.of(at(template, "spec"))})
+        if sidecar := sidecars.get(manifest.described):
+            template = template_of(manifest)
+            manifest = with_template(manifest, {**template, "spec": sidecar.of(at(template, "spec"))})
         manifest = runtimes.admitted(manifest)
         return freezer.adjusted(verticals.admitted(gke.tolerating_its_class(manifest)), absent)
 
@@ -135,6 +143,10 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
     running = (adjusted(each) for each in live if each.kind in {"DaemonSet", "StatefulSet"})
     objects = with_revisions([adjusted(each) for each in freezer.objects], running)
     frozen = freezer.summary()
+    if spec.recording is not None:
+        has_pools = manifests.pool_objects.has_karpenter or bool(spec.node_pools)
+        notices.gap(*unknown_node_gaps(objects, has_pools=has_pools))
+        notices.warn(*unmodelled_features(objects))
     needs, ignored = needs_of(freezer.objects, live, manifests.objects)
     warnings += ignored
     notes = {

@@ -81,6 +81,22 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         part="change",
         bears_on="Always",
     ),
+    "template-copied": GapCode(
+        "Another controller, such as Flagger, runs the pod template of a changed workload in a copy",
+        remedy="plan the same change for that copy",
+        part="change",
+        bears_on="Always",
+    ),
+    "sidecar-unknown": GapCode(
+        "A new workload may get an [injected sidecar](../workloads.md#injected-sidecars) that no running pod shows",
+        remedy="add the sidecar to the manifest that you plan, and turn its injection off there",
+        part="change",
+        bears_on="Always",
+    ),
+    "rollout-paused": GapCode(
+        "A Rollout is paused with two revisions, or the change edits the pod template of a paused workload",
+        remedy="plan again once it is resumed, promoted or aborted",
+    ),
     "change-unsettled": GapCode(
         "In a drill, the change leaves a workload short or not rolled out even without a fault",
         remedy="see why with `stowplan plan -f`",
@@ -214,6 +230,22 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         "The cluster is GKE Autopilot, which bills for requests and creates its own node pools",
         remedy="compare replica hours and requests instead of the cost",
         bears_on="Nodes",
+    ),
+    "nodes-on-demand": GapCode(
+        "A provider [creates nodes by itself](supported.md#other-controllers-and-nodes), as GKE's node "
+        "auto-provisioning and Fargate do",
+        bears_on="Nothing",
+    ),
+    "node-not-simulated": GapCode(
+        "The change leaves pods without a node in the run, and the provider may create one for them",
+        remedy="check that the provider offers such a node, and that its limits allow it",
+        part="change",
+        bears_on="Always",
+    ),
+    "cost-incomplete": GapCode(
+        "Nodes have a licence or a fee that catalogs leave out, or pods run on a virtual node. A change of such pods "
+        "is not evaluated",
+        bears_on="Nothing",
     ),
     "drain-timeout": GapCode(
         "In the upgrade drill, a drain takes longer than AKS allows by default", remedy="shorten the drain"

@@ -41,7 +41,7 @@ _PUBLIC_WORDS: Final = frozenset(
     "default kube system node cluster critical scheduler autoscaler status priority expander stowplan cpu memory pause "
     "latest keda hpa true false eks gke aks aws vmss grp http https amqp amqps redacted karpenter kwok fake "
     "controller provider cilium agent config fargate gk3 virtual kubelet operator worker termination handler "
-    "arrivals backlog latency jupyter nap auto".split()
+    "arrivals backlog latency jupyter nap auto type gce virtualMachineScaleSets".split()
 )
 _SUBDOMAINS: Final = (
     "alpha app apps assumed assumed-nfs autoscaling batch beta capacity cloudprovider cluster cluster-autoscaler "
@@ -55,7 +55,8 @@ _DOMAINS: Final = (
     "csi.azure.com eksctl.io kwok.sh openshift.io cilium.io"
 ).replace(" ", "|")
 _PUBLIC_NAME: Final = re.compile(
-    r"node-role\.kubernetes\.io/(control-plane|master)|metadata\.name|node\.cilium\.io/agent-not-ready"
+    r"node-role\.kubernetes\.io/(control-plane|master|virtual-node)|metadata\.name|node\.cilium\.io/agent-not-ready"
+    r"|provisioner\.cast\.ai/managed-by|spotinst\.io/node-lifecycle|addonmanager\.kubernetes\.io/mode|Reconcile"
     rf"|(({_SUBDOMAINS})\.)*({_DOMAINS.replace('.', '[.]')})(/[\w.-]+)?"
     r"|(rollouts-)?pod-template-(hash|generation)|controller-(revision-hash|uid)|job-name|agentpool|CriticalAddonsOnly"
     r"|CapacityProvisioned|[0-9.]+vCPU [0-9.]+GB|ENABLE_(PREFIX_DELEGATION|IPv6)|KARPENTER_SERVICE|FEATURE_GATES"

@@ -6,10 +6,8 @@ its value.
 
 from __future__ import annotations
 
-import json
 from collections import defaultdict
 from collections.abc import Mapping
-from hashlib import sha256
 from typing import Any
 
 import msgspec
@@ -19,7 +17,7 @@ from stowplan_autoscaling.inputs.converters import CONVERTERS
 from stowplan_autoscaling.inputs.converters.converter import NEEDS
 from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.inputs.scaler_metrics import ARRIVAL_METRICS, scaler_metrics
-from stowplan_autoscaling.inputs.shapes import OTHERS, WITHHELD, Keep, Shape, fields
+from stowplan_autoscaling.inputs.shapes import OTHERS, WITHHELD, Keep, Shape, checksum, fields
 from stowplan_autoscaling.loading import kept_fields
 from stowplan_autoscaling.loading.downward import READS, reads_of
 from stowplan_autoscaling.loading.heaps import HEAPS, heaps_of
@@ -71,7 +69,7 @@ def redact(value: Object, *, is_baseline: bool = False) -> Object:
         value["status"] = {**at(value, "status"), NEEDS: needs}
     # Users do not apply changes to objects that a controller owns, so these need no checksums.
     if row is not None and not meta.get("ownerReferences"):
-        checksums = {path: _checksum(values) for path, values in walk.withheld.items() if not path.startswith("status")}
+        checksums = {path: checksum(values) for path, values in walk.withheld.items() if not path.startswith("status")}
         if isinstance(earlier, dict) and meta.get("uid"):
             # The arguments of a stored object are derived flags, which its manifest may have elsewhere.
             checksums = {path: text for path, text in checksums.items() if path not in walk.derived}
@@ -92,15 +90,6 @@ def redacted_configuration(configuration: Object) -> Object:
     """Return a KubeSchedulerConfiguration without the credentials of its extenders."""
     kept: Object = _Walk(is_manifest=False).kept(configuration, kept_fields.SCHEDULER, "")
     return kept
-
-
-def _checksum(values: list[Any]) -> str:
-    try:
-        text = json.dumps(values, sort_keys=True, default=str)
-    except TypeError:
-        # YAML allows keys of mixed types, which cannot be sorted.
-        text = repr(values)
-    return sha256(text.encode()).hexdigest()[:4]
 
 
 class _Walk:

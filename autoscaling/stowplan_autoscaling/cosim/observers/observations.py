@@ -12,6 +12,7 @@ from stowplan_autoscaling.contention.memory import OOM_KILLED
 from stowplan_autoscaling.cosim.autoscalers.metrics_engine import in_flight
 from stowplan_autoscaling.cosim.load.usage_table import Floats
 from stowplan_autoscaling.demand import Service
+from stowplan_autoscaling.ecosystem.clouds import is_serverless
 from stowplan_autoscaling.kernel import Rest
 from stowplan_autoscaling.results import (
     ClusterSample,
@@ -246,6 +247,10 @@ class Observations:
             if node is None:
                 row = NodeSample(seconds, name, "Gone", pods, cpu / 1000, 0.0, memory, 0)
                 room = Room(pods, cpu, memory, 0, 0, 0)
+            elif is_serverless(node.metadata.labels):
+                # Whatever it reports, it is as large as its pods, and counts in no share of capacity.
+                row = NodeSample(seconds, name, state_of(node), pods, cpu / 1000, cpu / 1000, memory, memory)
+                room = Room(pods, 0, 0, 0, 0, 0)
             else:
                 has_cpu, has_memory, has_pods = allocatable_of(node)
                 row = NodeSample(seconds, name, state_of(node), pods, cpu / 1000, has_cpu / 1000, memory, has_memory)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from stowplan_autoscaling.ecosystem.clouds import is_serverless
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.results import Integrals
 
@@ -71,6 +72,8 @@ class Utilisation:
         """This maps each existing node to the set that it counts in now, and its millicores and bytes."""
         self._pool_of: dict[str, _Nodes] = {}
         """This maps every node that ever existed to its pool."""
+        self._serverless: set[str] = set()
+        """These nodes are no machines, so neither they nor their pods count."""
         self._numbers = np.zeros(0, np.int64)
         """This holds the pool numbers by node row of the load engine."""
         world.server.observe(self._node_changed, "Node")
@@ -86,7 +89,7 @@ class Utilisation:
             counted[0].requested.add(self._time, cpu, memory)
 
     def _node_changed(self, kind: str, old: Node | None, new: Node | None) -> None:
-        if old is not None:
+        if old is not None and old.metadata.name in self._counted:
             self._count(old.metadata.name, -1)
             del self._counted[old.metadata.name]
         if new is None:
@@ -94,6 +97,9 @@ class Utilisation:
         name = new.metadata.name
         if name not in self._pool_of:
             self._pool_of[name] = self._pools.setdefault(pool_name(new.metadata.labels), _Nodes(len(self._pools)))
+        if is_serverless(new.metadata.labels):
+            self._serverless.add(name)
+            return
         cpu, memory, _ = allocatable_of(new)
         self._counted[name] = self._pool_of[name] if state_of(new) in READY_STATES else self._unready, cpu, memory
         self._count(name, 1)
@@ -113,6 +119,8 @@ class Utilisation:
         new = [self._pool_of[name].number for name in self._loads.nodes.names[len(self._numbers) : used.shape[1]]]
         if new:
             self._numbers = np.append(self._numbers, new)
+        if self._serverless:
+            used = np.where([name in self._serverless for name in self._loads.nodes.names[: used.shape[1]]], 0.0, used)
         cpu, memory = (np.bincount(self._numbers, each, len(self._pools)).tolist() for each in used)
         pools = {name: pool.until(time, cpu[pool.number], memory[pool.number]) for name, pool in self._pools.items()}
         cluster = Integrals(*map(sum, zip(self._unready.until(time), *pools.values(), strict=True)))

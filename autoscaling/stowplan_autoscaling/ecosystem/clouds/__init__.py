@@ -8,7 +8,7 @@ from typing import Final
 from .aws import AWS
 from .azure import AZURE
 from .gcp import GCP
-from .other import KOPS_GROUP, OTHERS, UNKNOWN, UNMANAGED, USUAL_SPOT_LABELS, VIRTUAL_KUBELET
+from .other import KOPS_GROUP, OTHERS, UNKNOWN, UNMANAGED, USUAL_SPOT_LABELS, VIRTUAL_KUBELET, VIRTUAL_NODE_ROLE
 from .records import Cloud, Label, NodeClassKind, Service
 
 Labels = Mapping[str, str]
@@ -98,7 +98,7 @@ def is_system_node(labels: Labels) -> bool:
 def is_serverless(labels: Labels) -> bool:
     """Return whether a node is no instance, as Fargate's and virtual kubelets are not."""
     marks = [VIRTUAL_KUBELET, *(cloud.serverless_label for cloud in CLOUDS if cloud.serverless_label)]
-    return any(labels.get(key) == value for key, value in marks)
+    return VIRTUAL_NODE_ROLE in labels or any(labels.get(key) == value for key, value in marks)
 
 
 def node_classes() -> list[tuple[NodeClassKind, Cloud]]:

@@ -11,6 +11,7 @@ from stowplan_autoscaling.kernel import MINUTE
 from .records import Cloud, KarpenterProvider, NodeClassKind, Object, Service, Upgrades
 
 FARGATE: Final = ("eks.amazonaws.com/compute-type", "fargate")
+AUTO_MODE: Final = ("eks.amazonaws.com/compute-type", "auto")
 EC2_NODE_CLASS: Final = NodeClassKind(
     "EC2NodeClass", "ec2nodeclasses", "karpenter.k8s.aws", ("v1", "v1beta1"), "karpenter.k8s.aws/instance-"
 )

@@ -20,3 +20,5 @@ KOPS_GROUP: Final = "kops.k8s.io/instancegroup"
 USUAL_SPOT_LABELS: Final = (("node.kubernetes.io/lifecycle", "spot"), ("node-lifecycle", "spot"))
 """Users give these to the spot nodes of groups that they manage themselves."""
 VIRTUAL_KUBELET: Final = ("type", "virtual-kubelet")
+VIRTUAL_NODE_ROLE: Final = "node-role.kubernetes.io/virtual-node"
+"""The virtual nodes of Oracle Cloud have this label."""

@@ -130,6 +130,15 @@ class ArgoRollouts(Converter):
             return None
         return TemplateRef(ref.kind, ref.name, ref.scale_down in {"onsuccess", "progressively"})
 
+    def paused_beside(self, workload: Object) -> str:
+        """Return the stable revision of a paused Rollout, unless its canary has replaced some of the stable pods."""
+        strategy, status = _spec_of(workload).strategy, workload.get("status")
+        is_routed = strategy.blue_green is not None or strategy.canary.traffic_routing is not None
+        if not isinstance(status, dict) or not is_routed or strategy.is_stepwise:
+            return ""
+        is_paused = status.get("phase") == "Paused" or workload["spec"].get("paused")
+        return str(status.get("stableRS") or "") if is_paused else ""
+
     def needs(self, workload: Object) -> Object | None:
         """Return the numbers of the steps, which are withheld."""
         needs = _needs_of(workload)

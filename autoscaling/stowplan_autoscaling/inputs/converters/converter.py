@@ -58,6 +58,10 @@ class Converter(ABC):
         """Return where the workload takes its pod template from, or None if it has its own."""
         return None
 
+    def paused_beside(self, workload: Object) -> str:
+        """Return the revision that has all replicas while a paused rollout runs another beside it, or else ""."""
+        return ""
+
     def needs(self, workload: Object) -> Object | None:
         """Return what a snapshot must know of the fields that it withholds, without their text."""
         return None

@@ -13,6 +13,7 @@ from functools import cached_property
 from statistics import median
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.ecosystem.clouds import is_serverless
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.checks.node_labels import check_labels, check_value
@@ -350,11 +351,11 @@ class InstanceTypes:
 
 
 def _observed(node: Manifest) -> _Node | None:
-    """Return a dumped node's amounts, or None if it reports no CPU or memory, or is a virtual kubelet."""
+    """Return a dumped node's amounts, or None if it reports no CPU or memory, or is no machine."""
     status, labels = node.value.get("status") or {}, labels_of_node(node)
     allocatable = _nanos(status.get("allocatable") or status.get("capacity") or {})
     capacity = {**allocatable, **_nanos(status.get("capacity") or {})}
-    if not (allocatable.get(CPU) and allocatable.get(MEMORY)) or labels.get("type") == "virtual-kubelet":
+    if not (allocatable.get(CPU) and allocatable.get(MEMORY)) or is_serverless(labels):
         return None
     return _Node(node.name, labels, capacity, allocatable)
 

@@ -9,10 +9,12 @@ from typing import Any
 
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
+from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.checks.price_use import doubtful_prices, unused_prices
 from stowplan_autoscaling.loading.cluster_settings import ClusterSettings
 from stowplan_autoscaling.loading.manifests import Files, Manifest
 from stowplan_autoscaling.loading.providers.buffers import placeholders
+from stowplan_autoscaling.loading.providers.charges import cost_gaps, surcharges_of
 from stowplan_autoscaling.loading.providers.fargate import FARGATE_WARNING, fargate_prices
 from stowplan_autoscaling.loading.providers.gke import autopilot_gap, with_class_pools
 from stowplan_autoscaling.loading.providers.new_nodes import address_gaps, with_cilium_taint, with_static_pods
@@ -33,7 +35,7 @@ from .from_spec import check_stock_outs, node_offers, pool_of, pools_of
 from .group_edits import assume_new_types
 from .instance_types import Estimate, InstanceTypes
 from .karpenter_flags import KarpenterFlags
-from .members import strangers
+from .members import offering_of, strangers
 from .objects import CLAIM, KARPENTER, POOL, STOWPLAN, PoolObjects
 from .own import OPERATOR, OwnPool, as_operated, beside_karpenter, check_running, with_members
 from .reservations import with_commitments
@@ -97,23 +99,34 @@ def node_supply(
     if fargate:
         offers |= {name: Offer("", ON_DEMAND, price) for name, price in fargate.items()}
         warnings.append(FARGATE_WARNING)
-    notices.gap(*address_gaps(pools, maker.objects, types))
+    notices.gap(*address_gaps(pools, maker.objects, types), *cost_gaps(maker.objects, offers))
     warnings += [
         *unused_prices(prices, (base, spec), {*types.names, *types.inferred}, maker.objects),
         *strangers(pools, maker.objects),
         *doubtful_prices(prices, pools, offers, maker.objects),
         *types.warnings(),
     ]
+    estimates = {*types.estimates, *(("", ON_DEMAND, price) for price in fargate.values())}
+    if not prices.rows:
+        estimates.update(_without_surcharges(maker.objects, offers))
     return NodeSupply(
         spec=spec,
         objects=maker.objects,
         pools=pools,
         node_offers=offers,
         prices=with_commitments(prices, pools),
-        estimates=frozenset({*types.estimates, *(("", ON_DEMAND, price) for price in fargate.values())}),
+        estimates=frozenset(estimates),
         warnings=tuple(dict.fromkeys(warnings)),
         gaps=tuple(notices.gaps),
     )
+
+
+def _without_surcharges(objects: Sequence[Manifest], offers: Mapping[str, Offer]) -> Iterator[Estimate]:
+    """Yield the catalog's prices of the nodes that cost more than their instance type."""
+    for node in filter(surcharges_of, objects):
+        if offer := offers.get(node.name):
+            instance_type, _, _ = offering_of(labels_of_node(node))
+            yield instance_type, offer.capacity_type, offer.price
 
 
 class _ObjectPools:

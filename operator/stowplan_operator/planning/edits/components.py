@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from stowplan_autoscaling.edits.component import Components, components_of
 from stowplan_autoscaling.edits.edit import Object, ObjectEdit, written_key
 from stowplan_autoscaling.edits.folders import named_components, replace_components
+from stowplan_autoscaling.loading.owners import at, put
 
 from .editing import EditedObject
 
@@ -15,7 +16,13 @@ def component_of(edits: Iterable[EditedObject], cluster: Sequence[Object]) -> Co
     """Return the files for what --set changes in one alternative."""
     assigned = [edit for edit in edits if edit.assigned]
     options = dict.fromkeys(source for edit in assigned for source in edit.sources)
-    pairs = [ObjectEdit("", edit.patched, edit.new) for edit in assigned]
+    owners = {written_key(value): at(value, "metadata").get("ownerReferences") for value in cluster}
+
+    def with_owners(manifest: Object) -> Object:
+        references = owners.get(written_key(manifest))
+        return put(manifest, ("metadata", "ownerReferences"), references) if references else manifest
+
+    pairs = [ObjectEdit("", with_owners(edit.patched), with_owners(edit.new)) for edit in assigned]
     return components_of(pairs, list(map(written_key, cluster)), list(options))
 
 

@@ -1,0 +1,52 @@
+"""Find the workloads that a change leaves without a simulated node, where the provider may create one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.spec.recording import Gap
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.changes.effects import Changes
+
+    from .cell import Cell
+    from .measuring import Measures
+    from .plan import Plan
+
+_PROVIDERS: Final = ("nodes-on-demand", "autopilot", "compute-class")
+_NO_NODE: Final = ("no-pool-fits", "pods-pending")
+
+
+def unplaced_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cell, Measures]) -> Iterator[Gap]:
+    """Yield a gap that names these workloads. What their Pending pods cause in a run is no harm."""
+    providers = [gap for gap in plan.loaded[candidate].gaps if gap.code in _PROVIDERS]
+    if not providers:
+        return
+    before, after = (
+        _pending(run for cell, run in runs.items() if cell.candidate == name) for name in (plan.baseline, candidate)
+    )
+    unplaced = (after - before.difference(change.workloads)) | _misfits(plan.whole, candidate)
+    for provider in providers:
+        if names := sorted(unplaced.intersection(provider.workloads or unplaced)):
+            unplaced.difference_update(names)
+            reason = f"no node or pool of today has room for the pods of {some_of(names, 2)}; {provider.reason}"
+            yield new_gap("node-not-simulated", reason, workloads=names)
+
+
+def _pending(runs: Iterable[Measures]) -> set[str]:
+    findings = (finding for run in runs for finding in run.finding_details or ())
+    return {name for finding in findings if finding.code in _NO_NODE for name in finding.objects}
+
+
+def _misfits(plan: Plan, candidate: str) -> set[str]:
+    """Return the workloads that pass the static checks only thanks to the provider. They may have no pod in a run."""
+    from .static_checks import static_findings
+
+    before, after = plan.first, plan.loaded[candidate]
+    without_provider = static_findings(replace(before, gaps=()), replace(after, gaps=()))
+    failed = static_findings(before, after) if without_provider else []
+    return {finding.workload for finding in without_provider if finding not in failed}

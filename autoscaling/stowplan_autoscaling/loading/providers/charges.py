@@ -1,0 +1,70 @@
+"""Name what a snapshot shows to be billed, and the price of an instance type does not include."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final
+
+from stowplan_autoscaling.ecosystem.clouds import is_serverless, service_of
+from stowplan_autoscaling.ecosystem.clouds.aws import AUTO_MODE
+from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import Owners, at, controller_ref
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.spec.recording import Gap
+
+_LICENSED: Final = re.compile(r"Windows|Red Hat Enterprise Linux|SUSE Linux Enterprise")
+"""The OS images that are paid for."""
+_LOAD_BALANCER: Final = {"service.kubernetes.io/load-balancer-cleanup", "service.k8s.aws/resources"}
+"""A Service with a load balancer has one of these finalizers. Snapshots do not keep its type."""
+
+
+def surcharges_of(node: Manifest) -> list[str]:
+    """Return what a real node costs beyond its instance type. Any other object has no surcharge."""
+    if node.kind != "Node" or not node.dumped or is_serverless(labels := labels_of_node(node)):
+        return []
+    charges = []
+    if labels.get("kubernetes.io/os") == "windows":
+        charges.append("the Windows licence")
+    elif system := _LICENSED.search(str(at(node.value, "status", "nodeInfo").get("osImage"))):
+        charges.append(f"the {system[0]} licence")
+    if AUTO_MODE in labels.items():
+        charges.append("the fee of EKS Auto Mode")
+    return charges
+
+
+def cost_gaps(objects: Sequence[Manifest], priced: Collection[str]) -> Iterator[Gap]:
+    """Yield a gap for each part of the bill for compute that a run leaves out. `priced` are the nodes with a price."""
+    nodes = [node for node in objects if node.kind == "Node" and node.dumped]
+    for charge, count in sorted(Counter(charge for node in nodes for charge in surcharges_of(node)).items()):
+        reason = f"the cost leaves out {charge} for {count:,} of {len(nodes):,} nodes, unless your prices include it"
+        yield new_gap("cost-incomplete", reason)
+    if virtual := [node.name for node in nodes if node.name not in priced and is_serverless(labels_of_node(node))]:
+        owners = Owners(objects)
+        pods = (pod for pod in objects if pod.kind == "Pod" and at(pod.value, "spec").get("nodeName") in virtual)
+        workloads = sorted({owners.top(pod) for pod in pods if controller_ref(pod).get("kind") != "DaemonSet"})
+        yield new_gap(
+            "cost-incomplete",
+            f"the cost leaves out the pods on virtual nodes ({some_of(virtual, 2)}), which are billed one by one",
+            remedy="compare their replicas and requests",
+            workloads=workloads,
+            bears_on="Nodes" if workloads else "Nothing",
+        )
+
+
+def other_charges(objects: Sequence[Manifest]) -> list[str]:
+    """Return the things other than nodes that a real cluster has, and that a cloud bills for."""
+    charges = set()
+    for manifest in objects:
+        if not manifest.dumped:
+            continue
+        if manifest.kind == "Node" and (service := service_of(labels_of_node(manifest)).name):
+            charges.add(f"the {service} control plane")
+        elif manifest.kind in {"PersistentVolume", "PersistentVolumeClaim"}:
+            charges.add("volumes")
+        elif not _LOAD_BALANCER.isdisjoint(at(manifest.value, "metadata").get("finalizers") or ()):
+            charges.add("load balancers")
+    return sorted(charges, reverse=True)

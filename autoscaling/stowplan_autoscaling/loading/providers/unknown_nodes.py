@@ -1,0 +1,60 @@
+"""Find the workloads for which the real cluster may launch nodes that no simulated pool has."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from stowplan_autoscaling.ecosystem.clouds import group_labels
+from stowplan_autoscaling.ecosystem.clouds.aws import FARGATE
+from stowplan_autoscaling.ecosystem.provisioners import provisioner_of
+from stowplan_autoscaling.loading.changed_fields import workload_of
+from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import Owners, at, owner_of, template_of
+from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.spec.recording import Gap
+from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, KARPENTER_POOL_LABEL
+
+
+def unknown_node_gaps(objects: Sequence[Manifest], *, has_pools: bool) -> Iterator[Gap]:
+    """Yield a gap for each source of such nodes. It blocks a change only if pods then lack a node.
+
+    `has_pools` says whether the simulation describes the pools of Karpenter's nodes.
+    """
+    nodes = {node.name: labels_of_node(node) for node in objects if node.kind == "Node" and node.dumped}
+    provisioners = sorted(set(map(provisioner_of, nodes.values())) - {""})
+    if not has_pools and any(KARPENTER_POOL_LABEL in labels for labels in nodes.values()):
+        provisioners.append("Karpenter, whose NodePools the snapshot lacks,")
+    fargate = {name for name, labels in nodes.items() if FARGATE in labels.items()}
+    if not provisioners and not fargate:
+        return
+    workloads = list(filter(_takes_any_node, objects))
+    if provisioners and workloads:
+        reason = f"{provisioners[0]} creates nodes for Pending pods, which is not simulated"
+        yield new_gap("nodes-on-demand", reason, workloads=sorted(set(map(workload_of, workloads))))
+    if candidates := _may_use_fargate(workloads, objects, fargate):
+        reason = "Fargate creates a node for each new pod that one of its profiles selects, which is not simulated"
+        yield new_gap("nodes-on-demand", reason, workloads=candidates)
+
+
+def _takes_any_node(manifest: Manifest) -> bool:
+    """Return whether an object is a workload that selects neither a node nor a node group by name."""
+    if not template_of(manifest) or owner_of(manifest) or manifest.kind == "DaemonSet":
+        return False
+    return at(template_of(manifest), "spec", "nodeSelector").keys().isdisjoint((HOSTNAME_LABEL, *group_labels()))
+
+
+def _may_use_fargate(workloads: Sequence[Manifest], objects: Sequence[Manifest], fargate: set[str]) -> list[str]:
+    """Return the workloads that run on Fargate, and those without a pod in a namespace where others do.
+
+    Fargate's profiles select by namespace and labels, and are not objects of the cluster.
+    """
+    owners = Owners(objects)
+    namespaces, on_machines = set(), set()
+    for pod in objects:
+        node = at(pod.value, "spec").get("nodeName") if pod.kind == "Pod" else None
+        if node in fargate:
+            namespaces.add(pod.namespace)
+        elif node:
+            on_machines.add(owners.top(pod))
+    return sorted({workload_of(workload) for workload in workloads if workload.namespace in namespaces} - on_machines)

@@ -1,0 +1,364 @@
+"""Controllers and nodes of production clusters, each in a small dump with the labels and owners of its source."""
+
+import json
+from copy import deepcopy
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from stowplan_operator.cli import cli
+from support.commands import invoke
+from support.eks_dump import Dump, autoscaler, stored, template, workload
+from support.prometheus import serving
+from support.recorded_cluster import Life, RecordedCluster
+
+pytestmark = pytest.mark.slow
+
+SIDECAR = {"name": "proxy", "image": "proxy:1", "resources": {"requests": {"cpu": "1"}}}
+ISTIO = {"labels": {"istio-injection": "enabled"}}
+LINKERD = {"annotations": {"linkerd.io/inject": "enabled"}}
+DAPR = {"annotations": {"dapr.io/enabled": "true"}}
+AUTO_PROVISIONED = {"cloud.google.com/gke-nodepool": "nap-e2-standard-4-1a2b3c"}
+VIRTUAL_KUBELET = {"type": "virtual-kubelet"}
+FARGATE = {"eks.amazonaws.com/compute-type": "fargate"}
+
+
+@pytest.fixture(autouse=True)
+def in_a_new_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def cluster(labels=(), nodes=2):
+    """Return a dump with fixed nodes of four cores."""
+    dump = Dump(nodes)
+    for node in dump.items:
+        del node["metadata"]["labels"]["karpenter.sh/nodepool"]
+        node["metadata"]["labels"].update(labels)
+    return dump
+
+
+def custom(api_version, kind, name, **spec):
+    return {**stored(kind, name, spec), "apiVersion": api_version}
+
+
+def file_of(name, *objects):
+    """Write objects as a user's manifests."""
+    items = deepcopy(objects)
+    for item in items:
+        del item["metadata"]["uid"], item["metadata"]["creationTimestamp"]
+    Path(name).write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+    return name
+
+
+def plan(dump, *options):
+    """Return the gates that fail, or "pass", and the answer on one line."""
+    Path("cluster.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": dump.items}))
+    command = "plan --snapshot cluster.json --no-prometheus --seeds 1 -j1 --no-report --results out".split()
+    gates = ["--fail-on", "harm,not-evaluated"] if options else []
+    result = CliRunner().invoke(cli, [*command, *gates, *options], catch_exceptions=False)
+    assert result.exit_code in {0, 3}, result.output
+    failed = result.stderr.partition("gate failed: ")[2].partition(" (")[0]
+    return failed or "pass", " ".join(result.stdout.split())
+
+
+def marked(deployment, marks):
+    for part, entries in marks.items():
+        deployment["spec"]["template"]["metadata"].setdefault(part, {}).update(entries)
+    return deployment
+
+
+SIDECARS = {
+    # The namespace's marks; the marks of running workloads, and whether they have a sidecar; those of the new one.
+    "istio": (ISTIO, [({}, True)], {}, "harm"),
+    "linkerd": (LINKERD, [({}, True)], {}, "harm"),
+    "dapr": ({}, [(DAPR, True), ({}, False)], DAPR, "harm"),
+    "without dapr": ({}, [(DAPR, True)], {}, "pass"),
+    "opted out by label": (ISTIO, [({}, True)], {"labels": {"sidecar.istio.io/inject": "false"}}, "pass"),
+    "opted out by annotation": (LINKERD, [({}, True)], {"annotations": {"linkerd.io/inject": "disabled"}}, "pass"),
+    "opted out of another": (ISTIO, [({}, True)], {"annotations": {"dapr.io/enabled": "false"}}, "harm"),
+    "no example": (ISTIO, [], {}, "not-evaluated"),
+    "another size": (ISTIO, [({}, True)], {"annotations": {"sidecar.istio.io/proxyCPU": "10m"}}, "not-evaluated"),
+    "no sidecar": ({"labels": {"elbv2.k8s.aws/pod-readiness-gate-inject": "enabled"}}, [], {}, "pass"),
+    "unnamed, in all pods": ({}, [({}, True), ({}, True)], {}, "harm"),
+    "unnamed, in most pods": ({}, [({}, True), ({}, True), ({}, False)], {}, "not-evaluated"),
+    "unnamed, in some pods": ({}, [({}, True), ({}, False)], {}, "pass"),
+}
+
+
+@pytest.mark.parametrize(("namespace", "running", "marks", "verdict"), SIDECARS.values(), ids=SIDECARS)
+def test_a_new_workload_gets_the_sidecar_of_similar_ones(namespace, running, marks, verdict):
+    """Its eight pods fit only without a sidecar."""
+    dump = cluster()
+    dump.add({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop", "uid": "shop", **namespace}})
+    for number, (their_marks, has_sidecar) in enumerate(running):
+        (pod,) = dump.running(marked(workload("Deployment", f"app{number}", 1), their_marks))
+        if has_sidecar:
+            pod["spec"]["containers"].append(SIDECAR)
+    found, text = plan(dump, "-f", file_of("new.json", marked(workload("Deployment", "new", 8, cpu="100m"), marks)))
+    assert found == verdict, text
+
+
+def test_a_larger_cloneset_does_not_pass():
+    dump = cluster()
+    old, new = (
+        custom("apps.kruise.io/v1alpha1", "CloneSet", "web", replicas=4, template=template("web", cpu)) for cpu in "13"
+    )
+    for number in range(4):
+        dump.pod(f"web-{number}", old["spec"]["template"], old)
+    assert plan(dump, "-f", file_of("new.json", new))[0] == "not-evaluated"
+
+
+def test_a_larger_cloudnativepg_cluster_does_not_pass():
+    dump = cluster()
+    old, new = (stored("Cluster", "db", {"instances": 2, "resources": {"requests": {"cpu": cpu}}}) for cpu in "16")
+    for number in (1, 2):
+        dump.pod(f"db-{number}", template("db", "1"), old)
+    assert plan(dump, "--base", file_of("old.json", old), "-f", file_of("new.json", new))[0] == "not-evaluated"
+
+
+def owned_by(api_version, kind, *, controller):
+    reference = {"apiVersion": api_version, "kind": kind, "name": "main", "uid": "u", "controller": controller}
+    return {"ownerReferences": [reference]}
+
+
+OWNERS = {
+    "knative": (owned_by("serving.knative.dev/v1", "Revision", controller=True), "Revision main"),
+    "strimzi": (owned_by("kafka.strimzi.io/v1beta2", "Kafka", controller=False), "Kafka main"),
+    "add-on": ({"labels": {"addonmanager.kubernetes.io/mode": "Reconcile"}}, "add-on manager"),
+    "editable": ({"labels": {"addonmanager.kubernetes.io/mode": "EnsureExists"}}, ""),
+}
+
+
+@pytest.mark.parametrize(("metadata", "owner"), OWNERS.values(), ids=OWNERS)
+def test_a_patch_that_would_be_undone_names_the_owner_in_place_of_a_command(metadata, owner):
+    dump, web = cluster(), workload("Deployment", "web", 2)
+    web["metadata"] |= metadata
+    dump.running(web)
+    verdict, text = plan(dump, "--set", "deploy/web:memory=2Gi")
+    patch = Path("out/patches/proposed/deployment_shop_web.yaml").read_text()
+    assert (verdict, owner in text, owner in patch, "kubectl" in patch) == ("pass", True, True, not owner), text
+    assert "ownerReferences" not in patch
+
+
+def flagger(replicas=0, name="web-primary"):
+    dump, primary = cluster(), workload("Deployment", name, 4, custom("flagger.app/v1beta1", "Canary", "web"))
+    primary["spec"]["template"]["spec"] = template("web")["spec"]
+    dump.running(workload("Deployment", "web", replicas))
+    dump.running(primary)
+    return dump
+
+
+@pytest.mark.parametrize(
+    ("replicas", "name", "edit"),
+    [
+        (0, "web-primary", "deploy/web:cpu=3"),
+        (0, "web-primary", "hpa/web:max=2"),
+        (1, "web-primary", "deploy/web:cpu=1"),
+        (0, "live", "deploy/web:cpu=100m"),
+    ],
+)
+def test_a_change_of_a_template_that_runs_as_a_copy_points_to_the_copy(replicas, name, edit):
+    dump = flagger(replicas, name)
+    dump.add(autoscaler("web", replicas))
+    verdict, text = plan(dump, "--set", edit)
+    assert (verdict, f"Deployment shop/{name}" in text, "usage" in text) == ("not-evaluated", True, False), text
+
+
+@pytest.mark.parametrize(
+    ("dump", "edit", "verdict"),
+    [(flagger(), "deploy/web-primary:cpu=3", "harm"), (flagger(1, "api-primary"), "deploy/web:cpu=1", "pass")],
+)
+def test_the_copy_and_a_workload_that_only_shares_its_image_get_a_verdict(dump, edit, verdict):
+    assert plan(dump, "--set", edit)[0] == verdict
+
+
+def paused(strategy, stable, preview):
+    dump, rollout = cluster(), workload("Rollout", "web", stable)
+    dump.running(rollout)
+    rollout["spec"] |= {"strategy": strategy, "replicas": 4}
+    rollout["status"] = {"phase": "Paused", "stableRS": "7d9c", "currentPodHash": "b7c9"}
+    pod = template("web")
+    pod["metadata"]["labels"]["rollouts-pod-template-hash"] = "b7c9"
+    spec = {"replicas": preview, "selector": {"matchLabels": pod["metadata"]["labels"]}, "template": pod}
+    replica_set = dump.add(stored("ReplicaSet", "web-b7c9", spec, rollout))
+    for number in range(preview):
+        dump.pod(f"web-b7c9-{number}", pod, replica_set)
+    return dump
+
+
+@pytest.mark.parametrize(
+    ("strategy", "stable", "preview"),
+    [({"blueGreen": {}}, 4, 4), ({"canary": {"trafficRouting": {"nginx": {}}}}, 4, 2), ({"canary": {}}, 2, 2)],
+)
+def test_a_paused_rollout_keeps_its_pods(strategy, stable, preview):
+    assert f"request {(stable + preview) / 16:.0%} of its CPU" in plan(paused(strategy, stable, preview))[1]
+
+
+@pytest.mark.parametrize(
+    ("edit", "verdict"),
+    [
+        ("rollout/web:cpu=600m", "not-evaluated"),
+        ("deploy/api:cpu=3", "not-evaluated"),
+        ("deploy/api:replicas=3", "pass"),
+    ],
+)
+def test_a_pause_blocks_only_what_it_holds_back(edit, verdict):
+    dump, api = paused({"blueGreen": {}}, 4, 4), workload("Deployment", "api", 2)
+    api["spec"]["paused"] = True
+    dump.running(api)
+    found, text = plan(dump, "--set", edit)
+    assert found == verdict, text
+
+
+def with_serverless_pods(dump, labels, **spec):
+    room = (
+        {"cpu": "10000", "memory": "4Ti", "pods": "5000"}
+        if labels != FARGATE
+        else {"cpu": "2", "memory": "4Gi", "pods": "1"}
+    )
+    for number, pod in enumerate(dump.running(workload("Deployment", "burst", 2))):
+        node = deepcopy(dump.items[0])
+        node["metadata"] |= {"name": f"virtual-{number}", "uid": f"virtual-{number}", "labels": labels}
+        node["status"] |= {"capacity": room, "allocatable": room}
+        node["spec"]["taints"] = [{"key": "serverless", "effect": "NoSchedule"}]
+        pod["spec"] |= {"nodeName": dump.add(node)["metadata"]["name"], **spec}
+    return dump
+
+
+@pytest.mark.parametrize(
+    ("labels", "said"),
+    [
+        pytest.param(VIRTUAL_KUBELET, "leaves out the pods on virtual nodes", id="virtual kubelet"),
+        pytest.param({"node-role.kubernetes.io/virtual-node": ""}, "leaves out the pods on virtual nodes", id="oke"),
+        pytest.param(FARGATE, "Fargate", id="fargate"),
+    ],
+)
+def test_serverless_nodes_count_in_no_share_and_get_no_advice(labels, said):
+    dump = cluster()
+    dump.running(workload("Deployment", "web", 4))
+    _, text = plan(with_serverless_pods(dump, labels))
+    assert ("request 25% of its CPU" in text, said in text, "Fix" in text) == (True, True, False), text
+
+
+def test_a_cluster_without_machines_gets_answers_without_advice_about_nodes():
+    dump = with_serverless_pods(cluster(), FARGATE, schedulerName="fargate-scheduler")
+    del dump.items[:2]
+    _, text = plan(dump)
+    assert ("43 USD a month" in text, "% of its CPU" in text) == (True, False), text
+    verdict, text = plan(dump, "-f", file_of("new.json", workload("Deployment", "new", 2)))
+    assert (verdict, "Fix" in text) == ("not-evaluated", False), text
+
+
+@pytest.mark.parametrize(
+    ("labels", "said"),
+    [
+        pytest.param({"eks.amazonaws.com/compute-type": "auto"}, "the fee of EKS Auto Mode", id="auto mode"),
+        pytest.param({"kubernetes.io/os": "windows"}, "the Windows licence", id="windows"),
+    ],
+)
+def test_a_cost_names_the_surcharge_that_it_leaves_out_and_that_blocks_no_change(labels, said):
+    dump = cluster(labels)
+    dump.running(workload("Deployment", "web", 2))
+    assert said in plan(dump)[1]
+    verdict, text = plan(dump, "--set", "deploy/web:replicas=3")
+    assert (verdict, said in text) == ("pass", True), text
+
+
+def test_the_details_name_what_else_is_billed_or_not_modelled():
+    labels = {
+        "kubernetes.azure.com/agentpool": "gpu",
+        "karpenter.azure.com/sku-name": "a",
+        "nvidia.com/gpu.replicas": "4",
+    }
+    dump = cluster(labels)
+    dump.running(workload("Deployment", "web", 2))
+    dump.add(custom("v1", "Service", "web"))["metadata"]["finalizers"] = ["service.kubernetes.io/load-balancer-cleanup"]
+    _, text = plan(dump, "--details")
+    for said in ("the AKS control plane", "load balancers", "pods share GPUs", "hides its settings"):
+        assert said in text
+
+
+PROVISIONED = {
+    "gke": (AUTO_PROVISIONED, {}, "cpu=6", "not-evaluated"),
+    "cast": ({"provisioner.cast.ai/managed-by": "cast.ai"}, {}, "cpu=6", "not-evaluated"),
+    "ocean": ({"spotinst.io/node-lifecycle": "spot"}, {}, "cpu=6", "not-evaluated"),
+    "no NodePools": ({"karpenter.sh/nodepool": "default"}, {}, "cpu=6", "not-evaluated"),
+    "more pods": (AUTO_PROVISIONED, {}, "replicas=30", "not-evaluated"),
+    "room today": (AUTO_PROVISIONED, {}, "replicas=5", "pass"),
+    "tied to its pool": (AUTO_PROVISIONED, {"nodeSelector": AUTO_PROVISIONED}, "cpu=6", "harm"),
+    "ordinary pool": ({"cloud.google.com/gke-nodepool": "napoli"}, {}, "cpu=6", "harm"),
+}
+
+
+@pytest.mark.parametrize(("labels", "spec", "edit", "verdict"), PROVISIONED.values(), ids=PROVISIONED)
+def test_a_pod_without_a_node_is_a_gap_where_the_provider_creates_nodes(labels, spec, edit, verdict):
+    dump = cluster(labels)
+    dump.running(workload("Deployment", "web", 4, **spec))
+    found, text = plan(dump, "--set", f"deploy/web:{edit}")
+    assert found == verdict, text
+
+
+@pytest.mark.parametrize("schedule", ["0 0 29 2 *", "*/5 * * * *"])
+def test_a_cron_job_that_fits_no_pool_is_such_a_gap_whether_it_is_due_or_not(schedule):
+    job = {"spec": {"template": template("report", "6", restartPolicy="Never")}}
+    new = stored("CronJob", "report", {"schedule": schedule, "jobTemplate": job})
+    verdict, text = plan(cluster(AUTO_PROVISIONED), "-f", file_of("new.json", new))
+    assert (verdict, "auto-provisioning" in text) == ("not-evaluated", True), text
+
+
+def test_that_gap_excuses_no_other_harm():
+    dump = cluster(AUTO_PROVISIONED)
+    dump.running(workload("Deployment", "web", 4))
+    dump.add(stored("ResourceQuota", "cores", {"hard": {"requests.cpu": "10"}}))
+    assert "harm" in plan(dump, "--set", "deploy/web:cpu=6")[0]
+
+
+@pytest.mark.parametrize(
+    ("labels", "provider_id", "group"),
+    [
+        ({"agentpool": "win"}, "azure:///providers/virtualMachineScaleSets/akswin/virtualMachines/", "akswin"),
+        ({}, "azure:///providers/virtualMachineScaleSets/Workers/virtualMachines/", "workers"),
+        ({}, "gce://project/us-east1-b/workers-x7k", "zones/us-east1-b/instanceGroups/workers"),
+    ],
+)
+def test_a_group_grows_if_only_the_provider_ids_of_its_nodes_name_it(labels, provider_id, group):
+    dump = cluster(labels)
+    for number, node in enumerate(dump.items):
+        node["spec"]["providerID"] = f"{provider_id}{number}"
+    status = json.dumps({"nodeGroups": [{"name": group, "health": {"minSize": 1, "maxSize": 5}}]})
+    dump.add({**custom("v1", "ConfigMap", "cluster-autoscaler-status"), "data": {"status": status}})
+    dump.running(workload("Deployment", "web", 2, cpu="3"))
+    assert plan(dump, "--set", "deploy/web:replicas=3")[0] == "pass"
+
+
+@pytest.mark.parametrize("target", ["sts/shop/db", "deploy/web"])
+def test_a_workload_of_which_a_dump_has_only_pods_is_not_said_to_be_absent(target):
+    dump = cluster()
+    dump.running(workload("Deployment", "web", 1))
+    dump.pod("db-0", template("db"), workload("StatefulSet", "db", 1))
+    dump.items = [item for item in dump.items if item["kind"] in {"Node", "Pod"}]
+    with pytest.raises(AssertionError, match=r"has only the pods of .*`stowplan snapshot`"):
+        plan(dump, "--set", f"{target}:replicas=2")
+
+
+def test_the_recorded_replicas_of_a_paused_rollout_do_not_count_its_preview_twice(tmp_path):
+    recorded = RecordedCluster(900)
+    dump = paused({"blueGreen": {}}, 4, 4)
+    for node in dump.nodes:
+        recorded.node(node, cpu=4)
+    for name in ("web-7d9c", "web-b7c9"):
+        recorded.series("kube_replicaset_spec_replicas", 4, namespace="shop", replicaset=name)
+        recorded.series(
+            "kube_replicaset_owner", 1, namespace="shop", replicaset=name, owner_kind="Rollout", owner_name="web"
+        )
+        for number in range(4):
+            owner, used = stored("ReplicaSet", name, {}), (recorded.times + 3600) / 10
+            recorded.pod(f"{name}-{number}", owner, template("web"), Life(), used, 2**27, {"app": 1})
+    recorded.objects = dump.items
+    objects, history = recorded.write(tmp_path)
+    with serving(history, tmp_path / "prometheus") as url:
+        result = invoke("plan", "--snapshot", objects, "--prometheus-url", url, *recorded.window, "--seeds", 1, "-j1")
+    text = " ".join(result.stdout.split())
+    assert "request 50% of its CPU and 25% of its memory, and use 10%" in text
+    assert "matches the recording" in text
