@@ -15,9 +15,12 @@ from stowplan_autoscaling.loading.owners import changed
 from stowplan_autoscaling.loading.timeline import Timeline
 from stowplan_autoscaling.loading.typed import OWN_READERS
 from stowplan_autoscaling.results import EventRecord, Recorder, RunHeader
+from stowplan_autoscaling.results.findings.wording import reason_clause
 from stowplan_autoscaling.results.sink import NullSink
 
 from .assembly import Assembly
+from .diagnosis.fix_trial import FixTrial
+from .diagnosis.placement import Placement
 from .observers.loop_reports import loop_reports
 
 if TYPE_CHECKING:
@@ -43,6 +46,8 @@ class Holdup(NamedTuple):
     is_refused: bool
     """The API server refused the pod. Otherwise no node had room for it."""
     hangs: bool = False
+    fix: str = ""
+    """For a rollout that hangs, this is the fix of its cause, if that is known."""
 
 
 class _Progress(NamedTuple):
@@ -109,6 +114,7 @@ class ReleaseRehearsal(NullSink):
         got_node = not nodes.issuperset(self._server.all("Node"))
 
         if hangs:
+            holdup = holdup and self._diagnosed(str(workload), holdup)
             # Its waiting pods would hold quota that the next workload needs.
             self._set_template(workload, template)
         if replicas is not None:
@@ -122,6 +128,22 @@ class ReleaseRehearsal(NullSink):
         template = self._server.get(workload.kind, workload.path).spec.template
         annotations = {**template.metadata.annotations, RESTARTED_AT: "next release"}
         self._set_template(workload, replace(template, metadata=replace(template.metadata, annotations=annotations)))
+
+    def placement(self) -> Placement:
+        """Return the cluster once its scheduler has seen it, without the nodes that have drifted."""
+        self._kernel.run(self._kernel.now + _STEP)
+        return Placement(
+            self._assembly, {name for pool in self._assembly.world.simulation.pools for name in pool.drifted}
+        )
+
+    def _diagnosed(self, workload: str, holdup: Holdup) -> Holdup:
+        placement = Placement(self._assembly)
+        evidence = placement.why_refused(workload) if holdup.is_refused else {}
+        if (pod := placement.pending(workload)) and (constraint := placement.why_pending(workload, pod)):
+            evidence = constraint.evidence
+        if not evidence:
+            return holdup
+        return holdup._replace(message=reason_clause(evidence), fix=FixTrial(placement).fix_for(workload, evidence))
 
     def _set_template(self, workload: Key, template: PodTemplateSpec) -> None:
         found = self._server.get(workload.kind, workload.path)

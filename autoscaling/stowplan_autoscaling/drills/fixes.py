@@ -10,12 +10,11 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.edits.candidate import candidate_patches
 from stowplan_autoscaling.edits.origins import Origins
-from stowplan_autoscaling.edits.remedies import remedy_for
-from stowplan_autoscaling.edits.remedies.remedy import Problem, Shortage
-from stowplan_autoscaling.inputs.errors import FieldError
+from stowplan_autoscaling.edits.remedy import Problem, Shortage
 from stowplan_autoscaling.inputs.needs import ONE_POD, Need
 from stowplan_autoscaling.loading.needs import manager_of
 from stowplan_autoscaling.results.findings.advice import by_advice
+from stowplan_autoscaling.results.findings.edits import remedies
 from stowplan_autoscaling.results.findings.wording import usual_fix
 
 from .result import DrillResult, Fix
@@ -89,25 +88,17 @@ class _Fixer:
 
     def _fix(self, found: Finding, names: tuple[str, ...]) -> Fix:
         problem = Problem(
-            code=found.code,
-            cause=found.cause,
             names=names,
             evidence=found.evidence,
             origins=self._origins,
             drill=self._drill.kind,
             shortages=self._shortages,
         )
-        advice = Fix(text=usual_fix(found) if "advice" in found.evidence else found.fix, objects=names)
-        remedy = remedy_for(problem)
+        remedy = next(remedies(found, problem), None)
         if remedy is None:
-            return advice
-        try:
-            patches = candidate_patches(remedy.edits(self._origins))
-        except FieldError as error:
-            return replace(advice, why_not=f"its edit is not possible: {error}")
-        if not (patches or remedy.added or remedy.spec):
-            return advice
+            return Fix(text=usual_fix(found), objects=names)
+        patches = candidate_patches(remedy.edits(self._origins))
         change: dict[str, Any] = {"patches": patches, "objects": list(remedy.added)}
         if remedy.spec:
             change["spec"] = dict(remedy.spec)
-        return Fix(text=remedy.text or advice.text, objects=names, change=change)
+        return Fix(text=remedy.text, objects=names, change=change)

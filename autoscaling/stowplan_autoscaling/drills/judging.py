@@ -146,7 +146,8 @@ def _of_harms(kind: str, harms: Sequence[WorkloadHarm]) -> Iterator[Finding]:
     for each in sorted(harms, key=lambda each: (-each.down_seconds, -each.missing, -each.lost_seconds)):
         cause = "spot-only" if kind == "spot" and each.cause in _SPOT_ONLY else each.cause or "pod-start-up"
         if each.missing:
-            groups[0, "drill-not-recovered", cause, str(each.reason.get("reason", ""))].append(each)
+            rule = "" if cause == "spot-only" else str(each.reason.get("reason", ""))
+            groups[0, "drill-not-recovered", cause, rule].append(each)
         elif each.killed:
             groups[2, "drill-jobs-killed", "", ""].append(each)
         elif each.queued:

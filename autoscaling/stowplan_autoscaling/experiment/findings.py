@@ -38,10 +38,6 @@ def explanations_of(runs: Mapping[int, Measures]) -> tuple[Finding, ...]:
         return ()
     seed = min(runs)
     return tuple(
-        Finding(**asdict(explanation), text=_explanation_text(explanation), seeds=(seed,))
+        Finding(**asdict(explanation), text=explanation.message, seeds=(seed,))
         for explanation in runs[seed].explanations
     )
-
-
-def _explanation_text(explanation: report.Finding) -> str:
-    return f"{explanation.message}. To change that, {explanation.fix}" if explanation.fix else explanation.message

@@ -270,9 +270,4 @@ def _fix(releases: Releases, name: str, holdup: Holdup) -> str:
     if strategy.get("keepsOldPods"):
         pods = counted(releases.peaks[name], "more pod")
         return f"{room} for {pods}, since Argo Rollouts keeps all old pods until all new ones are available"
-    fix = f"{room} for one more pod"
-    if workload.kind != "StatefulSet" and holdup.hangs:
-        fix += ", or let an old pod go first with maxSurge: 0 and maxUnavailable: 1"
-        if releases.usual.get(name) == 1:
-            fix += ", which means downtime for a single replica"
-    return fix
+    return holdup.fix or f"{room} for one more pod"

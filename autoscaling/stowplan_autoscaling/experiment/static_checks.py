@@ -37,11 +37,14 @@ from stowplan_autoscaling.loading.owners import (
 )
 from stowplan_autoscaling.loading.pod_security import ENFORCE, violations
 from stowplan_autoscaling.loading.typed import typed_object
+from stowplan_autoscaling.results.findings.causes.room import ADD_ROOM, quota_evidence
+from stowplan_autoscaling.results.findings.edits import Fixes
+from stowplan_autoscaling.results.findings.wording import kept_by, reason_clause
+from stowplan_autoscaling.results.report import Finding
 from stowplan_autoscaling.results.review import StaticFinding
-from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, node_of
-from stowplan_scheduler.objects import Affinity, PersistentVolume, Toleration, claim_keys
-from stowplan_scheduler.quantity import NANOS, parse_quantity
+from stowplan_scheduler.objects import Affinity, PersistentVolume, claim_keys
+from stowplan_scheduler.quantity import parse_quantity
 from stowplan_scheduler.resources import pod_requests
 from stowplan_scheduler.selectors import node_selector_term_matches, required_node_affinity_matches
 from stowplan_scheduler.tolerations import find_untolerated_taint
@@ -53,6 +56,7 @@ from .wording import counted
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.objects.quota import ResourceQuota
+    from stowplan_autoscaling.cosim.diagnosis.fix_trial import FixTrial
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.loading.manifests import Manifest
     from stowplan_autoscaling.supply.pools import Pool
@@ -68,12 +72,14 @@ class _Failure(NamedTuple):
 
     check: Literal["fit", "admission", "eviction"]
     clause: str
-    fix: str
+    fix: str = ""
     quota: str = ""
     is_crowded_out: bool = False
     """The pod would fit if other pods made room."""
     cause: str = ""
     """Set where the pods may run all the same, as in an exempt namespace, so that the failure excuses no other."""
+    found: Finding | None = None
+    """The cause, where runs know it too. A failure with neither this nor a `fix` is put to the scheduler."""
 
     def covers(self, other: _Failure) -> bool:
         """Return whether the other failure is of the same check, and no worse."""
@@ -91,11 +97,10 @@ def static_findings(before: LoadedSimulation, after: LoadedSimulation) -> list[S
                 continue
             if failure.quota:
                 quotas.add(failure.quota)
-            message = f"{name} {failure.clause}"
+            clause, fix = new.worded(name, failure)
+            message = f"{name} {clause}"
             findings.append(
-                StaticFinding(
-                    candidate=after.candidate, check=failure.check, workload=name, message=message, fix=failure.fix
-                )
+                StaticFinding(candidate=after.candidate, check=failure.check, workload=name, message=message, fix=fix)
             )
     return [*refused_updates(before, after), *findings, *lost_references(before, after)]
 
@@ -161,6 +166,35 @@ class _Checks:
             yield from self._absent_claims(workload, self._pods[name])
             yield from self._fit(workload, self._pods[name])
 
+    def worded(self, name: str, failure: _Failure) -> tuple[str, str]:
+        """Return the clause and the fix of a failure, as a run would give them for the same cause."""
+        if failure.fix:
+            return failure.clause, failure.fix
+        if found := failure.found:
+            cause = reason_clause(found.evidence) if found.evidence else kept_by(found.cause, found.objects, "")
+            return f"{failure.clause}: {cause}", self._fixes.added_to(found).fix
+        pod = self._pods[name]
+        constraint = self._trial.placement.why_pending(name, pod)
+        if constraint is None:
+            return failure.clause, ADD_ROOM
+        evidence = constraint.evidence
+        return f"{failure.clause}: {reason_clause(evidence)}", self._trial.fix_for(name, evidence, pod)
+
+    @cached_property
+    def _fixes(self) -> Fixes:
+        return Fixes(self._loaded)
+
+    @cached_property
+    def _trial(self) -> FixTrial:
+        """Start the simulated cluster. Only a change that fails the check of fit waits for that."""
+        from stowplan_autoscaling.cosim.diagnosis.fix_trial import FixTrial
+        from stowplan_autoscaling.cosim.next_release import ReleaseRehearsal
+
+        offline = dataclasses.replace(
+            self._loaded, scheduler=self._loaded.scheduler.model_copy(update={"extenders": []})
+        )
+        return FixTrial(ReleaseRehearsal(offline, {}).placement())
+
     def lost_nodes(self, name: str, before: _Checks) -> Iterator[_Failure]:
         """Yield a failure if an edited DaemonSet matches no node any more. It lacks no pod, so no run shows that."""
         written, was = self._written.get(name), before._pods.get(name)
@@ -189,17 +223,14 @@ class _Checks:
         if not _is_drained(workload):
             return
         budgets = [each for each in self._budgets[workload.namespace] if is_selected_by(workload, each)]
+        found = Finding(code="node-kept", cause="pdb", objects=tuple(budget.described for budget in budgets))
         if len(budgets) > 1:
-            clause = f"blocks every node drain: {some_of([each.described for each in budgets])} select the same pods"
-            yield _Failure("eviction", clause, "change the selectors so that one budget selects each pod")
+            yield _Failure("eviction", "blocks every node drain", found=replace(found, cause="pdb-overlap"))
         elif budgets:
             selected = (each for each in self._neighbours[workload.namespace] if is_selected_by(each, budgets[0]))
             pods = sum(self._replicas(each) for each in selected if _is_drained(each))
             if not _allows_eviction(budgets[0], pods):
-                clause = (
-                    f"blocks every node drain at {counted(pods, 'replica')}: {budgets[0].described} allows no eviction"
-                )
-                yield _Failure("eviction", clause, "set maxUnavailable: 1, or run more replicas than minAvailable")
+                yield _Failure("eviction", f"blocks every node drain at {counted(pods, 'replica')}", found=found)
 
     def _pod_security(self, workload: Manifest) -> Iterator[_Failure]:
         labels = self._namespaces.get(workload.namespace, {})
@@ -213,7 +244,7 @@ class _Checks:
     def _absent_references(self, workload: Manifest) -> Iterator[_Failure]:
         for absent in self._dependencies.absent(self._written.get(workload.described, workload)):
             clause = f"cannot start pods: {absent.kind} {absent.key} does not exist"
-            yield _Failure(absent.check, clause, f"add the {absent.kind}, or correct {absent.field}", cause=absent.kind)
+            yield _Failure(absent.check, clause, f"add the {absent.kind} that {absent.field} names", cause=absent.kind)
 
     def _absent_claims(self, workload: Manifest, pod: ClusterPod) -> Iterator[_Failure]:
         """Yield the claims that do not exist. A run assumes that they do."""
@@ -225,7 +256,7 @@ class _Checks:
             key = f"{workload.namespace}/{volume.persistent_volume_claim.claim_name}"
             if key not in self._claims and key.rpartition("-")[0] not in self._claim_stems:
                 clause = f"cannot start pods: PersistentVolumeClaim {key} does not exist"
-                yield _Failure("fit", clause, "add the claim, or correct claimName", cause=key)
+                yield _Failure("fit", clause, "add the claim that claimName names", cause=key)
 
     @cached_property
     def _claims(self) -> set[str] | None:
@@ -256,15 +287,10 @@ class _Checks:
                 if other.kind in REPLICATED and (its_pod := self._pods.get(other.described)):
                     for resource, amount in self._charge(its_pod, quota).items():
                         total[resource] += amount * self._replicas(other)
-            for resource in tracked:
-                hard = quota.spec.hard[resource]
-                if own.get(resource) and total[resource] > parse_quantity(hard):
-                    needed = _amount(resource, total[resource])
-                    clause = (
-                        f"cannot create all of its pods: {name} allows {hard} of {resource}, and {needed} is needed"
-                    )
-                    yield _Failure("admission", clause, "raise the quota, or ask for less", name)
-                    return
+            if evidence := quota_evidence(quota, total, own, {}):
+                found = Finding(code="replicas-not-created", objects=(workload.described,), evidence=evidence)
+                yield _Failure("admission", "cannot create all of its pods", quota=name, found=found)
+                return
 
     def _charge(self, pod: ClusterPod, quota: ResourceQuota) -> dict[str, int]:
         if pod.metadata.namespace != quota.metadata.namespace:
@@ -279,58 +305,31 @@ class _Checks:
         if workload.kind == "DaemonSet":
             for node in self._nodes:
                 if may_run(pod, node) and (short := _shortage(requests, node, Counter())):
-                    yield _Failure("fit", f"does not fit node {node.metadata.name}: {short}", "lower its requests")
+                    clause = f"does not fit node {node.metadata.name}: its pod requests more {short} than the node has"
+                    yield _Failure("fit", clause, f"lower its {short} request")
                     return
             return
         if may_get_unknown_nodes(self._loaded, workload.described):
             return
-        shortages: list[_Shortage] = []
         is_crowded_out = False
-        unmet = ""
         for node in self._nodes_for(pod):
-            if workload.kind == "CronJob" and (rules := self._unmet_rules(pod, node)):
-                unmet = rules
-                continue
             daemons = self._daemons_on(node)
-            short = _shortage(requests, node, daemons)
+            if _shortage(requests, node, daemons):
+                continue
             # A run shows whether other pods find room, but a CronJob may not be due in it.
-            if short is None and workload.kind == "CronJob":
-                is_crowded_out = True
-                short = _shortage(requests, node, daemons + self._services_on(node, pod.spec.priority or 0))
-            if short is None:
+            if workload.kind != "CronJob":
                 return
-            shortages.append(short)
-        if shortages:
-            clause = f"fits no node or pool: {max(shortages, key=lambda each: each.room / each.wanted)}"
-            fix = "add a node with room for it" if is_crowded_out else "lower that request to what a node has"
-            yield _Failure("fit", clause, fix, is_crowded_out=is_crowded_out)
-        elif unmet:
-            clause = f"fits no node or pool: none matches its {unmet}"
-            yield _Failure("fit", clause, f"add a node that matches its {unmet}")
-        else:
-            cause, fix = self._mismatch(pod)
-            yield _Failure("fit", f"fits no node or pool: {cause}", fix)
+            if self._meets_rules(pod, node):
+                if not _shortage(requests, node, daemons + self._services_on(node, pod.spec.priority or 0)):
+                    return
+                is_crowded_out = True
+        yield _Failure("fit", "fits no node or pool", is_crowded_out=is_crowded_out)
 
-    def _mismatch(self, pod: ClusterPod) -> tuple[str, str]:
-        """Return the taint or the label that keeps a pod off every node and pool, and the fix."""
-        tolerant = replace(pod.spec, tolerations=(Toleration(operator="Exists"),))
-        for node in self._nodes_for(replace(pod, spec=tolerant)):
-            lasting = [taint for taint in node.spec.taints if not taint.key.startswith(_PASSING_TAINTS)]
-            taint = find_untolerated_taint(lasting, pod.spec.tolerations)
-            if taint is not None and not taint.key.startswith("node-role.kubernetes.io/"):
-                said = f"{taint.key}={taint.value}:{taint.effect}" if taint.value else f"{taint.key}:{taint.effect}"
-                return f"it does not tolerate the taint {said} of the nodes that it could use", f"tolerate {said}"
-        for key, value in (pod.spec.node_selector or {}).items():
-            only_this = replace(tolerant, node_selector={key: value}, affinity=None, node_name="")
-            if not any(self._nodes_for(replace(pod, spec=only_this))):
-                return f"none has the label {key}={value} of its node selector", "select a label that a node has"
-        return "none matches its node selector, affinity and tolerations", "make them match a node"
-
-    def _unmet_rules(self, pod: ClusterPod, node: Node) -> str:
-        """Return the rules about volumes and other pods that keep a pod off a node, or "" if none does."""
+    def _meets_rules(self, pod: ClusterPod, node: Node) -> bool:
+        """Return whether the rules about volumes and other pods allow a pod on a node."""
         name, labels = node.metadata.name, node.metadata.labels
         if any(key not in labels for key in _spread_keys(pod)):
-            return "topology spread constraints"
+            return False
         affinity = pod.spec.affinity or Affinity()
         # A new node may be in any of its pool's zones.
         is_new = name not in self._node_names
@@ -342,16 +341,16 @@ class _Checks:
                 # Its partner may not run yet, or be the pod itself.
                 is_met = any(self._is_meant(term, pod, other) for other in self._pods.values())
             if not is_met:
-                return "pod affinity rules"
+                return False
         if is_new:
-            return ""
+            return True
         for term in _required(affinity.pod_anti_affinity):
             if labels.get(term.topology_key) in self._domains_of(term, pod):
-                return "pod anti-affinity rules"
+                return False
         for terms in filter(None, map(self._volume_terms.get, claim_keys(pod))):
             if not any(node_selector_term_matches(each, labels, name) for each in terms):
-                return "volumes"
-        return ""
+                return False
+        return True
 
     def _domains_of(self, term: PodAffinityTerm, pod: ClusterPod) -> set[str]:
         """Return the values of the term's topology key where a long-running pod matches it."""
@@ -437,29 +436,12 @@ class _Checks:
         return found
 
 
-class _Shortage(NamedTuple):
-    resource: str
-    wanted: int
-    room: int
-
-    def __str__(self) -> str:
-        wanted, room = _amount(self.resource, self.wanted), _amount(self.resource, self.room)
-        return f"its pod requests {wanted} of {self.resource}, and there is room for {room}"
-
-
-def _shortage(requests: Mapping[str, int], node: Node, taken: Counter[str]) -> _Shortage | None:
-    allocatable = node.status.allocatable or node.status.capacity
-    for resource, wanted in requests.items():
-        room = parse_quantity(allocatable.get(resource, 0)) - taken[resource]
-        if wanted > room:
-            return _Shortage(resource, wanted, max(room, 0))
-    return None
-
-
-def _amount(resource: str, nanos: int) -> str:
-    if resource.endswith(("memory", "storage")) or "hugepages" in resource:
-        return f"{round(nanos / NANOS / 2**30, 2):g}Gi"
-    return f"{nanos / NANOS:g}"
+def _shortage(requests: Mapping[str, int], node: Node, taken: Counter[str]) -> str:
+    """Return a resource of which the node has too little, or "" if the requests fit."""
+    has = node.status.allocatable or node.status.capacity
+    return next(
+        (name for name, wanted in requests.items() if wanted + taken[name] > parse_quantity(has.get(name, 0))), ""
+    )
 
 
 def may_run(pod: Pod, node: Node) -> bool:

@@ -147,8 +147,8 @@ def _lost_endpoints(was: Manifest, now: Manifest, old: _Workloads, new: _Workloa
     if may_be_off(now) or all(map(may_be_off, stopped or served)):
         return None
     if stopped:
-        return _Loss(stopped[0], clause, f'keep a replica, or annotate it with {MIN_READY}: "0" if this is meant')
-    fix = f'delete the Service too, or annotate it with {MIN_READY}: "0" if this is meant'
+        return _Loss(stopped[0], clause, f'keep a replica; if this is meant, annotate it with {MIN_READY}: "0"')
+    fix = f'delete the Service too; if it is meant to stay, annotate it with {MIN_READY}: "0"'
     return _Loss(served[0], f"is deleted and {clause}", fix)
 
 

@@ -33,7 +33,7 @@ def refused_update(live: Object, new: Object, candidate: str, name: str = "") ->
     """Return a finding if the API server would refuse to update a stored object in place."""
     if _is_recreated(new) or _is_editable_job(live) or not (refusal := _refusal(live, new)):
         return None
-    fix = "keep the old value, or recreate the object"
+    fix = "recreate the object to change this"
     if live["kind"] == "StatefulSet":
         fix += "; kubectl delete --cascade=orphan keeps its pods"
     name = name or str(written_key(live))

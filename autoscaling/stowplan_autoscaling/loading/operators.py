@@ -39,9 +39,9 @@ OPERATORS: Final = {
             group="postgresql.cnpg.io",
             kind="Cluster",
             role_labels=("cnpg.io/instanceRole", "role"),
-            unblock="run 2 or more instances and cordon the primary's node, so that CloudNativePG switches over; or "
-            "accept downtime with enablePDB: false in the Cluster",
-            protect="run 2 or more instances, and spread them with spec.affinity of the Cluster",
+            unblock="run at least 2 instances and cordon the primary's node, so that CloudNativePG switches over; "
+            "with enablePDB: false, the Cluster has downtime",
+            protect="run at least 2 instances, and spread them with spec.affinity of the Cluster",
         ),
         Operator(
             name="Strimzi",
@@ -50,7 +50,7 @@ OPERATORS: Final = {
             has_quorum=True,
             drain_helper="strimzi-drain-cleaner",
             unblock="install the Strimzi Drain Cleaner, which has the operator move the pods",
-            protect="run 3 or more replicas, and spread them with template.pod of the Kafka or KafkaNodePool",
+            protect="run at least 3 replicas, and spread them with template.pod of the Kafka or KafkaNodePool",
         ),
         Operator(
             name="Longhorn",

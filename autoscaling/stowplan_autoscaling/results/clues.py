@@ -44,6 +44,8 @@ class MemoryKill(NamedTuple):
     is_over_limit: bool = False
     sidecar: str = ""
     """The container that passed its limit, unless that is the main one."""
+    container: str = ""
+    """The container that passed its limit, or "" if the whole pod did."""
 
 
 class Clues:

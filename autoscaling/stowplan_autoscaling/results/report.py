@@ -389,6 +389,8 @@ class Finding(ReportPart, frozen=True, kw_only=True):
     fix: str = ""
     edits: tuple[FixEdit, ...] = ()
     """The fix for the first few objects, where it is an edit of them."""
+    involved: tuple[str, ...] = ()
+    """The workloads that have a part in it and are not among `objects`, such as those on a node that is kept."""
 
 
 class WorkloadHarm(ReportPart, frozen=True, kw_only=True):

@@ -18,7 +18,7 @@ def test_a_total_stock_out_is_a_finding(engine: str, tmp_path: Path) -> None:
     (finding,) = play(tmp_path / "one", simulation).report.findings
     assert finding == (
         "no node pool could launch an instance for 4 min, first at 0 s into the run; up to 2 pods waited, for 4 min. "
-        "Fix: allow more instance types, zones or capacity types"
+        "Fix: allow more instance types, zones and capacity types"
     )
     simulation["spec"]["nodePools"][0]["zones"] = ["a", "b"]
     assert play(tmp_path / "two", simulation).report.findings == ()
@@ -64,7 +64,7 @@ def test_pods_that_no_pool_can_take_are_a_finding(engine: str, tmp_path: Path) -
     played = play(tmp_path, pooled(big, deployment(), engine=engine, duration="10m"))
     assert played.codes == ["no-ready-pod", "no-pool-fits"]
     assert played.report.finding_details[1].message == (
-        "no node pool can run the pods of Deployment shop/big (general: requests more cpu than m4 has); 2 pods waited "
+        "no node pool can run the pods of Deployment shop/big; 2 pods waited "
         "for up to 10 min; no type of NodePool general holds a pod (it requests 6 cpu, and the largest has 4)"
     )
 

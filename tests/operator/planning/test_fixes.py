@@ -37,7 +37,7 @@ def fixes(tmp_path_factory):
     incident = {"workload": WEB, "container": "app", "oomKills": 1, "throttled": "0.5"}
     spec = {"duration": "1m", "cluster": {"objects": snapshot_of(objects())}, "recording": {"incidents": [incident]}}
     document = {"apiVersion": "stowplan.io/v1alpha1", "kind": "Simulation", "metadata": {"name": "a"}, "spec": spec}
-    return Fixes(load_simulation(write(tmp_path_factory.mktemp("fixes"), document)))
+    return Fixes(load_simulation(write(tmp_path_factory.mktemp("fixes"), document)), trial=lambda *_: True)
 
 
 def fixed(fixes, kind, name):

@@ -1,17 +1,16 @@
 """The results say how to change a node group or the Cluster Autoscaler, and how to change it back."""
 
 import subprocess
-from types import SimpleNamespace
 
 import pytest
 import yaml
 
 from stowplan_autoscaling.edits.groups.steps import CLUSTER, Note, command, script_of
-from stowplan_autoscaling.edits.origins import Origins
-from stowplan_autoscaling.edits.remedies.node_groups import ROWS
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.pools.autoscaler_flags import check_new_flags
 from stowplan_autoscaling.resources import load_simulation
+from stowplan_autoscaling.results.findings.edits import Fixes
+from stowplan_autoscaling.results.report import Finding
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions, default_flags
 from support.edits import proposed
 from support.priced_clusters import AKS, EKS, GKE, grouped, write_catalog
@@ -130,9 +129,9 @@ def test_a_system_pool_may_shrink_and_may_go_while_another_stays(sets):
 )
 def test_no_remedy_is_a_setting_that_the_provider_refuses(tmp_path, cluster, code, cause, target, values):
     write_catalog(tmp_path)
-    origins = Origins(load_simulation(cluster.write(tmp_path, instanceTypesFile="types.csv")))
-    problem = SimpleNamespace(origins=origins, names=[target], evidence={"nodes": 2})
-    assert [setting.value for setting in ROWS[code, cause](problem).settings] == values
+    fixes = Fixes(load_simulation(cluster.write(tmp_path, instanceTypesFile="types.csv")))
+    found = Finding(code=code, cause=cause, objects=(target,), evidence={"nodes": 2})
+    assert [edit.value for edit in fixes.added_to(found).edits] == values
 
 
 @pytest.mark.parametrize("field", ["command", "args"])

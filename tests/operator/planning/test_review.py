@@ -92,18 +92,18 @@ def enforcing(level):
     ("same", "old", "new", "check", "words"),
     [
         ([], [monthly()], [monthly("8")], None, ""),
-        ([AGENT], [monthly()], [monthly("8")], "fit", "requests 8 of cpu, and there is room for 7"),
+        ([AGENT], [monthly()], [monthly("8")], "fit", "8 cpu, and the largest node that it could use has 7"),
         ([], [monthly("9")], [monthly("10")], None, ""),
-        ([], [], [monthly(nodeSelector={"disk": "ssd"})], "fit", "label disk=ssd of its node selector"),
+        ([], [], [monthly(nodeSelector={"disk": "ssd"})], "fit", "label disk=ssd of its nodeSelector"),
         ([TAINTED_POOL], [], [monthly(nodeSelector={"karpenter.sh/nodepool": "one"})], "fit", "taint gpu:NoSchedule"),
         ([], [AGENT], [workload("agent", "DaemonSet", cpu="9")], "fit", "node n0"),
-        ([RUNNING], [monthly()], [monthly("3")], "fit", "room for 2"),
-        ([RUNNING], [monthly("3")], [monthly("9")], "fit", "room for 8"),
+        ([RUNNING], [monthly()], [monthly("3")], "fit", "has 2 free"),
+        ([RUNNING], [monthly("3")], [monthly("9")], "fit", "has 8"),
         ([], [], [HOOK], "fit", "Job default/a"),
         ([POOL], [], [monthly("20")], None, ""),
-        ([POOL], [], [monthly("40")], "fit", "40 of cpu"),
-        ([monthly("20")], [POOL], [], "fit", "20 of cpu"),
-        ([monthly("20")], [POOL], [put(POOL, ("spec", "limits"), {"cpu": "16"})], "fit", "20 of cpu"),
+        ([POOL], [], [monthly("40")], "fit", "40 cpu"),
+        ([monthly("20")], [POOL], [], "fit", "20 cpu"),
+        ([monthly("20")], [POOL], [put(POOL, ("spec", "limits"), {"cpu": "16"})], "fit", "limit of cpu 16"),
         ([], [], [monthly(priorityClassName="absent")], "admission", "absent"),
         ([WEB], [], [LIMITS], "admission", "minimum cpu"),
         ([WEB, quota(cpu="4")], [], [monthly()], None, ""),
@@ -124,7 +124,7 @@ def enforcing(level):
         ([enforcing("restricted"), WEB], [], [LIMITS], "admission", "minimum cpu"),
         ([CLASS, CLAIM], [], [USER], None, ""),
         ([CLASS, put(CLAIM, ("metadata", "name"), "two")], [], [USER], "fit", "default/one does not exist"),
-        ([CLASS, BOUND, FAR_VOLUME], [], [USER], "fit", "its volumes"),
+        ([CLASS, BOUND, FAR_VOLUME], [], [USER], "fit", "its volume"),
         ([DATABASE], [], [monthly(affinity={"podAffinity": IS_NEAR})], None, ""),
         ([RUNNING], [], [monthly(affinity={"podAffinity": IS_NEAR})], "fit", "pod affinity"),
         ([RUNNING], [], [monthly(affinity={"podAntiAffinity": IS_NEAR})], None, ""),
@@ -161,7 +161,7 @@ def test_static_checks_report_what_the_change_breaks(write, same, old, new, chec
     plan = planned(write([*same, *old], [*same, *old], [*same, *new]))
     findings = review_of(plan, changes_of(plan)).findings
     assert [each.check for each in findings] == ([check] if check else [])
-    assert all(words in each.message for each in findings)
+    assert all(words in each.message for each in findings), [each.message for each in findings]
     assert gaps(plan) == []
 
 

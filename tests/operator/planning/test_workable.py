@@ -158,13 +158,13 @@ def test_only_a_new_mistake_is_refused(new, words):
 @pytest.mark.parametrize(
     ("same", "old", "new", "hangs", "slowed"),
     [
-        ([quota("3")], [WEB], [workload(replicas=3)], "at 3 replicas: exceeded quota", ""),
+        ([quota("3")], [WEB], [workload(replicas=3)], "at 3 replicas: ResourceQuota default/one allows 3", ""),
         ([quota("6")], [WEB], [workload(replicas=3)], "", ""),
         ([quota("4")], [WEB], [workload(replicas=4)], "", "at 4 replicas: exceeded quota"),
         ([quota("3")], [WEB], [workload(replicas=3, strategy={"type": "Recreate"})], "", "without a ready pod"),
-        ([WEB], [quota("3")], [quota("2")], "exceeded quota", ""),
+        ([WEB], [quota("3")], [quota("2")], "and 3 is needed", ""),
         ([WEB], [quota("2500m")], [quota("2")], "", ""),
-        ([], [workload()], [workload(cpu="5")], "Insufficient cpu", ""),
+        ([], [workload()], [workload(cpu="5")], "has 3 free", ""),
         ([], [SET], [workload(kind="StatefulSet", serviceName="a", cpu="5")], "", ""),
     ],
 )
@@ -175,7 +175,7 @@ def test_a_rollout_counts_if_the_change_holds_it_up(change, same, old, new, hang
     assert_finds(found.slowed, slowed)
 
 
-@pytest.mark.parametrize(("same", "words"), [([], ""), ([quota("6")], "exceeded quota")])
+@pytest.mark.parametrize(("same", "words"), [([], ""), ([quota("6")], "allows 6 of requests.cpu")])
 def test_only_a_quota_holds_up_a_rollout_where_nodes_are_not_simulated(change, same, words):
     gaps = (new_gap("autopilot", "the cluster creates its own pools"),)
     sides = loaded(change(same, [workload()], [workload(cpu="5")]))

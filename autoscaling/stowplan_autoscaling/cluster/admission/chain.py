@@ -111,14 +111,15 @@ class Admission:
 
     def admit(self, kind: str, obj: Any) -> Any:
         """The object as it is to be stored. Raises ForbiddenError, QuantityError."""
-        admitted = self._pod(obj) if kind == "Pod" else self._other(kind, obj)
+        admitted = self.defaulted(obj) if kind == "Pod" else self._other(kind, obj)
         quotas: list[ResourceQuota] = self._of_namespace[_QUOTA].get(obj.metadata.namespace, [])
         if quotas and self._server is not None:
             for quota in charge(kind, admitted, quotas, self.usages):
                 self._server.update_status(_QUOTA, quota)
         return admitted
 
-    def _pod(self, pod: ClusterPod) -> ClusterPod:
+    def defaulted(self, pod: ClusterPod) -> ClusterPod:
+        """Return a pod as `admit` does, without charging a quota. Raises ForbiddenError."""
         template = self._template(pod)
         if template.refusal:
             raise ForbiddenError(forbidden("Pod", pod.metadata.name, template.refusal))

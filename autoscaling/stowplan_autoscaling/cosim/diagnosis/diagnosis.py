@@ -2,23 +2,24 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
 from stowplan_autoscaling.cosim.observers.gangs import gang_findings
+from stowplan_autoscaling.cosim.observers.node_pools import pool_name
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.results.findings import finding, merged
-from stowplan_autoscaling.results.findings.advice import respecting
-from stowplan_autoscaling.results.findings.edits import Fixes
 from stowplan_autoscaling.results.findings.wording import USAGE_UNIT
 from stowplan_autoscaling.results.report import AutoscalerReport, Finding, FindingCost, RunReport, WorkloadReport
 from stowplan_autoscaling.results.workload_findings import recorded_findings, unrepaired
 from stowplan_autoscaling.spec.option_terms import worded_for
 
 from .blockers import rules_of
+from .fix_trial import FixTrial
 from .hpas import HpaDiagnosis
 from .inert_settings import inert_settings
 from .kept_nodes import KeptNodes
@@ -88,8 +89,8 @@ class Diagnosis:
         ]
         cost = report.cost
         prices = FindingCost() if cost is None else FindingCost(currency=cost.currency, is_estimate=cost.estimated)
-        if report.complete:
-            what_if = self._check()
+        what_if = self._check() if report.complete else None
+        if what_if is not None:
             found += [*concentrations(what_if, self._real), *broken_spreads(what_if)]
             found += [*node_overheads(what_if), *groups_at_maximum(self._assembly, what_if)]
             found += [
@@ -107,9 +108,8 @@ class Diagnosis:
         if (recording := self._world.spec.recording) is not None:
             found += recorded_findings(unrepaired(recording.incidents, self._world.simulation, report))
         found += list(self._other_failures(report, found))
-        found = [respecting(each, self._world.simulation.needs) for each in self._reasons.completed(found, report)]
-        fixes = Fixes(self._world.simulation)
-        found = [self._worded(fixes.added_to(one)) for one in found]
+        fixes = FixTrial(self._reasons.placement, what_if).fixes
+        found = [self._worded(fixes.added_to(self._involving(one))) for one in self._reasons.completed(found, report)]
         recorded = {str(entry.target) for entry in self._world.spec.demand if entry.usage is not None}
         return [
             merged([replace(each, evidence={**each.evidence, "unit": USAGE_UNIT})])
@@ -117,6 +117,21 @@ class Diagnosis:
             else each
             for each in found
         ]
+
+    def _involving(self, found: Finding) -> Finding:
+        """Return a finding with the workload that causes it, or for one about pools, with the workloads in them."""
+        if (culprit := str(found.evidence.get("by"))) in self._assembly.book.workloads:
+            return found if culprit in found.objects else replace(found, involved=(culprit,))
+        involved = found.involved or sorted({name for pool in found.objects for name in self._in_pools.get(pool, ())})
+        return replace(found, involved=tuple(involved))
+
+    @cached_property
+    def _in_pools(self) -> dict[str, set[str]]:
+        nodes, workloads = self._world.server.all("Node"), defaultdict(set)
+        for life in self._assembly.book.lives.values():
+            if life.workload is not None and life.node in nodes:
+                workloads[f"NodePool {pool_name(nodes[life.node].metadata.labels)}"].add(life.workload.name)
+        return workloads
 
     def _worded(self, found: Finding) -> Finding:
         """Return the finding without advice about a Simulation that its user did not write."""
@@ -152,6 +167,7 @@ class Diagnosis:
     def _of_hpas(self, report: RunReport) -> Iterator[Finding]:
         for hpa, autoscaler, rules in self._hpas(report):
             yield from HpaDiagnosis(self._assembly, hpa, autoscaler, rules).findings(report.reached)
+            yield from rules.findings(report.reached)
 
     def _other_failures(self, report: RunReport, found: Sequence[Finding]) -> Iterator[Finding]:
         """Yield findings for the failed requests that the other findings leave unexplained."""

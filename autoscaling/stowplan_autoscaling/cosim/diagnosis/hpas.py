@@ -5,11 +5,12 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Iterator
+from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.demand import Service, WorkQueue
 from stowplan_autoscaling.results.findings import finding
-from stowplan_autoscaling.results.hpa_history import AT_MIN, HpaHistory, is_at_max
+from stowplan_autoscaling.results.hpa_history import AT_MIN, REVERSAL_WITHIN, HpaHistory, is_at_max
 from stowplan_autoscaling.results.report import AutoscalerReport, Finding, FindingCost
 
 if TYPE_CHECKING:
@@ -25,6 +26,7 @@ _FAILED_SYNCS: Final = 20
 _FAILED_SHARE: Final = 0.1
 """Fewer failed syncs are no finding, because every HPA is without metrics for its first syncs."""
 _USUAL_WINDOW: Final = 300.0
+_LONGEST_WINDOW: Final = 3600
 _METRIC_AGE: Final = 120
 """An HPA's metrics can reflect the load of up to this many seconds before a sync."""
 _FLAT: Final = 0.05
@@ -203,4 +205,7 @@ class HpaDiagnosis:
             cause = "start-up"
         low, high = int(self._report.desired.minimum), int(self._report.desired.maximum)
         evidence = {"reversals": history.reversals, "low": low, "high": high, "window": window}
+        pauses = [later.seconds - earlier.seconds for earlier, later in pairwise(history.scale_ups)]
+        period = max((pause for pause in pauses if pause <= window + REVERSAL_WITHIN), default=0.0)
+        evidence["seconds"] = min(60 * math.ceil(max(period, window + 60, _USUAL_WINDOW) / 60), _LONGEST_WINDOW)
         return finding("hpa-flapping", self._objects, FindingCost(), cause=cause, metric=metric, **evidence)

@@ -59,6 +59,7 @@ class _Charge:
     hourly: dict[str, float] = field(default_factory=lambda: defaultdict(float))
     details: dict[str, str] = field(default_factory=dict)
     nodes: Sequence[str] = ()
+    involved: set[str] = field(default_factory=set)
 
 
 class KeptNodes:
@@ -87,6 +88,9 @@ class KeptNodes:
                     charge = self._charges[each.cause]
                     charge.hourly[each.object] += saving / len(causes) / causes[each.cause]
                     charge.details[each.object] = each.detail
+                    # A budget names the workload that it guards, and a rule of a node or a pool holds for all.
+                    owners = set(map(what_if.owner, what_if.movable[name]))
+                    charge.involved |= owners & {each.object, each.detail} or owners
         for cause, names in nodes.items():
             self._charges[cause].nodes = max(sorted(names), self._charges[cause].nodes, key=len)
 
@@ -97,7 +101,8 @@ class KeptNodes:
             cost = replace(prices, monthly=sum(charge.hourly.values()) / self._checks * HOURS_A_MONTH)
             detail = some_of(list(dict.fromkeys(charge.details[name] for name in objects)))
             names = some_of(charge.nodes) if all(name in real for name in charge.nodes) else ""
-            yield finding("node-kept", objects, cost, cause=cause, nodes=len(charge.nodes), names=names, detail=detail)
+            kept = finding("node-kept", objects, cost, cause=cause, nodes=len(charge.nodes), names=names, detail=detail)
+            yield replace(kept, involved=tuple(sorted(charge.involved.difference(objects))))
 
 
 class DrainRound:

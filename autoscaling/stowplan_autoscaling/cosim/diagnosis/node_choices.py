@@ -10,10 +10,14 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.loading.checks.pool_use import problem_of
 from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.report import FindingCost
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.supply.karpenter.node_pools import by_weight
 from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
 from stowplan_autoscaling.supply.pools import node_of
+from stowplan_scheduler.objects import Pod
 
 from .kept_nodes import HOURS_A_MONTH
 from .obstacles import owner_name
@@ -21,7 +25,7 @@ from .what_if import WhatIf, empty_node, fullness
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.assembly import Assembly
-    from stowplan_autoscaling.results.report import Finding, FindingCost
+    from stowplan_autoscaling.results.report import Finding
     from stowplan_autoscaling.supply.loops.base import Launch
     from stowplan_autoscaling.supply.machines import Machine
     from stowplan_autoscaling.supply.pools import MachineType, Offer
@@ -46,6 +50,8 @@ class _Purchases:
     hourly: float = 0.0
     pods: Counter[str] = field(default_factory=Counter)
     others: Counter[str] = field(default_factory=Counter)
+    sample: Sequence[Pod] = ()
+    """One pod of each workload of the first launch."""
 
 
 class NodeChoices:
@@ -61,6 +67,9 @@ class NodeChoices:
     def _launched(self, launch: Launch) -> None:
         lives = self._assembly.book.lives
         purchases = self._purchases[launch.pool, launch.instance_type, launch.rule]
+        if not purchases.nodes:
+            keys = {owner_name(lives[key]): key for key in launch.pods if key in lives}
+            purchases.sample = [self._assembly.server.get("Pod", key) for key in keys.values()]
         purchases.nodes += launch.nodes
         purchases.hourly += launch.nodes * launch.price
         purchases.pods.update(owner_name(lives[key]) for key in launch.pods if key in lives)
@@ -74,12 +83,26 @@ class NodeChoices:
             yield finding(
                 "node-chosen",
                 [f"NodePool {pool}", *workloads],
+                FindingCost(),
                 cause=rule,
                 nodes=purchases.nodes,
                 type=instance_type,
                 workloads=some_of(workloads, 2),
-                others=some_of(sorted(purchases.others)),
+                **(self._runner_up(pool, purchases.sample) or {"others": some_of(sorted(purchases.others))}),
             )
+
+    def _runner_up(self, chosen: str, pods: Sequence[Pod]) -> dict[str, str]:
+        """Return the next pool in Karpenter's order that suits the pods too, and why it comes later."""
+        loop = self._assembly.supply
+        if not isinstance(loop, KarpenterLoop) or not pods:
+            return {}
+        pools = {pool.name: pool for pool in self._assembly.world.simulation.pools}
+        order, first = by_weight(loop.node_pools.values()), loop.node_pools[chosen]
+        for other in order[order.index(first) + 1 :]:
+            if other.replicas is None and not any(problem_of(pod, pools[other.name]) for pod in pods):
+                reason = "pool-name" if other.weight == first.weight else "pool-weight"
+                return {"reason": reason, "others": other.name, "said": f"{other.weight} against {first.weight}"}
+        return {}
 
     def oversized(self, what_if: WhatIf, prices: FindingCost) -> Iterator[Finding]:
         """Yield a finding for each type of Karpenter's whose pods several smaller nodes would hold for much less."""

@@ -6,6 +6,8 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import replace
+
 from stowplan_autoscaling.cosim.observers.node_pools import pool_name
 from stowplan_autoscaling.cosim.observers.pods import PENDING
 from stowplan_autoscaling.ecosystem.clouds import is_serverless
@@ -85,4 +87,12 @@ def groups_at_maximum(assembly: Assembly, what_if: WhatIf) -> Iterator[Finding]:
             snapshot.add(empty_node(node_of(pool, *pool.cheapest(), name, ready=True)))
             fitting = sorted(owner for owner, pod in waiting.items() if snapshot.check(pod, name).is_success)
         if fitting:
-            yield finding("group-at-maximum", [f"NodePool {pool.name}"], nodes=pool.spec.max, waiting=some_of(fitting))
+            found = finding(
+                "group-at-maximum",
+                [f"NodePool {pool.name}"],
+                nodes=pool.spec.max,
+                waiting=some_of(fitting),
+                pool=pool.name,
+                bound="group's maximum",
+            )
+            yield replace(found, involved=tuple(fitting))

@@ -11,6 +11,7 @@ from stowplan_autoscaling.cosim.observers.pods import PENDING, STARTING, TERMINA
 from stowplan_autoscaling.inputs.keys import JOBS, Key
 from stowplan_autoscaling.inputs.needs import ONE_POD
 from stowplan_autoscaling.loading.freezing import KEPT
+from stowplan_autoscaling.results.findings.causes.constraint import Evidence
 from stowplan_autoscaling.results.findings.wording import reason_clause
 from stowplan_autoscaling.supply.karpenter.disruption.budgets import allowed
 from stowplan_autoscaling.supply.karpenter.disruption.commands import DRIFTED
@@ -19,7 +20,8 @@ from stowplan_autoscaling.supply.karpenter.pods import is_disruptable
 from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
 from stowplan_scheduler.objects import key_of
 
-from .constraints import POD_RULES, Evidence, binding_constraint
+from .constraints import POD_RULES, binding_constraint
+from .launches import pinning
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.assembly import Assembly
@@ -108,11 +110,15 @@ def why_pending(assembly: Assembly, life: PodLife) -> tuple[str, str]:
 
 
 def pod_rule_of(assembly: Assembly, lives: Sequence[PodLife]) -> Evidence:
-    """Return the evidence of the spread constraint or pod affinity that keeps the first of these pods Pending."""
+    """Return the evidence of the rule in its own spec that keeps the first of these pods Pending."""
     pending = next((life for life in lives if life.state == PENDING), None)
     if pending is None:
         return {}
-    constraint = binding_constraint(assembly.scheduler, assembly.server.get("Pod", pending.key))
+    pod = assembly.server.get("Pod", pending.key)
+    left = [node for name, node in assembly.server.all("Node").items() if assembly.faults.is_alive(name)]
+    if pinned := pinning(pod, left):
+        return pinned.evidence
+    constraint = binding_constraint(assembly.scheduler, pod)
     return constraint.evidence if constraint is not None and constraint.rule in POD_RULES else {}
 
 

@@ -14,38 +14,31 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cluster.objects.batch import COMPLETE, Job, finished_condition
 from stowplan_autoscaling.cosim.observers.pods import PENDING, STARTING, PodLife
 from stowplan_autoscaling.keda.objects import PAUSE, PAUSE_REPLICAS, PAUSE_SCALE_OUT, is_set
-from stowplan_autoscaling.kernel import SECOND, nanoseconds
-from stowplan_autoscaling.loading.checks.pool_use import problem_of
-from stowplan_autoscaling.loading.devices import given_devices
+from stowplan_autoscaling.kernel import nanoseconds
 from stowplan_autoscaling.loading.owners import at, target_of
 from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.results.findings import finding, merged
+from stowplan_autoscaling.results.findings.causes.constraint import Constraint, Evidence
 from stowplan_autoscaling.results.hpa_history import Spans
 from stowplan_autoscaling.results.supply_findings import STUCK
-from stowplan_autoscaling.supply.karpenter.claims import NO_TYPE
 from stowplan_autoscaling.supply.karpenter.disruption.budgets import UNLIMITED, allowed
 from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
-from stowplan_autoscaling.supply.loops.karpenter_setup import BLACKLISTED
 from stowplan_scheduler.objects import ObjectMeta, controller_of, key_of
 from stowplan_scheduler.quantity import format_quantity
 
-from .constraints import POD_RULES, ROOM_RULES, Constraint, binding_constraint, matching_pools, pool_constraint
-from .obstacles import POOL_LIMIT, owner_name
+from .placement import Placement, refusal_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.pods import ClusterPod
     from stowplan_autoscaling.cosim.assembly import Assembly
     from stowplan_autoscaling.results.report import Finding, RunReport, WorkloadReport
 
-Evidence = dict[str, float | str]
 
 _SLOW: Final = 60.0
 """A part of the wait for new pods is a reason if its mean is at least this many seconds."""
 _BY_PART: Final = {"image": "image-pull", "node": "node-launch", "readiness": "slow-start"}
 _RECOVERY: Final = 900.0
 """An autoscaler is assumed to undo a reset of the replicas within this many seconds."""
-_SOLD_OUT: Final = BLACKLISTED / SECOND + 30
-"""Karpenter retries an offering that was out of stock within this many seconds."""
 _OF_MEMORY: Final = frozenset({"oom-killed", "pods-evicted", "oom", "node-pressure"})
 """These codes and causes say that pods were ended for lack of memory."""
 _MIB: Final = 2**20
@@ -64,7 +57,7 @@ class Reasons:
         self._clues = world.recorder.clues
         self._short: dict[str, Spans] = defaultdict(Spans)
         """This maps each workload with demand to the times in which it had pods that were not ready yet."""
-        self._refused: dict[str, Evidence] = {}
+        self._refused: dict[str, tuple[ClusterPod, Constraint | None]] = {}
         """By workload, this is why the node autoscaler launched no node for its last pod that stopped waiting."""
         self._lost: dict[str, Evidence] = {}
         """This maps the key of a running Job to the reason why it last lost a pod."""
@@ -90,7 +83,7 @@ class Reasons:
             and not old.spec.node_name
             and (new is None or life.node)
         ):
-            self._refused[workload.name] = self._refusal(old)
+            self._refused[workload.name] = old, refusal_of(self._assembly, old)
         if life.end and old is not None and (job := _job_of(old)):
             said = "preemption" if life.end == "Preempted" else self._clues.drained_for.get(life.node)
             self._lost[job] = {"reason": "pods-evicted", "said": said} if said else self._why_killed(workload.name)
@@ -133,7 +126,8 @@ class Reasons:
         told = {(name, each.evidence.get("reason")) for each in result for name in each.objects}
         for name, evidence in self._paused.items():
             if (name, "scaler-paused") not in told:
-                result.append(finding("scaler-paused", [str(evidence["by"])], said=evidence["said"]))
+                paused = finding("scaler-paused", [str(evidence["by"])], said=evidence["said"])
+                result.append(replace(paused, involved=(name,)))
         for name, workload in workloads.items():
             if (delay := workload.waiting.split.get("image", 0.0)) >= 2 * _SLOW and (name, "image-pull") not in told:
                 result.append(finding("slow-image-pull", [name], delay=delay))
@@ -167,7 +161,9 @@ class Reasons:
             if name in self._clues.preempted:
                 evidence = {"reason": "preempted", "by": self._clues.preempted[name][0].by}
         elif found.code == "replicas-not-created" and not found.evidence["detail"]:
-            evidence = self._why_not_replaced(name)
+            evidence = self._why_not_replaced(name) or self._why_pending(name) or self._why_not_ready(name)
+        elif found.code in {"replicas-not-created", "rollout-stalled"} or found.cause == "not-created":
+            evidence = self.placement.why_refused(name)
         elif (found.code, found.cause) == ("no-ready-pod", "node-lost") and found.cost.outage_seconds >= STUCK:
             evidence = self._why_not_replaced(name)
         elif workload and (found.code == "replicas-not-ready" or found.cause in {"not-started", "pods-not-ready"}):
@@ -175,6 +171,8 @@ class Reasons:
             evidence = (late or killed) if workload.pending.final else (killed or late)
             if not evidence and found.code == "replicas-not-ready":
                 evidence = self._why_not_ready(name)
+            if not evidence and self._clues.refusal_of(name):
+                evidence = self.placement.why_refused(name)
         elif workload and found.code == "requests-failed" and found.cause in _SHORT_OF_REPLICAS:
             evidence = self._why_short(workload, found.cost.unserved, until)
         return (
@@ -222,6 +220,7 @@ class Reasons:
         evidence: Evidence = {
             "reason": "over-limit" if kill.is_over_limit else "over-request",
             "by": kill.by,
+            "container": kill.container,
             "used": _mebibytes(kill.used),
             "allowed": _mebibytes(kill.allowed),
             "enough": f"{ceil(enough / _MIB)}Mi",
@@ -232,75 +231,23 @@ class Reasons:
 
     def _why_not_ready(self, name: str) -> Evidence:
         """Return the kubelet's last warning about a pod of the workload that is not ready."""
-        for life in self._waiting.get(name, ()):
+        for life in self.placement.lives(name, STARTING):
             event = self._clues.warnings.get(f"Pod {life.key}")
-            if life.state == STARTING and event is not None and event.reason != "FailedScheduling":
+            if event is not None and event.reason != "FailedScheduling":
                 return {"reason": "not-starting", "said": self._clues.warning_of(life.key)}
         return {}
 
     @cached_property
-    def _waiting(self) -> dict[str, list[PodLife]]:
-        """Return the pods that are Pending or starting at the end, by workload."""
-        lives: dict[str, list[PodLife]] = defaultdict(list)
-        for life in self._assembly.book.lives.values():
-            if life.state in {PENDING, STARTING}:
-                lives[owner_name(life)].append(life)
-        return lives
+    def placement(self) -> Placement:
+        """Return the pods at the end of the run."""
+        return Placement(self._assembly)
 
     def _why_pending(self, name: str) -> Evidence:
-        """Return what keeps a workload's pods Pending: a rule of the scheduler, or one of the node autoscaler."""
-        pending = [life for life in self._waiting.get(name, ()) if life.state == PENDING]
-        if not pending:
-            return self._refused.get(name, {})
-        life = next((life for life in pending if life.key in self._clues.unhelped), pending[0])
-        pod = self._world.server.get("Pod", life.key)
-        constraint = binding_constraint(self._assembly.scheduler, pod)
-        lacks_room = constraint is None or constraint.rule in ROOM_RULES
-        if life.is_own and constraint is not None and lacks_room:
-            resource = constraint.facts.get("resource")
-            said = f"Insufficient {resource}" if resource else "Too many pods"
-            return {"reason": "daemon-no-room", "said": said, "priority": pod.spec.priority or 0}
-        if self._assembly.supply is None or life.is_own or not life.attempts:
-            return {} if constraint is None else constraint.evidence
-        return self._why_no_new_node(pod, constraint) or self._refused.get(name, {})
-
-    def _why_no_new_node(self, pod: ClusterPod, constraint: Constraint | None) -> Evidence:
-        """Return why the node autoscaler does not help a pod that `constraint` keeps off the present nodes."""
-        simulation = self._world.simulation
-        refusal = self._refusal(pod) if pod.key in self._clues.unhelped else {}
-        if refusal.get("reason") in {"min-values", "gpu-slices"}:
-            return refusal
-        pools, served = matching_pools(pod, simulation.pools), given_devices(simulation.objects).served
-        if not pools:
-            return refusal if constraint is None else constraint.evidence
-        if misfit := pool_constraint(pod, pools, served):
-            return misfit.evidence
-        if refusal.get("reason") == "pool-limit":
-            bounded = (pool for pool in pools if pool.spec.max or pool.spec.limits)
-            if full := next((pool for pool in bounded if not problem_of(pod, pool, served)), None):
-                bounds = [f"{resource} {amount}" for resource, amount in full.spec.limits.items()]
-                bound = f"limit of {' and '.join(bounds)}" if bounds else f"maximum size of {full.spec.max}"
-                return {**refusal, "pool": full.name, "bound": f"{bound} of NodePool {full.name}"}
-        if refusal.get("reason") == "no-node" and constraint is not None and constraint.rule in {"volume", *POD_RULES}:
+        """Return what keeps a workload's pods Pending, or else why the node autoscaler refused an earlier one."""
+        if (pod := self.placement.pending(name)) and (constraint := self.placement.why_pending(name, pod)):
             return constraint.evidence
-        return refusal
-
-    def _refusal(self, pod: ClusterPod) -> Evidence:
-        """Return why the node autoscaler last launched no node for a pod."""
-        said = self._clues.unhelped[pod.key]
-        if "minValues" in said:
-            return {"reason": "min-values"}
-        if any(text in said for text in POOL_LIMIT):
-            return {"reason": "pool-limit", "said": said}
-        sliced = {
-            name for pool in self._world.simulation.pools for each in pool.assumed_amounts.values() for name in each
-        }
-        if NO_TYPE.reason in said and any(sliced & set(each.resources.limits or ()) for each in pod.spec.containers):
-            return {"reason": "gpu-slices"}
-        refused = self._clues.out_of_stock
-        if refused is not None and ("backoff" in said or self._world.seconds - refused.seconds <= _SOLD_OUT):
-            return {"reason": "out-of-stock", "said": refused.message}
-        return {"reason": "no-node", "said": said} if said else {}
+        pod, refusal = self._refused.get(name, (None, None))
+        return self.placement.with_limit(pod, refusal).evidence if pod and refusal else {}
 
     @cached_property
     def _paused(self) -> dict[str, Evidence]:

@@ -445,7 +445,7 @@ class RecoveryWatch:
                     need=self._needs.get(name, ONE_POD),
                     cause=cause[0],
                     detail=cause[1],
-                    reason=pod_rule_of(assembly, each.lives) if cause[0] == "constraints" else {},
+                    reason=pod_rule_of(assembly, each.lives) if cause[0] in {"constraints", "no-node"} else {},
                     undrained=self._world.recorder.clues.undrained.get(name, ""),
                 )
 

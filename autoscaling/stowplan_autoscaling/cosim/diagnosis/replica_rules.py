@@ -7,13 +7,17 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import replace
+
 from stowplan_autoscaling.hpa.objects import DISABLED_POLICY, HorizontalPodAutoscalerBehavior, HPAScalingRules
 from stowplan_autoscaling.hpa.tolerance import tolerances_of
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.checks.autoscalers import scaled_object_of
-from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.findings import finding, merged
+from stowplan_autoscaling.results.findings.causes.autoscalers import BEHAVIORS
 from stowplan_autoscaling.results.hpa_history import AT_MAX, AT_MIN, FAILURES
 from stowplan_autoscaling.results.report import Finding, FindingCost
+from stowplan_autoscaling.spec.errors import some_of
 from stowplan_scheduler.objects import key_of
 
 if TYPE_CHECKING:
@@ -24,6 +28,9 @@ if TYPE_CHECKING:
 
 _NOTABLE: Final = 0.1
 """A rule that no longer holds at the end is named if it held in this share of the syncs."""
+_TOO_FEW: Final = 600.0
+_TOO_MANY: Final = 1200.0
+"""Too few replicas, and too many, are a finding after these numbers of seconds."""
 _FOLLOWING: Final = frozenset({"target", "rounding", "tolerance", "unready-pods", "at-min", "at-max"})
 """Under these rules the replicas follow the metric as closely as an HPA can."""
 
@@ -63,7 +70,28 @@ class ReplicaRules:
         for rule, count in syncs.most_common():
             share = count / syncs.total()
             if rule != final and rule not in _FOLLOWING and share >= _NOTABLE:
-                yield self._explanation(rule, latest[rule], f"earlier, as in {share:.0%} of the run")
+                yield self._explanation(
+                    rule, latest[rule], f"at one point, under a rule that held for {share:.0%} of the run"
+                )
+
+    def findings(self, seconds: float) -> Iterator[Finding]:
+        """Yield the rule of `behavior` that kept the replicas far from what the metrics asked for, for long."""
+        states = self._history.states()
+        far = [(row, syncs) for row, syncs in states if _is_far(row) and self.rule_of(row) in BEHAVIORS]
+        if self.hpa.spec.behavior is None or not far:
+            return
+        short = [(row, syncs) for row, syncs in far if (row.proposed or 0) > row.desired]
+        lasted = seconds * sum(syncs for _, syncs in short) / sum(syncs for _, syncs in states)
+        # Replicas that a later peak needed are what a window is for.
+        needed = max((row.seconds for row, _ in states if (row.proposed or 0) >= row.desired), default=0.0)
+        if lasted >= _TOO_FEW and _is_slowed(self._behavior.scale_up):
+            row, when = max(short, key=lambda state: state[1])[0], "for a time"
+        elif seconds - needed >= _TOO_MANY and far[-1] == states[-1]:
+            row, when = far[-1][0], "at the end"
+        else:
+            return
+        held = self._explanation(self.rule_of(row), row, when)
+        yield merged([replace(held, code="hpa-held-back", objects=(self.scaler, self.workload))])
 
     def rule_of(self, row: AutoscalerSample) -> str:
         """Return the cause of replicas-held that decided a sync."""
@@ -130,6 +158,12 @@ class ReplicaRules:
             evidence["threshold"] = goal * (1 + tolerance if value > goal else 1 - tolerance)
         elif rule.endswith("-window"):
             evidence["window"] = self.window(rule.removesuffix("-window"))
+        elif rule.endswith("-policy"):
+            rules = self._behavior.scale_up if rule == "up-policy" else self._behavior.scale_down
+            policies = (rules and rules.policies) or ()
+            evidence["policies"] = some_of(
+                [f"{step.value} {step.type} in {step.period_seconds} s" for step in policies]
+            )
         return finding(
             "replicas-held",
             [self.workload, self.scaler],
@@ -144,6 +178,18 @@ class ReplicaRules:
             metric_unit=unit,
             **evidence,
         )
+
+
+def _is_far(row: AutoscalerSample) -> bool:
+    return row.proposed is not None and abs(row.proposed - row.desired) >= max(2, row.proposed / 3, row.desired / 3)
+
+
+def _is_slowed(rules: HPAScalingRules | None) -> bool:
+    """Return whether the rules for scaling up are much slower than the default, which acts every 15 seconds."""
+    if rules is None:
+        return False
+    periods = [policy.period_seconds for policy in rules.policies or ()]
+    return rules.select_policy == DISABLED_POLICY or max([rules.stabilization_window_seconds or 0, *periods]) > 120
 
 
 def scaled_objects(world: World) -> dict[str, ScaledObject]:

@@ -19,11 +19,15 @@ from stowplan_autoscaling.ecosystem.clouds import is_serverless
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.loading.checks.pool_use import problem_of
 from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.findings.causes.constraint import Constraint
+from stowplan_autoscaling.results.report import FindingCost
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, INSTANCE_TYPE_LABEL, node_of
 from stowplan_scheduler.names import ZONE_LABEL
+from stowplan_scheduler.objects import claim_keys
 from stowplan_scheduler.selectors import NodeQuery, label_selector_matches
 
+from .launches import pinning
 from .sizes import Sizes, amounts
 from .what_if import WhatIf, empty_node
 
@@ -106,15 +110,21 @@ def losses(what_if: WhatIf, pools: Sequence[Pool], sizes: Sizes, real: Collectio
             zones[zone].append(name)
     places = {"node": {largest.name: [largest.name]}, "zone": zones if len(zones) > 1 else {}}
     for cause, options in places.items():
-        stranded = {
-            place: _Loss(what_if, pools, sizes, nodes, zone=place if cause == "zone" else None).stranded()
+        tried = {
+            place: _Loss(what_if, pools, sizes, nodes, zone=place if cause == "zone" else None)
             for place, nodes in sorted(options.items())
         }
+        stranded = {place: loss.stranded() for place, loss in tried.items()}
         place = max(stranded, key=lambda each: stranded[each].total(), default="")
-        if place and stranded[place]:
-            objects = [name for name, _ in stranded[place].most_common()]
+        by_rule: dict[str, list[str]] = defaultdict(list)
+        for name, _ in stranded[place].most_common() if place else ():
+            by_rule[tried[place].ties[name].rule].append(name)
+        for objects in by_rule.values():
             named = place if cause == "zone" or place in real else ""
-            yield finding("no-room-after-loss", objects, cause=cause, place=named, pods=stranded[place].total())
+            pods, tie = sum(stranded[place][name] for name in objects), tried[place].ties[objects[0]]
+            yield finding(
+                "no-room-after-loss", objects, FindingCost(), cause=cause, place=named, pods=pods, **tie.evidence
+            )
 
 
 def _zones(what_if: WhatIf) -> dict[str, str]:
@@ -131,6 +141,8 @@ class _Loss:
         self._sizes = sizes
         self._lost = lost
         self._zone = zone
+        self.ties: dict[str, Constraint] = defaultdict(Constraint)
+        """By stranded workload, this is what ties it to the lost nodes, so that more room would not help."""
         self._refused: dict[tuple[str, object], bool] = {}
         self._left = sorted(what_if.nodes.keys() - set(lost))
         self._source = {pod.key: name for name in lost for pod in what_if.movable[name] if pod.priority >= 0}
@@ -160,7 +172,23 @@ class _Loss:
                 owner = what_if.owner(pod)
                 if snapshot.schedule_anywhere(pod) is None and (owner not in survivors or self._lacks_room(pod)):
                     found[owner] += 1
+                    if owner not in self.ties:
+                        self.ties[owner] = self._tie(pod)
         return max(found, at_least, key=Counter.total)
+
+    def _tie(self, pod: PodInfo) -> Constraint:
+        if pinned := pinning(pod.pod, [self._what_if.nodes[name] for name in self._left]):
+            return pinned
+        weightless = replace(pod.pod, spec=replace(pod.pod.spec, containers=(), init_containers=(), resources=None))
+        info = self._what_if.interner.info(weightless)
+        with self._what_if.trial() as snapshot:
+            if (
+                _has_claims(pod)
+                and snapshot.schedule_anywhere(info) is None
+                and {"VolumeBinding", "VolumeZone"} & self._what_if.objections(info).keys()
+            ):
+                return Constraint("volume-lost", claims=some_of(list(claim_keys(pod.pod))))
+        return Constraint()
 
     def _is_meant_to_wait(self, pod: PodInfo) -> bool:
         """Return whether the pod must avoid its replicas, and every remaining node that it selects has one."""

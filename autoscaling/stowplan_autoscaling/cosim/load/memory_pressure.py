@@ -162,7 +162,8 @@ class MemoryWatch:
             else:
                 # The limit of the whole pod was passed first.
                 needed, limit, sidecar = used - split.page_cache, threshold - split.page_cache, ""
-            kill = MemoryKill(life.node, name, needed, limit, is_over_limit=True, sidecar=sidecar)
+            container = split.killed if threshold == split.memory_limit else ""
+            kill = MemoryKill(life.node, name, needed, limit, is_over_limit=True, sidecar=sidecar, container=container)
         else:
             kill = self._overuse(int(roster.node[row]))
         self._world.kernel.disturb()

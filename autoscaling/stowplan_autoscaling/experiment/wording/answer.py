@@ -13,9 +13,9 @@ from stowplan_autoscaling.answers.blocks import Answer, Block, Listing, Paragrap
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding, Ruling
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.results.findings import identity, is_harmful, merged, rank
+from stowplan_autoscaling.results.findings import chains, identity, is_harmful, merged, rank
 from stowplan_autoscaling.results.findings.symptoms import SYMPTOM
-from stowplan_autoscaling.results.findings.wording import kept_by
+from stowplan_autoscaling.results.findings.wording import kept_because
 from stowplan_autoscaling.results.report import FindingCost
 from stowplan_autoscaling.spec.measures import family_of
 
@@ -237,7 +237,7 @@ def _fixed_line(subject: Subject, found: Finding) -> str:
     nodes = "nodes were"
     if kept <= freed:
         nodes = "1 node was" if kept == 1 else f"{kept:,} nodes were"
-    return f"{nodes} kept by {kept_by(found.cause, found.objects, str(found.evidence.get('detail', '')))}"
+    return f"{nodes} kept because {kept_because(found.cause, found.objects, str(found.evidence.get('detail', '')))}"
 
 
 def _remaining(subject: Subject, told: Sequence[Finding]) -> list[Finding]:
@@ -316,7 +316,7 @@ def causes_of(report: ComparisonReport, proposed: CandidateReport) -> list[Findi
     harmful = [each for each in sorted(proposed.findings, key=rank) if is_harmful(each) or each.code in _WITHOUT_COST]
     own = [each for each in harmful if harmed & {Key.parse(name).path for name in each.objects}]
     new_elsewhere = [each for each in harmful if each in new] if is_total else []
-    return [each for each in own if each in new] or own or new_elsewhere
+    return chains([each for each in own if each in new] or own or new_elsewhere)
 
 
 def _usual_fixes(harms: Sequence[Ruling]) -> list[str]:

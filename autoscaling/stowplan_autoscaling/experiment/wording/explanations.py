@@ -6,10 +6,6 @@ from collections.abc import Collection
 
 from stowplan_autoscaling.answers.blocks import Listing
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport
-from stowplan_autoscaling.experiment.judging.outcomes import FOOTPRINT
-from stowplan_autoscaling.experiment.workload_metrics import member_names
-
-from . import amount
 
 
 def cluster_explanations(report: ComparisonReport) -> Listing:
@@ -18,7 +14,7 @@ def cluster_explanations(report: ComparisonReport) -> Listing:
     lines = [found.text for found in candidate.explanations if any(map(report.selects, found.objects))]
     if not report.only:
         return Listing("Why these replicas and nodes", lines, is_folded=True)
-    return Listing("Why", [*lines, *_fixed_sizes(report, candidate)], most=3, least=2)
+    return Listing("Why", lines, most=3, least=2)
 
 
 def change_explanations(candidate: CandidateReport, changed: Collection[str]) -> Listing:
@@ -26,15 +22,3 @@ def change_explanations(candidate: CandidateReport, changed: Collection[str]) ->
     held = [found for found in candidate.explanations if found.code == "replicas-held" and found.cause != "target"]
     lines = [found.message for found in held if any(name in changed for name in found.objects[1:])]
     return Listing("Why, with the change", lines, most=1, least=0, is_optional=True)
-
-
-def _fixed_sizes(report: ComparisonReport, candidate: CandidateReport) -> list[str]:
-    scaled = {found.objects[0] for found in candidate.explanations if found.code == "replicas-held"}
-    shares = candidate.allocation.by_workload if candidate.allocation else ()
-    lines = []
-    for workload, member in member_names(share.name for share in shares).items():
-        hours = candidate.metrics.get(f"{FOOTPRINT}.{member}")
-        if hours is not None and workload not in scaled and report.selects(workload):
-            replicas = amount(round(hours.median * 3600 / report.duration, 1), "pods")
-            lines.append(f"no simulated autoscaler scales {workload}, so spec.replicas sets its count of {replicas}")
-    return lines

@@ -6,20 +6,22 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport
 from stowplan_autoscaling.results.allocation import UNALLOCATED
+from stowplan_autoscaling.results.findings import chains
 from stowplan_autoscaling.spec.errors import some_of
 
 from . import money
 
 
 def narrowed(report: ComparisonReport) -> ComparisonReport:
-    """Return the report without the findings and the costs of workloads that are not selected."""
-    if not report.only:
-        return report
+    """Return the report with one finding for each cause, and without what involves no selected workload."""
     return replace(report, candidates=tuple(_narrowed(report, candidate) for candidate in report.candidates))
 
 
 def _narrowed(report: ComparisonReport, candidate: CandidateReport) -> CandidateReport:
-    findings = tuple(finding for finding in candidate.findings if any(map(report.selects, finding.objects)))
+    if not report.only:
+        return replace(candidate, findings=tuple(chains(candidate.findings)))
+    selected = [found for found in candidate.findings if any(map(report.selects, (*found.objects, *found.involved)))]
+    findings = tuple(chains(selected))
     allocation = candidate.allocation
     if allocation is not None:
         shares = [share for share in allocation.by_workload if share.name == UNALLOCATED or report.selects(share.name)]

@@ -2,26 +2,25 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
-from typing import Final, TypeVar, cast
+from functools import cache
+from typing import Final, TypeVar
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.ecosystem.workloads import traits_of
+from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.report import Finding, FindingCost
 
-from .codes import CODES
-from .symptoms import CODES as _OF_SNAPSHOTS
-from .wording import render
-
-cast("dict[str, object]", CODES).update(_OF_SNAPSHOTS)
+from .wording import all_codes, render
 
 _Found = TypeVar("_Found", bound=Finding)
 
 _FREE: Final = FindingCost()
-_ORDER: Final = {code: place for place, code in enumerate(CODES)}
 _MOST_PER_CODE: Final = 2
+_OF_LOSS: Final = frozenset({"no-room-after-loss", "replicas-not-spread"})
 _HARMFUL: Final = frozenset({"oom-killed", "recorded-throttling", "recorded-evictions", "pods-killed", "pods-evicted"})
 """Harm that has no figure in a finding's cost."""
 _BROKEN: Final = frozenset(
@@ -29,6 +28,9 @@ _BROKEN: Final = frozenset(
         "broken-in-snapshot",
         "hpa-target-missing",
         "hpa-failing",
+        "hpa-flapping",
+        "hpa-held-back",
+        "scaler-paused",
         "hpa-at-max",
         "jobs-failed",
         "recorded-oom-kills",
@@ -58,19 +60,27 @@ def merged(same: Sequence[Finding]) -> Finding:
     """Findings with one identity as one: the data of the costliest, and sentences with the range of each number."""
     worst = replace(min(same, key=rank), objects=tuple(dict.fromkeys(name for each in same for name in each.objects)))
     message, fix = render(worst, same)
-    return replace(worst, message=message, fix=fix)
+    involved = tuple(sorted({name for found in same for name in found.involved}))
+    return replace(worst, message=message, fix=fix, involved=involved)
 
 
 def identity(found: Finding) -> tuple[str, ...]:
     """What makes findings of different seeds the same finding."""
-    return (found.code, found.cause, *(() if CODES[found.code].is_collective else found.objects))
+    if all_codes()[found.code].is_collective:
+        return found.code, found.cause, str(found.evidence.get("reason", ""))
+    return found.code, found.cause, *found.objects
+
+
+@cache
+def _place_of(code: str) -> int:
+    return [*all_codes(), code].index(code)
 
 
 def rank(found: Finding) -> tuple[object, ...]:
     """Return a sort key: recorded OOM kills, failed requests, outages, missing replicas, other harm, money, risks."""
     cost = found.cost
     harm = (-cost.unserved, -cost.outage_seconds, -cost.waiting_seconds, found.code not in _HARMFUL, -cost.monthly)
-    return (found.code != "recorded-oom-kills", *harm, _ORDER.get(found.code, len(_ORDER)), found.objects, found.cause)
+    return (found.code != "recorded-oom-kills", *harm, _place_of(found.code), found.objects, found.cause)
 
 
 def is_harmful(found: Finding) -> bool:
@@ -93,6 +103,35 @@ def top(found: Iterable[_Found], count: int) -> list[_Found]:
         if seen[each.code, each.cause] <= _MOST_PER_CODE or not each.code:
             chosen.append(each)
     return chosen[:count]
+
+
+def chains(findings: Sequence[_Found]) -> list[_Found]:
+    """Return the findings of one run without the lesser symptoms of a cause that a costlier finding has."""
+    told: dict[str, list[Finding]] = defaultdict(list)
+    kept = set()
+    for index, found in sorted(enumerate(findings), key=lambda pair: rank(pair[1])):
+        subjects = _subjects(found)
+        if not subjects or not all(any(_follows(found, first) for first in told[name]) for name in subjects):
+            kept.add(index)
+            for name in subjects:
+                told[name].append(found)
+    return [found for index, found in enumerate(findings) if index in kept]
+
+
+def _subjects(found: Finding) -> Sequence[str]:
+    """Return the workloads that a finding is about. That of an HPA or a pool has them beside its own object."""
+    workloads = [name for name in found.objects if traits_of(Key.parse(name).kind).name]
+    return workloads or found.involved or found.objects
+
+
+def _follows(found: Finding, first: Finding) -> bool:
+    """Return whether a finding adds nothing to a costlier one about the same workload."""
+    if found.code in _OF_LOSS:
+        # What a loss would do to a workload can wait until its pods run.
+        return first.code in {"pods-pending", "no-pool-fits"} or first.cause == "unschedulable"
+    reason = found.evidence.get("reason")
+    fields, first_fields = ({(edit.object, edit.key) for edit in one.edits} for one in (found, first))
+    return bool((reason and reason == first.evidence.get("reason")) or (fields and fields <= first_fields))
 
 
 def sentence(found: Finding) -> str:

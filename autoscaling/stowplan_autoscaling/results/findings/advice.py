@@ -89,11 +89,11 @@ def by_advice(found: Finding, needs: Mapping[str, Need]) -> dict[str, list[str]]
         elif found.code in _ABOUT_DOWNTIME and found.cause not in _NOT_BY_REPLICAS:
             text = _for_downtime(found.cause, need)
         elif (found.cause == "volume" and need.replicas > 1) or (found.cause == "no-node" and need.peers):
-            text = "keep enough members in other zones, and rebuild one whose node or zone is gone on a new volume"
+            text = "keep enough members in other zones, and rebuild a lost one on a new volume"
         elif found.code == "upgrade-blocked" and found.cause == "do-not-disrupt" and _cannot_spare_a_pod(need):
             text = "an eviction may take it down, so keep the annotation and delete its pods in a maintenance window"
         elif found.cause in _BY_LOAD and need.singleton:
-            text = f"give its pod more CPU, or shorten its start-up; {_ONLY_ONE[need.singleton]}"
+            text = f"give its pod more CPU; {_ONLY_ONE[need.singleton]}"
         groups[text].append(name)
     return groups
 
@@ -115,7 +115,7 @@ def _for_budget(cause: str, need: Need) -> str:
         is_guard = need.has_data or need.ready > 1
         return "keep this budget, which guards data, and get the replacement pods ready sooner" if is_guard else ""
     if need.manager:
-        return f"add a replica, or allow for maintenance, in {need.manager}; its operator would undo an edit"
+        return f"allow for maintenance in {need.manager}; its operator would undo an edit"
     if _cannot_spare_a_pod(need):
         return "no pod can go without downtime, so keep the budget and delete the pod by hand in a maintenance window"
     if need.has_data:
@@ -126,12 +126,12 @@ def _for_budget(cause: str, need: Need) -> str:
 def _for_downtime(cause: str, need: Need) -> str:
     if need.singleton and not need.peers:
         accept = f'accept the downtime with the annotation {MIN_READY}: "0"'
-        return f"shorten its start-up, or {accept}; {_ONLY_ONE[need.singleton]}"
+        return f"{accept}; {_ONLY_ONE[need.singleton]}"
     if need.operator and cause in {*_BY_EVICTION, "not-spread", "node-lost"}:
         return OPERATORS[need.operator].protect
     if need.has_data and need.replicas <= 1:
-        where = need.manager or "its chart or configuration"
-        return f"turn on replication in {where}, or accept the downtime; more pods alone do not share its state"
+        where = need.manager or "its configuration"
+        return f"turn on replication in {where}; more pods alone do not share its state"
     if need.ready >= max(need.replicas, 2):
         return "add a replica beyond those that it needs"
     if need.has_data and cause in {"not-spread", "node-lost"}:

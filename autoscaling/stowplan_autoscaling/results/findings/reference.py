@@ -6,7 +6,8 @@ import re
 from collections.abc import Iterator, Mapping
 from string import Formatter
 
-from .codes import CODES, REASONS, Cause, Code
+from .causes.cause import Cause, Code
+from .codes import CODES, REASONS
 
 _INTRODUCTION = """\
 `stowplan simulate -f` and `stowplan compare` report findings: problems that a run shows, each with its cause, its cost
@@ -17,6 +18,7 @@ and the change that would address it. With `-o json`, a run has them as data in 
 |---|---|
 | `code`, `cause` | Stable identifiers, listed below. `cause` is empty for a code without causes. |
 | `objects` | The objects concerned, such as `Deployment shop/web`. |
+| `involved` | Other workloads that have a part in it. `--only` keeps the finding for them too. |
 | `evidence` | The numbers and texts in the message. Times are seconds, shares run from 0 to 1. |
 | `cost.unserved` | Requests that failed meanwhile; CPU time if `evidence.unit` is `core-second`. |
 | `cost.outageSeconds` | Time without a ready replica. |
@@ -27,6 +29,9 @@ and the change that would address it. With `-o json`, a run has them as data in 
 
 Findings are ranked by these costs, in this order. A comparison merges the findings of its seeds by code, cause and
 objects: the message shows the range of each number, and `evidence` and `cost` are those of the costliest seed.
+
+A fix marked "edit" becomes an edit of your objects where one applies, and its sentence then says what that edit does.
+A "tried edit" is [put to the scheduler first](../why.md#how-a-fix-is-tried).
 
 `explanations`, of a run and of each candidate, has the same fields. Its codes are `replicas-held` and `node-chosen`.
 """
@@ -49,7 +54,7 @@ def findings_text() -> str:
 def _section(name: str, code: Code) -> Iterator[str]:
     yield from (f"## {name}\n", f"{code.when}\n", f"Message: {_shown(code.message)}.\n")
     if not code.causes:
-        yield f"Fix: {_shown(code.fix)}.\n"
+        yield f"Fix: {_fix(code.cause_named(''))}.\n"
         return
     yield from _table("Cause", code.causes)
 
@@ -57,8 +62,14 @@ def _section(name: str, code: Code) -> Iterator[str]:
 def _table(title: str, causes: Mapping[str, Cause]) -> Iterator[str]:
     yield f"| {title} | In the message | Fix |\n|---|---|---|"
     for cause, texts in causes.items():
-        yield f"| `{cause}` | {_shown(texts.clause)} | {_shown(texts.fix) or '-'} |"
+        yield f"| `{cause}` | {_shown(texts.clause)} | {_fix(texts) or '-'} |"
     yield ""
+
+
+def _fix(cause: Cause) -> str:
+    if not cause.fix.proposers:
+        return _shown(cause.fix.advice)
+    return f"{_shown(cause.fix.advice)} ({'tried edit' if cause.fix.is_tried else 'edit'})"
 
 
 def _shown(template: str) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from .codes import Cause, Code
+from .causes.cause import Cause, Code
 
 SYMPTOM: Final = "broken-in-snapshot"
 

@@ -1,4 +1,4 @@
-"""Renders the sentences of a finding from the templates in `codes.py`.
+"""Renders the sentences of a finding from the templates of its code and its cause.
 
 A field of a template is a key of the evidence, `object` (the first object) or `objects` (the first few). Numbers take
 a format: `duration`, `percent`, a noun that is counted ("3 nodes"), or none. A number that differs between seeds
@@ -9,28 +9,36 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from string import Formatter
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from stowplan_autoscaling.answers.durations import seconds
 from stowplan_autoscaling.results.report import Finding
 from stowplan_autoscaling.spec.errors import some_of
 
-from .codes import CODES, REASONS
+if TYPE_CHECKING:
+    from .causes.cause import Code, Fix
 
 USAGE_UNIT: Final = "core-second"
 """The evidence `unit` of a finding about recorded usage: its `cost.unserved` is CPU time, not requests."""
+_OPTIONAL: Final = {**dict.fromkeys(("detail", "said", "present", "policies"), ""), "bound": "limit of the node pool"}
+
+
+def all_codes() -> Mapping[str, Code]:
+    """Return the codes. Their fixes import much of the engine, which an answer without findings does not wait for."""
+    from .codes import CODES
+
+    return CODES
 
 
 def render(found: Finding, seeds: Sequence[Finding]) -> tuple[str, str]:
     """The message and the fix. `seeds`: the same finding in each run that has it, `found` among them."""
-    code = CODES[found.code]
-    fields: dict[str, Any] = {"object": found.objects[0] if found.objects else "", "objects": some_of(found.objects)}
-    for name, value in found.evidence.items():
-        fields[name] = value if isinstance(value, str) else [each.evidence.get(name, value) for each in seeds]
-    fix = usual_fix(found)
-    if found.cause:
-        fields["cause"] = _FORMATTER.vformat(code.causes[found.cause].clause, (), fields)
-    fields.setdefault("bound", "node pool's limits or maximum size")
+    from .codes import CONSTRAINTS, REASONS
+
+    code, fields = all_codes()[found.code], _fields(found, seeds)
+    if fields.get("reason") in CONSTRAINTS:
+        # The constraint says what the controllers' own messages only hint at.
+        fields |= {"detail": "", "reasons": ""}
+    fields["cause"] = _FORMATTER.vformat(code.cause_named(found.cause).clause, (), fields)
     is_usage = found.evidence.get("unit") == USAGE_UNIT
     fields.setdefault("metric_unit", "" if is_usage else fields.get("unit"))  # Older runs store only `unit`.
     template = (is_usage and code.usage_message) or code.message
@@ -40,7 +48,7 @@ def render(found: Finding, seeds: Sequence[Finding]) -> tuple[str, str]:
     if "need" in fields:
         message += f"; {fields['need']}"
     if reason := REASONS.get(str(found.evidence.get("reason"))):
-        message, fix = f"{message}; {_FORMATTER.vformat(reason.clause, (), fields)}", reason.fix
+        message += f"; {_FORMATTER.vformat(reason.clause, (), fields)}"
     if found.cost.unserved:
         unit, fate = (USAGE_UNIT, "of CPU not served") if is_usage else ("request", "failed")
         message += f"; {_range([each.cost.unserved for each in seeds], unit)} {fate}"
@@ -49,23 +57,50 @@ def render(found: Finding, seeds: Sequence[Finding]) -> tuple[str, str]:
         message += f"; the spare capacity costs {amount} {found.cost.currency} a month"
         if found.cost.is_estimate:
             message += " (estimate)"
-    return message, fields.get("advice") or _FORMATTER.vformat(fix, (), fields)
+    if found.edits:
+        return message, found.fix
+    return message, fields.get("advice") or _FORMATTER.vformat(fix_of(found).advice, (), fields)
+
+
+def _fields(found: Finding, seeds: Sequence[Finding]) -> dict[str, Any]:
+    fields: dict[str, Any] = {**_OPTIONAL, "object": next(iter(found.objects), ""), "objects": some_of(found.objects)}
+    for name, value in found.evidence.items():
+        fields[name] = value if isinstance(value, str) else [each.evidence.get(name, value) for each in seeds]
+    return fields
+
+
+def fix_of(found: Finding) -> Fix:
+    """Return the fix of a finding's cause. A reason decides, whatever the symptom is."""
+    from .codes import REASONS
+
+    return (REASONS.get(str(found.evidence.get("reason"))) or all_codes()[found.code].cause_named(found.cause)).fix
+
+
+def filled(template: str, found: Finding) -> str:
+    """Return a template with the values of a finding."""
+    return _FORMATTER.vformat(template, (), _fields(found, [found]))
 
 
 def usual_fix(found: Finding) -> str:
-    """Return the template of the fix that a finding's code and cause have, whatever its workloads need."""
-    code = CODES[found.code]
-    return code.causes[found.cause].fix if found.cause else code.fix
+    """Return the advice for a finding's cause, whatever its workloads need."""
+    return filled(fix_of(found).advice, found)
 
 
 def reason_clause(evidence: Mapping[str, float | str]) -> str:
-    """Return the clause of a reason whose evidence is all text."""
-    return _FORMATTER.vformat(REASONS[str(evidence["reason"])].clause, (), evidence)
+    """Return the clause of the reason in some evidence."""
+    from .codes import REASONS
+
+    return filled(REASONS[str(evidence["reason"])].clause, Finding(evidence=dict(evidence)))
 
 
 def kept_by(cause: str, objects: Sequence[str], detail: str) -> str:
     """Return what keeps a node, for a cause of the finding node-kept."""
-    clause = CODES["node-kept"].causes[cause].clause.removeprefix("of ")
+    return kept_because(cause, objects, detail).removeprefix("of ")
+
+
+def kept_because(cause: str, objects: Sequence[str], detail: str) -> str:
+    """Return the same as the words that follow "because"."""
+    clause = all_codes()["node-kept"].causes[cause].clause
     return _FORMATTER.format(clause, objects=some_of(objects), detail=detail)
 
 

@@ -12,7 +12,7 @@ from rich.text import Text
 
 from stowplan_autoscaling.answers import durations
 from stowplan_autoscaling.one_line import one_line
-from stowplan_autoscaling.results.findings import top
+from stowplan_autoscaling.results.findings import chains, top
 from stowplan_autoscaling.results.report import CostReport, Finding, Level, RunReport, WaitingReport, WorkloadReport
 
 from .console import console_of
@@ -68,7 +68,7 @@ def _findings(report: RunReport) -> Table:
     table = Table(box=None, show_header=False, pad_edge=False, padding=(0, 1, 0, 0))
     table.add_column(justify="right", no_wrap=True)
     table.add_column(overflow="fold")
-    found = report.finding_details
+    found = chains(report.finding_details)
     shown = found if len(found) <= MOST_FINDINGS else top(found, MOST_FINDINGS)
     texts = [_finding(each) for each in shown] or [Text(one_line(each)) for each in report.findings]
     for number, text in enumerate(texts, 1):

@@ -61,38 +61,38 @@ def with_reason(played):
 
 PENDING = {
     "selector-value": (on_nodes(web(nodeSelector={"disk": "sdd"})), "change the nodeSelector to disk=ssd", True),
-    "selector-unmet": (on_nodes(web(nodeSelector={"disk": "nvme"})), "add a node with the label disk=nvme", False),
+    "selector-unmet": (on_nodes(web(nodeSelector={"disk": "nvme"})), "change the nodeSelector to disk=ssd", True),
     "selector-unmet, of an architecture": (
         on_nodes(web(nodeSelector={ARCH: "arm64"})),
         f"only amd64. add a node with the label {ARCH}=arm64",
         False,
     ),
-    "selector-key": (on_nodes(web(nodeSelector={"disks": "ssd"})), "change the key in the nodeSelector to disk", False),
+    "selector-key": (on_nodes(web(nodeSelector={"disks": "ssd"})), "change the key in the nodeSelector to disk", True),
     "node-selector": (on_nodes(web(nodeSelector={"team": "a"})), "no node has the label team=a", True),
-    "node-affinity": (on_nodes(web(affinity=ON_MARS)), "(zone In mars)", False),
+    "node-affinity": (on_nodes(web(affinity=ON_MARS)), "(zone In mars)", True),
     "taint": (on_nodes(web(), taints=[GPU]), "tolerate dedicated=gpu:NoSchedule", True),
     "cordon": (on_nodes(web(), unschedulable=True), "uncordon a, b", False),
     "anti-affinity": (on_nodes(web(3, affinity=APART)), f"rules out each {HOST} that has", True),
     "spread-taints": (on_nodes(web(3, topologySpreadConstraints=[SPREAD])), "set nodeTaintsPolicy: Honor", True),
     "spread": (
         on_nodes(web(3, topologySpreadConstraints=[SPREAD | {"minDomains": 3, "nodeTaintsPolicy": "Honor"}])),
-        f"maxSkew 1 over {HOST}",
-        False,
+        f"maxSkew 1 over {HOST}, minDomains 3",
+        True,
     ),
-    "spread-label": (on_nodes(web(topologySpreadConstraints=[SPREAD | {"topologyKey": "rack"}])), "label rack", False),
-    "host-port": (on_nodes(web(3, {"ports": [{"containerPort": 80, "hostPort": 80}]})), "hostPort 80", False),
+    "spread-label": (on_nodes(web(topologySpreadConstraints=[SPREAD | {"topologyKey": "rack"}])), "label rack", True),
+    "host-port": (on_nodes(web(3, {"ports": [{"containerPort": 80, "hostPort": 80}]})), "hostPort 80", True),
     "no-room": (
         on_nodes(web(3, requesting(cpu="3"))),
         "requests 3 cpu, and the nearest node that it could use has 1",
         False,
     ),
-    "too-large": (on_nodes(web(1, requesting(memory="20Gi"))), "lower the memory request below 16Gi", False),
+    "too-large": (on_nodes(web(1, requesting(memory="20Gi"))), "request of container main from 20Gi", True),
     "scheduling-gate": (on_nodes(web(schedulingGates=[{"name": "quota"}])), "scheduling gate quota", False),
     "taint, of a pool": (pooled(web(), pool={"taints": [GPU]}, duration="2m"), "tolerate dedicated=gpu", True),
     "no-type-fits": (
         pooled(web(1, requesting(cpu="9")), duration="2m"),
         "requests 9 cpu, and the largest has 4",
-        False,
+        True,
     ),
     "pool-limit": (
         pooled(web(7), pool={"limits": {"cpu": "4"}}, duration="11m"),
@@ -129,7 +129,7 @@ HELD = {
     "rounding": (scaled(3, steps(("0s", 120))), "cpu read 40% against a target of 50%, and the count is rounded up"),
     "tolerance": (scaled(4, steps(("0s", 212))), "acts only beyond 55%"),
     "max": (scaled(2, steps(("0s", 160)), most=2), "asked for 4, but maxReplicas is 2"),
-    "at-min": (scaled(3, steps(("0s", 120)), least=3), "of 50%, and minReplicas allows no fewer"),
+    "at-min": (scaled(3, steps(("0s", 120)), least=3), "of 50%, which asks for this many"),
     "at-max": (scaled(4, steps(("0s", 212)), most=4), "of 50%, and maxReplicas allows no more"),
     "down-window": (scaled(4, steps(("0s", 200), ("5m", 90))), "keeps the highest count of 5 min"),
     "down-policy": (scaled(8, steps(("0s", 90)), behavior={"scaleDown": SLOWLY}), "policy allows no larger step"),
@@ -217,7 +217,7 @@ def test_an_oom_kill_names_the_real_limit_beside_a_page_cache(tmp_path):
     ("main", "proxy", "text", "edits"),
     [
         ("800Mi", "1Gi", "needed 824Mi of memory, against a limit of 800Mi", ["1030Mi"]),
-        ("1Gi", "100Mi", "container proxy needed 200Mi of memory, against a limit of 100Mi", []),
+        ("1Gi", "100Mi", "container proxy needed 200Mi of memory, against a limit of 100Mi", ["250Mi"]),
     ],
 )
 def test_an_oom_kill_names_the_limit_of_the_killed_container(tmp_path, main, proxy, text, edits):

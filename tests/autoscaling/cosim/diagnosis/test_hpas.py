@@ -39,7 +39,7 @@ def test_a_metric_that_more_replicas_do_not_lower_is_named(tmp_path, metric, web
 def test_load_that_needs_more_replicas_says_how_many(tmp_path):
     """Three cores at 50% of one core each."""
     found = only(tmp_path, deployment(replicas=4), hpa(most=4), rate=300)
-    assert (found.cause, found.evidence["wanted"], found.fix) == ("load", 6, "raise maxReplicas")
+    assert (found.cause, found.evidence["wanted"], found.fix) == ("load", 6, "raise maxReplicas from 4 to 6")
 
 
 @pytest.mark.parametrize(("rate", "backlog", "wanted"), [(10, 0, 15), (4, 1000, 6)], ids=["arrivals", "an old backlog"])

@@ -1,4 +1,4 @@
-"""What a row of the table of remedies is given, and what it returns."""
+"""The edit that fixes a problem, and helpers for the functions that propose one."""
 
 from __future__ import annotations
 
@@ -13,11 +13,9 @@ from stowplan_autoscaling.edits.edit import Object, ObjectEdit
 from stowplan_autoscaling.edits.origins import Origins
 from stowplan_autoscaling.edits.setters import set_key
 from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at
 
-ANY: Final = "*"
-"""In a row of the table, this stands for every code or every cause."""
-REASON: Final = "reason"
-"""This is the code of a problem whose cause is the `reason` of a finding."""
+_MAKE_JOBS: Final = ("CronJob", "ScaledJob")
 
 Values = Mapping[str, str]
 """Keys and values as --set takes them."""
@@ -34,8 +32,6 @@ class Shortage(NamedTuple):
 class Problem:
     """A finding to fix. `names` are those of its objects that the fix is for, as the results name them."""
 
-    code: str
-    cause: str
     names: Sequence[str]
     evidence: Mapping[str, int | float | str]
     origins: Origins
@@ -63,30 +59,34 @@ class Remedy:
     """The edits that fix a problem. An empty one leaves the finding with its advice alone.
 
     `added` are new objects, `spec` changes the Simulation where no object stands for a setting, and `text` says what
-    the edits do.
+    the edits do where a list of the changed fields would not.
     """
 
     settings: Sequence[Setting] = ()
     added: Sequence[Object] = ()
     spec: Mapping[str, Any] = field(default_factory=dict)
     text: str = ""
+    spreads_over: str = ""
+    """The remedy works only if the pods end up in several domains of this topology key."""
+    spare_pods: int = 0
+    """The remedy works only if it leaves room for this many more pods."""
 
     def edits(self, origins: Origins) -> list[ObjectEdit]:
-        """Return the old and new objects. Settings of what is no object are left to `spec`. Raises FieldError."""
+        """Return the old and new objects. Settings of what is no object are left out. Raises FieldError."""
         edits: dict[str, ObjectEdit] = {}
         for target, key, value in self.settings:
-            if target not in origins.objects:
+            manifest = origins.objects.get(target)
+            old = object_of(manifest) if manifest else origins.group_objects.get(target)
+            if old is None:
                 continue
             if target not in edits:
-                old = object_of(origins.objects[target])
                 # Unlike deepcopy, this separates the parts that a YAML anchor shares.
                 edits[target] = ObjectEdit(self.text, old, json.loads(json.dumps(old, default=str)))
             set_key(edits[target].latest, key, value)
         return [*edits.values(), *(ObjectEdit(self.text, None, value) for value in self.added)]
 
 
-Row = Callable[[Problem], Remedy]
-Rows = Mapping[tuple[str, str], Row]
+Proposer = Callable[[Problem], Remedy]
 _Values = Values | Callable[[Problem, Manifest], Values]
 
 
@@ -100,32 +100,47 @@ def as_value(value: object) -> str:
     return json.dumps(value, separators=(",", ":"))
 
 
-def in_drills(row: Row) -> Row:
-    """Return a row that answers only the findings of drills."""
-    return lambda problem: row(problem) if problem.drill else Remedy()
+def in_drills(propose: Proposer) -> Proposer:
+    """Return a proposer that answers only the findings of drills."""
+    return lambda problem: propose(problem) if problem.drill else Remedy()
 
 
-def on_objects(kinds: Sequence[str], values: _Values, text: str = "") -> Row:
-    """Return a row that sets values on each object of these kinds that the finding names."""
+def on_objects(kinds: Sequence[str], values: _Values, text: str = "") -> Proposer:
+    """Return a proposer that sets values on each object of these kinds that the finding names."""
 
-    def row(problem: Problem) -> Remedy:
+    def propose(problem: Problem) -> Remedy:
         return _remedy(problem, [manifest for manifest in problem.objects if manifest.kind in kinds], values, text)
 
-    return row
+    return propose
 
 
-def on_templates(values: _Values, text: str = "") -> Row:
-    """Return a row that sets values on the object with the pod template of each long-running workload."""
+def on_templates(values: _Values, text: str = "") -> Proposer:
+    """Return a proposer that sets values on the object with the pod template of each long-running workload."""
 
-    def row(problem: Problem) -> Remedy:
+    def propose(problem: Problem) -> Remedy:
         holders = map(problem.origins.template_holder, problem.objects)
         return _remedy(problem, [holder for holder in holders if traits_of(holder.kind).rolls_out], values, text)
 
-    return row
+    return propose
+
+
+def on_pods(values: Callable[[Problem, Object], Values], text: str = "") -> Proposer:
+    """Return a proposer that edits the pod spec of each workload. `values` reads that spec, and has paths within it."""
+
+    def in_template(problem: Problem, holder: Manifest) -> Values:
+        path = (*traits_of(holder.kind).template_path, "spec")
+        return {".".join((*path, key)): value for key, value in values(problem, at(holder.value, *path)).items()}
+
+    def propose(problem: Problem) -> Remedy:
+        holders = map(problem.origins.template_holder, problem.objects)
+        editable = [holder for holder in holders if traits_of(holder.kind).rolls_out or holder.kind in _MAKE_JOBS]
+        return _remedy(problem, editable, in_template, text)
+
+    return propose
 
 
 def _remedy(problem: Problem, manifests: Sequence[Manifest], values: _Values, text: str) -> Remedy:
     settings = []
     for manifest in manifests:
         settings += settings_of(manifest, values(problem, manifest) if callable(values) else values)
-    return Remedy(settings=settings, text=text)
+    return Remedy(settings=settings, text=text.format_map(problem.evidence) if settings else "")

@@ -1,0 +1,198 @@
+"""Try a fix for placement on a copy of the cluster, with the scheduler's filters and the pools' new nodes."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Mapping, Sequence
+from functools import cached_property
+from itertools import islice
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.cluster.controllers.deployment.arithmetic import is_rolling, max_unavailable
+from stowplan_autoscaling.cosim.observers.pods import PENDING, READY, STARTING
+from stowplan_autoscaling.ecosystem.workloads import traits_of
+from stowplan_autoscaling.edits.edit import ObjectEdit, written_key
+from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.checks.pool_use import pod_of
+from stowplan_autoscaling.loading.owners import at, template_in
+from stowplan_autoscaling.results.findings.edits import Fixes
+from stowplan_autoscaling.results.report import Finding
+from stowplan_autoscaling.supply.pools import node_of
+
+from .launches import is_within_limits
+from .what_if import WhatIf, empty_node
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.edits.origins import Origins
+    from stowplan_autoscaling.edits.remedy import Remedy
+    from stowplan_autoscaling.results.findings.causes.constraint import Evidence
+    from stowplan_autoscaling.supply.pools import MachineType, Pool
+    from stowplan_scheduler.framework.pod_info import PodInfo
+    from stowplan_scheduler.objects import Pod
+
+    from .launches import Launches
+    from .placement import Placement
+
+_MOST_PODS: Final = 200
+"""A fix that places this many pods of a workload is not tried on the others."""
+_MOST_TYPES: Final = 2
+
+
+class FixTrial:
+    """Trials of fixes at one moment. `what_if` is a copy of the cluster that the caller already has."""
+
+    def __init__(self, placement: Placement, what_if: WhatIf | None = None) -> None:
+        self.placement = placement
+        self._assembly = placement.assembly
+        self._copy = what_if
+        self._samples: dict[str, Pod] = {}
+        self.fixes = Fixes(self._assembly.world.simulation, self.passes)
+
+    def fix_for(self, workload: str, evidence: Evidence, pod: Pod | None = None) -> str:
+        """Return the sentence of the fix for a constraint. `pod` stands for pods that do not exist yet."""
+        if pod is not None:
+            self._samples[workload] = pod
+        return self.fixes.added_to(Finding(code="pods-pending", objects=(workload,), evidence=evidence)).fix
+
+    @cached_property
+    def _what_if(self) -> WhatIf:
+        return self._copy or WhatIf(self._assembly.world, self._assembly.book, self._assembly.stores)
+
+    def passes(self, workload: str, remedy: Remedy, origins: Origins) -> bool:
+        """Return whether all pods of a workload get a node with a remedy, through a rollout if it starts one."""
+        placement, server = self.placement, self._assembly.server
+        lives = placement.lives(workload, READY, STARTING, PENDING)
+        pods: list[Pod] = [server.get("Pod", life.key) for life in lives]
+        sample = self._samples.get(workload) or placement.pending(workload) or next(reversed(pods), None)
+        edits = remedy.edits(origins)
+        edit = next((edit for edit in edits if template_in(edit.latest)), None)
+        if sample is None:
+            # Its pods have ended, and a higher limit of a pool cannot keep the next ones from a node.
+            return edit is None
+        rollout = self._rollout(workload, edit, origins)
+        if edit is not None:
+            sample = _edited(sample, edit)
+        pools = [_edited_pool(pool, edits, origins) for pool in placement.launches.pools]
+        with self._what_if.trial() as snapshot:
+            for name in filter(placement.leaving.__contains__, self._what_if.nodes):
+                snapshot.remove(name)
+            keys = {life.key for life in lives}
+            old = [(pod, node.name) for node in snapshot.infos() for pod in node.pods if pod.key in keys]
+            cluster = _Cluster(self._what_if, placement.launches, pools)
+            for number in range(min(rollout.pods + remedy.spare_pods, _MOST_PODS)):
+                # Each pod of a StatefulSet keeps its volumes.
+                pod = _numbered(sample, number, pods[-1 - number] if number < len(pods) else sample)
+                while not cluster.place(pod):
+                    if not old or rollout.available is None or len(old) + number <= rollout.available:
+                        return False
+                    snapshot.remove_pod(*old.pop())
+                if old and rollout.available is not None and len(old) + number >= rollout.pods:
+                    snapshot.remove_pod(*old.pop())
+        return not remedy.spreads_over or len({labels.get(remedy.spreads_over) for labels in cluster.used}) > 1
+
+    def _rollout(self, workload: str, edit: ObjectEdit | None, origins: Origins) -> _Rollout:
+        key, pending = Key.parse(workload), len(self.placement.lives(workload, PENDING))
+        owner = self._assembly.server.find(key.kind, key.path) if traits_of(key.kind).serves_load else None
+        if edit is None or owner is None:
+            return _Rollout(max(pending, 1))
+        before, after, replicas = at(edit.old, "spec"), at(edit.new, "spec"), owner.spec.replicas
+        if before.get("replicas") != after.get("replicas"):
+            return _Rollout(pending - replicas + after["replicas"])
+        if before.get("strategy") != after.get("strategy"):
+            # Without old pods to remove, the strategy makes no room.
+            is_stalled = owner.status.updated_replicas < owner.status.replicas
+            return _Rollout(replicas, replicas - 1) if is_stalled else _Rollout(max(pending, 1))
+        written = origins.written(workload)
+        if written is None or not written.dumped:
+            return _Rollout(max(replicas, 1), 0)
+        if key.kind != "Deployment":
+            return _Rollout(max(replicas, 1), replicas - 1)
+        return _Rollout(max(replicas, 1), replicas - max_unavailable(owner) if is_rolling(owner) else 0)
+
+
+@dataclasses.dataclass(frozen=True)
+class _Rollout:
+    """This many new `pods` need a node. Old ones go while more than `available` pods run, or never if that is None."""
+
+    pods: int
+    available: int | None = None
+
+
+class _Cluster:
+    """The copy of the cluster in one trial. `used` has the labels of the node of each pod that was placed."""
+
+    def __init__(self, what_if: WhatIf, launches: Launches, pools: Sequence[Pool]) -> None:
+        self._what_if = what_if
+        self._launches = launches
+        self._pools = pools
+        self._machines = {pool.name: launches.machines(pool) for pool in pools}
+        self._types: dict[str, list[MachineType]] = {}
+        self.used: list[Mapping[str, str]] = []
+
+    def place(self, pod: Pod) -> bool:
+        """Put a pod on a node, or else on a new one. Return whether that worked."""
+        info = self._what_if.interner.info(pod)
+        launched = (self._launch(pool, info) for pool in self._pools)
+        name = self._what_if.snapshot.schedule_anywhere(info) or next(filter(None, launched), None)
+        if name is None or (node := self._what_if.info(name).node) is None:
+            return False
+        self.used.append(node.metadata.labels)
+        return True
+
+    def _launch(self, pool: Pool, pod: PodInfo) -> str | None:
+        snapshot, machines = self._what_if.snapshot, self._machines[pool.name]
+        if pool.name not in self._types:
+            self._types[pool.name] = list(self._launches.types_for(pod.pod, pool))
+        allowed = (machine for machine in self._types[pool.name] if is_within_limits(pool, [*machines, machine]))
+        name = f"{pool.name}-trial-{len(machines)}"
+        # Karpenter gives a node those values of the pool's open labels that the pod selects.
+        pool = dataclasses.replace(pool, open_labels={**pool.open_labels, **(pod.pod.spec.node_selector or {})})
+        for machine in islice(allowed, _MOST_TYPES):
+            for offer in machine.offers:
+                snapshot.fork()
+                snapshot.add(empty_node(node_of(pool, machine, offer, name, ready=True)))
+                if snapshot.schedule(pod, name).is_success:
+                    snapshot.commit()
+                    machines.append(machine)
+                    return name
+                snapshot.revert()
+        return None
+
+
+def _edited(pod: Pod, edit: ObjectEdit) -> Pod:
+    """Return a pod of the next revision. It keeps what admission added, such as sidecars."""
+    old, new = (pod_of({}, template_in(at(version))["spec"]).spec for version in (edit.old, edit.new))
+    changed = {name: getattr(new, name) for name in new.__struct_fields__ if getattr(old, name) != getattr(new, name)}
+    for field in ("containers", "init_containers"):
+        edited = {
+            container.name: container for container in getattr(new, field) if container not in getattr(old, field)
+        }
+        changed[field] = tuple(edited.get(container.name, container) for container in getattr(pod.spec, field))
+    labels = dict(pod.metadata.labels)
+    if revision := traits_of(edit.latest["kind"]).revision_label:
+        labels[revision] = "trial"
+    return replace(pod, metadata=replace(pod.metadata, labels=labels), spec=replace(pod.spec, **changed))
+
+
+def _numbered(pod: Pod, number: int, predecessor: Pod) -> Pod:
+    name = f"{pod.metadata.name}-trial-{number}"
+    # The claim of an ephemeral volume is made for each new pod.
+    volumes = tuple(volume for volume in predecessor.spec.volumes if volume.ephemeral is None)
+    return replace(
+        pod, metadata=replace(pod.metadata, name=name, uid=name), spec=replace(pod.spec, node_name="", volumes=volumes)
+    )
+
+
+def _edited_pool(pool: Pool, edits: Sequence[ObjectEdit], origins: Origins) -> Pool:
+    """Return a pool with the labels and limits that the edits give it."""
+    for edit in edits:
+        key, spec = written_key(edit.latest), at(edit.new, "spec")
+        if key.kind == "NodePool" and key.name == origins.node_groups.get(pool.name, pool.name):
+            limits = dict(at(spec, "limits"))
+            most = limits.pop("nodes", spec.get("max", pool.spec.max))
+            labels = {**pool.spec.labels, **at(spec, "template", "metadata", "labels")}
+            update = {"limits": limits, "max": None if most is None else int(most), "labels": labels}
+            return dataclasses.replace(pool, spec=pool.spec.model_copy(update=update))
+    return pool

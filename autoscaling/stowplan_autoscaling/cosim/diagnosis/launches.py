@@ -1,0 +1,128 @@
+"""Say which new nodes the pools could launch for a pod, or what keeps them from it."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.loading.checks.pool_use import problem_of
+from stowplan_autoscaling.loading.devices import given_devices
+from stowplan_autoscaling.results.findings.causes.constraint import Constraint
+from stowplan_autoscaling.results.findings.causes.room import quantity
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.supply.loops.daemon_pods import daemon_pod
+from stowplan_scheduler.objects import Affinity, Node, Pod, Toleration
+from stowplan_scheduler.quantity import parse_quantity
+from stowplan_scheduler.resources import pod_requests
+from stowplan_scheduler.selectors import required_node_affinity_matches
+
+from .constraints import binding_taint, untolerated
+from .node_labels import selection_of
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.cosim.assembly import Assembly
+    from stowplan_autoscaling.supply.pools import MachineType, Pool
+
+
+class Launches:
+    """The pools of a simulation, with the DaemonSets that each new node gets."""
+
+    def __init__(self, assembly: Assembly) -> None:
+        self._assembly = assembly
+        self.pools = assembly.world.simulation.pools if assembly.supply else ()
+        self._served = given_devices(assembly.world.simulation.objects).served
+
+    def matching(self, pod: Pod) -> list[Pool]:
+        """Return the pools that can launch a node with the labels that the pod requires."""
+        tolerant = (Toleration(operator="Exists"),)
+        bare = replace(pod.spec, tolerations=tolerant, containers=(), init_containers=(), overhead={}, resources=None)
+        return [pool for pool in self.pools if not problem_of(replace(pod, spec=bare), pool)]
+
+    def types_for(self, pod: Pod, pool: Pool) -> Iterator[MachineType]:
+        """Yield the types of a pool that take the pod, the largest first, without the room of their DaemonSets."""
+        for machine in sorted(pool.types, key=lambda machine: -parse_quantity(machine.capacity.get("cpu", 0))):
+            net = self._without_daemons(pool, machine)
+            if not problem_of(pod, dataclasses.replace(pool, types=(net,)), self._served):
+                yield net
+
+    def misfit(self, pod: Pod, matching: Sequence[Pool]) -> Constraint | None:
+        """Return what keeps a pod off any new node of its `matching` pools, or None if one would take it."""
+        tolerated = [pool for pool in matching if not untolerated(pod, pool.taints)]
+        if not tolerated:
+            return binding_taint(pod, [pool.taints for pool in matching])
+        if any(any(self.types_for(pod, pool)) for pool in tolerated):
+            return None
+        types = [self._without_daemons(pool, machine) for pool in tolerated for machine in pool.types]
+        found = Constraint("no-type-fits", pool=some_of([pool.name for pool in tolerated]))
+        for resource, amount in pod_requests(pod, use_status=False, pod_level=True).items():
+            largest = max((parse_quantity(machine.allocatable.get(resource, 0)) for machine in types), default=0)
+            if resource not in self._served and amount > largest:
+                asked, room = quantity(resource, amount), quantity(resource, largest)
+                said = f"it requests {asked} {resource}, and the largest has {room}"
+                found = replace(found, said=said, resource=resource, asked=asked, room=room)
+        return found
+
+    def limit(self, pod: Pod, *, is_reached: bool) -> Constraint | None:
+        """Return the limit of a pool that suits the pod. Unless one `is_reached` for sure, all must be at theirs."""
+        suitable = [pool for pool in self.pools if any(self.types_for(pod, pool))]
+        for pool in () if is_reached else suitable:
+            if any(is_within_limits(pool, [*self.machines(pool), machine]) for machine in self.types_for(pod, pool)):
+                return None
+        for pool in suitable:
+            if pool.spec.limits or pool.spec.max is not None:
+                limits = " and ".join(f"{resource} {amount}" for resource, amount in pool.spec.limits.items())
+                bound = f"limit of {limits}" if limits else f"maximum size of {pool.spec.max}"
+                return Constraint("pool-limit", pool=pool.name, bound=f"{bound} of NodePool {pool.name}")
+        return None
+
+    def machines(self, pool: Pool) -> list[MachineType]:
+        """Return the type of each instance that counts towards a pool's limits."""
+        machines = self._assembly.provider.machines.values() if self._assembly.provider else ()
+        return [machine.type for machine in machines if machine.pool.name == pool.name]
+
+    def _without_daemons(self, pool: Pool, machine: MachineType) -> MachineType:
+        labels, taken = pool.labels(machine, machine.offers[0]), Counter[str]()
+        for pod, requests in self._daemons:
+            if selects(pod, labels) and not untolerated(pod, pool.taints):
+                taken.update(requests)
+        left = {
+            name: f"{max(parse_quantity(amount) - taken[name], 0)}n" for name, amount in machine.allocatable.items()
+        }
+        return dataclasses.replace(machine, allocatable=left)
+
+    @cached_property
+    def _daemons(self) -> list[tuple[Pod, Mapping[str, int]]]:
+        pods = [daemon_pod(daemons) for daemons in self._assembly.server.all("DaemonSet").values()]
+        return [(pod, pod_requests(pod, use_status=False, pod_level=True)) for pod in pods]
+
+
+def labels_of(pools: Iterable[Pool]) -> list[Mapping[str, str]]:
+    """Return the labels of each node that the pools can launch."""
+    return [pool.labels(machine, offer) for pool in pools for machine in pool.types for offer in machine.offers]
+
+
+def selects(pod: Pod, labels: Mapping[str, str], name: str = "") -> bool:
+    """Return whether a node meets the pod's nodeSelector and required node affinity."""
+    affinity = (pod.spec.affinity or Affinity()).node_affinity
+    return required_node_affinity_matches(pod.spec.node_selector, affinity, labels, name)
+
+
+def pinning(pod: Pod, left: Sequence[Node]) -> Constraint | None:
+    """Return the pod's own selection of nodes, if that rules out all that are `left` after a loss."""
+    if not left or any(selects(pod, node.metadata.labels, node.metadata.name) for node in left):
+        return None
+    return Constraint("pinned", said=selection_of(pod))
+
+
+def is_within_limits(pool: Pool, machines: Sequence[MachineType]) -> bool:
+    """Return whether a pool may have these instances."""
+    most = pool.spec.max if pool.replicas is None else pool.replicas
+    return (most is None or len(machines) <= most) and all(
+        sum(parse_quantity(machine.capacity.get(name, 0)) for machine in machines) <= parse_quantity(limit)
+        for name, limit in pool.spec.limits.items()
+    )

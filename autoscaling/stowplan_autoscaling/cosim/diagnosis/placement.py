@@ -1,0 +1,151 @@
+"""Find the one cause for which a pod is not created or placed. Static checks, runs and rehearsals all ask here."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Container
+from functools import cached_property
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.cluster.errors import ApiError
+from stowplan_autoscaling.cluster.pods import ClusterPod
+from stowplan_autoscaling.cosim.observers.pods import PENDING, READY, STARTING, PodLife
+from stowplan_autoscaling.inputs.keys import REPLICATED, Key
+from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.results.findings.causes.constraint import Constraint, Evidence
+from stowplan_autoscaling.results.findings.causes.room import quota_evidence
+from stowplan_autoscaling.supply.karpenter.claims import NO_TYPE
+from stowplan_autoscaling.supply.loops.karpenter_setup import BLACKLISTED
+from stowplan_scheduler.objects import Pod
+from stowplan_scheduler.quantity import parse_quantity
+
+from .constraints import POD_RULES, ROOM_RULES, binding_constraint, untolerated
+from .launches import Launches, labels_of
+from .node_labels import LABEL_RULES, unmet_label
+from .obstacles import POOL_LIMIT, owner_name
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.cosim.assembly import Assembly
+
+_SOLD_OUT: Final = BLACKLISTED / SECOND + 30
+"""Karpenter retries an offering that was out of stock within this many seconds."""
+
+
+class Placement:
+    """The pods of a simulated cluster at one moment. Nodes that are `leaving` do not count."""
+
+    def __init__(self, assembly: Assembly, leaving: Container[str] = ()) -> None:
+        self.assembly = assembly
+        self.leaving = leaving
+        self.launches = Launches(assembly)
+        self._clues = assembly.world.recorder.clues
+
+    def lives(self, workload: str, *states: str) -> list[PodLife]:
+        """Return the workload's pods that are in these states, the oldest first."""
+        return [life for life in self._lives.get(workload, ()) if life.state in states]
+
+    @cached_property
+    def _lives(self) -> dict[str, list[PodLife]]:
+        lives = defaultdict(list)
+        for life in self.assembly.book.lives.values():
+            lives[owner_name(life)].append(life)
+        return lives
+
+    def pending(self, workload: str) -> ClusterPod | None:
+        """Return the newest Pending pod of a workload, preferably one that the node autoscaler has refused."""
+        keys = [life.key for life in reversed(self.lives(workload, PENDING))]
+        key = max(keys, key=self._clues.unhelped.__contains__, default="")
+        pod: ClusterPod | None = self.assembly.server.find("Pod", key)
+        return pod
+
+    def why_pending(self, workload: str, pod: ClusterPod) -> Constraint | None:
+        """Return the rule of the scheduler or the node autoscaler that binds a pod, which need not exist yet."""
+        found = binding_constraint(self.assembly.scheduler, pod, self.leaving)
+        life = self.assembly.book.lives.get(pod.key)
+        if life is not None and life.is_own:
+            if found is not None and found.rule in ROOM_RULES:
+                said = f"Insufficient {found.resource}" if found.resource else "Too many pods"
+                return Constraint("daemon-no-room", said=said, priority=pod.spec.priority or 0)
+        elif self.launches.pools and (life is None or life.attempts):
+            found = self._why_no_new_node(pod, found, is_real=life is not None)
+        return found and replace(found, running=len(self.lives(workload, READY, STARTING)))
+
+    def _why_no_new_node(self, pod: ClusterPod, present: Constraint | None, *, is_real: bool) -> Constraint | None:
+        """Return why the node autoscaler does not help a pod that `present` keeps off the present nodes."""
+        refusal = refusal_of(self.assembly, pod)
+        if refusal is not None and refusal.rule in {"min-values", "gpu-slices"}:
+            return refusal
+        pools = self.launches.matching(pod)
+        if not pools:
+            return self._missing_label(pod, present) or present or refusal
+        if misfit := self.launches.misfit(pod, pools):
+            return misfit
+        if not is_real:
+            return self.launches.limit(pod, is_reached=False) or present
+        if refusal and refusal.rule == "no-node" and present and present.rule in {"volume", *POD_RULES}:
+            return present
+        return refusal and self.with_limit(pod, refusal)
+
+    def with_limit(self, pod: Pod, refusal: Constraint) -> Constraint:
+        """Return a refusal of the node autoscaler with the pool and the limit behind it, if there is one."""
+        limit = self.launches.limit(pod, is_reached=True) if refusal.rule == "pool-limit" else None
+        return replace(limit, said=refusal.said) if limit else refusal
+
+    def _missing_label(self, pod: Pod, present: Constraint | None) -> Constraint | None:
+        """Return the label that no pool sets, if a new node with it would help."""
+        pools = [pool for pool in self.launches.pools if not untolerated(pod, pool.taints)]
+        if present is None or present.rule in LABEL_RULES:
+            nodes = self.assembly.server.all("Node")
+            staying = [node.metadata.labels for name, node in nodes.items() if name not in self.leaving]
+            return unmet_label(pod, [*staying, *labels_of(self.launches.pools)])
+        if pools and present.rule in {"no-room", "max-pods"} and (unmet := unmet_label(pod, labels_of(pools))):
+            return replace(unmet, rule="pool-label", pool=pools[0].name)
+        return None
+
+    def why_refused(self, workload: str) -> Evidence:
+        """Return the quota that has no room for the missing pods of a workload, if there is one."""
+        key, server, admission = Key.parse(workload), self.assembly.server, self.assembly.admission
+        owner = server.find(key.kind, key.path) if key.kind in REPLICATED else None
+        if owner is None:
+            return {}
+        metadata = replace(owner.spec.template.metadata, name=key.name, namespace=key.namespace)
+        try:
+            usage = admission.usages.of(
+                admission.defaulted(ClusterPod(metadata=metadata, spec=owner.spec.template.spec))
+            )
+        except ApiError:
+            return {}
+        own = [server.get("Pod", life.key) for life in self.lives(workload, PENDING, STARTING, READY)]
+        for quota in server.all("ResourceQuota").values():
+            if quota.metadata.namespace != key.namespace or not all(map(usage.matches, quota.spec.requirements)):
+                continue
+            per_pod = {resource: amount.nanos for resource, amount in usage.amounts}
+            used = {resource: parse_quantity((quota.status.used or {}).get(resource, 0)) for resource in per_pod}
+            total = {resource: used[resource] + owner.spec.replicas * per_pod[resource] for resource in per_pod}
+            for resource, amount in (pair for pod in own for pair in admission.usages.of(pod).amounts):
+                total[resource] = total.get(resource, 0) - amount.nanos
+            if evidence := quota_evidence(quota, total, per_pod, used):
+                return evidence
+        return {}
+
+
+def refusal_of(assembly: Assembly, pod: ClusterPod) -> Constraint | None:
+    """Return why the node autoscaler last launched no node for a pod, if it has said so."""
+    world = assembly.world
+    said = world.recorder.clues.unhelped.get(pod.key)
+    if said is None:
+        return None
+    if "minValues" in said:
+        return Constraint("min-values")
+    if any(text in said for text in POOL_LIMIT):
+        return Constraint("pool-limit", said=said)
+    sliced = {name for pool in world.simulation.pools for amounts in pool.assumed_amounts.values() for name in amounts}
+    limited = {name for container in pod.spec.containers for name in container.resources.limits or ()}
+    if NO_TYPE.reason in said and sliced & limited:
+        return Constraint("gpu-slices")
+    refused = world.recorder.clues.out_of_stock
+    if refused is not None and ("backoff" in said or world.seconds - refused.seconds <= _SOLD_OUT):
+        return Constraint("out-of-stock", said=refused.message)
+    return Constraint("no-node", said=said) if said else None

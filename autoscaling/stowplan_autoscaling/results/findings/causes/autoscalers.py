@@ -1,0 +1,210 @@
+"""Causes in the settings of an HPA or a ScaledObject."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from stowplan_autoscaling.edits.edit import Object
+from stowplan_autoscaling.edits.field_paths import NULL
+from stowplan_autoscaling.edits.remedy import (
+    Problem,
+    Values,
+    as_value,
+    on_objects,
+    on_pods,
+)
+from stowplan_autoscaling.keda.objects import PAUSE, PAUSE_REPLICAS, PAUSE_SCALE_OUT
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at, entries
+
+from .cause import Cause, Fix
+
+_KINDS: Final = ("HorizontalPodAutoscaler", "ScaledObject")
+_SMALL_REQUESTS: Final = {"cpu": "50m", "memory": "64Mi"}
+"""A sidecar gets these, which hardly move the utilization of its pod."""
+
+
+def _higher_maximum(problem: Problem, _: Manifest) -> Values:
+    return {"max": str(problem.evidence["wanted"])}
+
+
+def _lower_minimum(problem: Problem, _: Manifest) -> Values:
+    return {"min": str(max(int(problem.evidence["wanted"]), 2))}
+
+
+def _reachable_target(problem: Problem, _: Manifest) -> Values:
+    return {f"target@{problem.evidence['metric']}": str(problem.evidence["reachable"])}
+
+
+def _behavior(autoscaler: Manifest) -> str:
+    return (
+        "spec.advanced.horizontalPodAutoscalerConfig.behavior" if autoscaler.kind == "ScaledObject" else "spec.behavior"
+    )
+
+
+def _window(problem: Problem, autoscaler: Manifest) -> Values:
+    return {f"{_behavior(autoscaler)}.scaleDown.stabilizationWindowSeconds": str(problem.evidence.get("seconds", 300))}
+
+
+def _default(field: str, value: str) -> Fix:
+    """Return the fix that gives a field of `behavior` the default of Kubernetes."""
+    text = f"restore the default of behavior.{field}"
+    return Fix(
+        text,
+        on_objects(
+            _KINDS,
+            lambda _, scaler: {f"{_behavior(scaler)}.{field}": value},
+            text if field.endswith("policies") else "",
+        ),
+    )
+
+
+def _without_metric(problem: Problem, hpa: Manifest) -> Values:
+    metrics = entries(at(hpa.value, "spec"), "metrics")
+    names = [(at(metric, "resource") or at(metric, "containerResource")).get("name") for metric in metrics]
+    flat = problem.evidence["metric"]
+    return {f"spec.metrics[{names.index(flat)}]": NULL} if flat in names and len(names) > 1 else {}
+
+
+def _sidecar_requests(_: Problem, pod: Object) -> Values:
+    """Give a small request to each container that lacks one which another container has."""
+    containers = {
+        f"{field}[{container['name']}]": at(container, "resources", "limits") | at(container, "resources", "requests")
+        for field in ("containers", "initContainers")
+        for container in entries(pod, field)
+        if field == "containers" or container.get("restartPolicy") == "Always"
+    }
+    main = next(iter(containers.values()))
+    return {
+        f"{path}.resources.requests.{resource}": amount
+        for path, requests in containers.items()
+        for resource, amount in _SMALL_REQUESTS.items()
+        if resource in main and resource not in requests
+    }
+
+
+def _resume(_: Problem, scaler: Manifest) -> Values:
+    annotations = at(scaler.value, "metadata", "annotations")
+    return {
+        f"metadata.annotations.{key}": NULL for key in (PAUSE, PAUSE_REPLICAS, PAUSE_SCALE_OUT) if key in annotations
+    }
+
+
+_SET_WINDOW: Final = on_objects(_KINDS, _window)
+_LONGER_WINDOW: Final = Fix(
+    "raise behavior.scaleDown.stabilizationWindowSeconds above the period of the swings", _SET_WINDOW
+)
+_DROP_METRIC: Final = on_objects(
+    ["HorizontalPodAutoscaler"], _without_metric, "remove {metric} from the metrics of the HPA"
+)
+LOWER_MINIMUM: Final = Fix("lower minReplicas", on_objects(_KINDS, _lower_minimum))
+NO_REPLICAS: Final = "remove spec.replicas from the manifest"
+RESUME: Final = Fix("remove its annotation {said}", on_objects(["ScaledObject", "ScaledJob"], _resume))
+WARM_UP: Final = "set behavior.scaleUp.stabilizationWindowSeconds above the time in which pods start"
+
+REASONS: Final = {
+    "scaler-paused": Cause("{by} is paused, so no replica is added", RESUME),
+    "replicas-reset": Cause(
+        "spec.replicas in its manifest had reset the replicas that its autoscaler chose", NO_REPLICAS
+    ),
+}
+
+AT_MAXIMUM: Final = {
+    "load": Cause(
+        "the load asked for up to {wanted:replica}", Fix("raise maxReplicas", on_objects(_KINDS, _higher_maximum))
+    ),
+    "not-falling": Cause(
+        "it does not fall with more replicas", Fix("raise the target above what an idle pod shows", _DROP_METRIC)
+    ),
+    "modelled-flat": Cause(
+        "the run assumes that it does not fall with more replicas, as no dependence on the load is known",
+        Fix("if that is true, raise the target; otherwise set usage.memoryPerCore", _DROP_METRIC),
+    ),
+    "pods-not-ready": Cause(
+        "more replicas would not help, since not all of these are ready",
+        "get its pods ready before raising maxReplicas",
+    ),
+    "downstream": Cause(
+        "more replicas would not help, since a downstream limit leaves work for only {useful}",
+        "raise the downstream limit",
+    ),
+}
+
+FAILURES: Final = {
+    "missing-request": Cause("{error}", Fix("give every container that request", on_pods(_sidecar_requests))),
+    "selector": Cause("{error}", "let only one HPA select these pods"),
+    "target": Cause("{error}", "correct scaleTargetRef"),
+    "no-metric": Cause("{error}", "have the metrics API serve a metric of this name and selector"),
+}
+
+FLAPPING: Final = {
+    "short-window": Cause("its scale-down stabilization window is only {window:duration}", _LONGER_WINDOW),
+    "metric": Cause("{metric} swings more slowly than the stabilization window of {window:duration}", _LONGER_WINDOW),
+    "start-up": Cause("starting pods use extra CPU, which the HPA takes for load", WARM_UP),
+}
+
+INERT: Final = {
+    "cooldown": Cause(
+        "cooldownPeriod ({cooldown:duration}) of {object} has no effect: it only delays the step to zero, and "
+        "minReplicaCount is {least}. The HPA's stabilization window of {window:duration} times each scale-down",
+        Fix(
+            "set the HPA's behavior.scaleDown.stabilizationWindowSeconds to {seconds} in the ScaledObject", _SET_WINDOW
+        ),
+    ),
+    "target-above-limit": Cause(
+        "{object} can never scale up on {metric}: with its tolerance, the target of {target}% takes over "
+        "{threshold}%, and the pods' limit is {ceiling}% of their request",
+        Fix("lower the target to {reachable}%", on_objects(["HorizontalPodAutoscaler"], _reachable_target)),
+    ),
+}
+
+_READING: Final = "{metric} read {value}{metric_unit} against a target of {target}{metric_unit}"
+_ASKED: Final = f"{_READING} and asked for {{wanted}}"
+_DOUBLING: Final = {"type": "Percent", "value": 100, "periodSeconds": 15}
+_FOUR_PODS: Final = {"type": "Pods", "value": 4, "periodSeconds": 15}
+
+BEHAVIORS: Final = {
+    "down-window": Cause(
+        f"{_ASKED}, but the scale-down stabilization window keeps the highest count of {{window:duration}}",
+        _default("scaleDown.stabilizationWindowSeconds", "300"),
+    ),
+    "up-window": Cause(
+        f"{_ASKED}, but the scale-up stabilization window keeps the lowest count of {{window:duration}}",
+        _default("scaleUp.stabilizationWindowSeconds", "0"),
+    ),
+    "down-policy": Cause(
+        f"{_ASKED}, but the scale-down policy allows no larger step{{policies: than %}}",
+        _default("scaleDown.policies", as_value([_DOUBLING])),
+    ),
+    "up-policy": Cause(
+        f"{_ASKED}, but the scale-up policy allows no larger step{{policies: than %}}",
+        _default("scaleUp.policies", as_value([_FOUR_PODS, _DOUBLING])),
+    ),
+    "down-disabled": Cause(f"{_ASKED}, but scale-down is disabled", _default("scaleDown.selectPolicy", "Max")),
+    "up-disabled": Cause(f"{_ASKED}, but scale-up is disabled", _default("scaleUp.selectPolicy", "Max")),
+}
+
+RULES: Final = {
+    "target": Cause(f"{_READING}, and the replicas follow it"),
+    "rounding": Cause(
+        f"{_READING}, and the count is rounded up: one replica fewer would read {{fewer}}{{metric_unit}}"
+    ),
+    "tolerance": Cause(
+        f"{_READING}, which is within the tolerance of {{tolerance:percent}}, so the autoscaler acts only "
+        "beyond {threshold}{metric_unit}"
+    ),
+    "unready-pods": Cause(f"{_READING}, but pods that were not ready or had no metric damped the result"),
+    "max": Cause(f"{_ASKED}, but {{maximum}} is {{replicas}}"),
+    "min": Cause(f"{_ASKED}, but {{minimum}} is {{replicas}}"),
+    "at-max": Cause(f"{_READING}, and {{maximum}} allows no more"),
+    "at-min": Cause(f"{_READING}, which asks for this many"),
+    "cooldown": Cause(
+        f"{_READING}, and KEDA keeps the last replica until no trigger has been active for the cooldownPeriod "
+        "of {cooldown:duration}"
+    ),
+    **{name: Cause(cause.clause) for name, cause in BEHAVIORS.items()},
+    "no-metric": Cause("its autoscaler could not read all of its metrics, and left the count as it was"),
+    "inactive": Cause("no trigger was above its activation threshold, so KEDA kept it at zero"),
+    "switched-off": Cause("an HPA does nothing while spec.replicas is 0"),
+}
+"""These rules only limit the replicas, so they come without advice. Where one hurts, a finding has the fix."""

@@ -1,0 +1,54 @@
+"""The records of a symptom, a cause and a fix. Their texts are templates, as `findings.wording` describes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.edits.remedy import Proposer
+
+
+class Fix:
+    """The edits that may remove a cause, the best one first, and the advice for where none applies.
+
+    With `is_tried`, an edit is offered only if the pods find nodes with it. `if_rejected` replaces the advice if no
+    edit passes.
+    """
+
+    def __init__(self, advice: str, *proposers: Proposer, is_tried: bool = False, if_rejected: str = "") -> None:
+        self.advice = advice
+        self.proposers = proposers
+        self.is_tried = is_tried
+        self.if_rejected = if_rejected or advice
+
+
+class Cause:
+    """The clause that names a cause in a message, and its fix. A text stands for a fix without an edit."""
+
+    def __init__(self, clause: str, fix: Fix | str = "") -> None:
+        self.clause = clause
+        self.fix = Fix(fix) if isinstance(fix, str) else fix
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Code:
+    """A Code is one kind of finding, with either `causes` or one `fix`. `when` is for the reference page.
+
+    With `is_collective`, a run has the finding once per cause, for all objects together, so seeds merge whatever their
+    objects are. `usage_message` replaces `message` for recorded usage, which has no requests, and `quorum_message` for
+    workloads that need several ready pods.
+    """
+
+    when: str
+    message: str
+    fix: Fix | str = ""
+    causes: Mapping[str, Cause] = field(default_factory=dict)
+    is_collective: bool = False
+    usage_message: str = ""
+    quorum_message: str = ""
+
+    def cause_named(self, name: str) -> Cause:
+        """Return one of its causes. A code without causes has one of the name "", with its fix."""
+        return self.causes[name] if name else Cause("", self.fix)

@@ -1,0 +1,149 @@
+"""Causes for which a pod may not be evicted, so that its node is neither scaled down nor upgraded."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from stowplan_autoscaling.edits.field_paths import NULL
+from stowplan_autoscaling.edits.remedy import (
+    Problem,
+    Remedy,
+    Values,
+    as_value,
+    on_objects,
+    on_templates,
+)
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at, entries
+
+from .cause import Cause, Fix
+from .nodes import flag
+from .replicas import GIVE_CONTROLLER, TOLERATE_LESS, at_least
+
+_DO_NOT_DISRUPT: Final = "metadata.annotations.karpenter.sh/do-not-disrupt"
+_SAFE_TO_EVICT: Final = "spec.template.metadata.annotations.cluster-autoscaler.kubernetes.io/safe-to-evict"
+_MAY_LOSE_DATA: Final = (
+    'if the data may be lost, annotate the pods with cluster-autoscaler.kubernetes.io/safe-to-evict: "true"'
+)
+
+
+def _one_eviction(_: Problem, budget: Manifest) -> Values:
+    spec = at(budget.value, "spec")
+    if spec.get("minAvailable") is not None:
+        return {"spec.minAvailable": NULL, "spec.maxUnavailable": "1"}
+    return {"spec.maxUnavailable": "1"} if spec.get("maxUnavailable") in {0, "0%"} else {}
+
+
+def _allow_eviction(problem: Problem) -> Remedy:
+    """Let each budget allow one eviction. A single replica gets a second one, since its eviction would be an outage."""
+    origins = problem.origins
+    settings = list(on_objects(["PodDisruptionBudget"], _one_eviction)(problem).settings)
+    opened = {setting.target for setting in settings}
+    for name, need in origins.loaded.needs.items():
+        if (
+            need.is_plain
+            and need.replicas == 1
+            and opened.intersection(need.budgets)
+            and (workload := origins.written(name))
+        ):
+            settings += at_least(workload, 2, origins)
+    return Remedy(settings=settings)
+
+
+def _allow_disruption(problem: Problem) -> Remedy:
+    settings = list(on_templates({f"spec.template.{_DO_NOT_DISRUPT}": NULL})(problem).settings)
+    if problem.drill:
+        # Only a drill runs on the real nodes and pods.
+        settings += on_objects(["Node", "Pod"], {_DO_NOT_DISRUPT: NULL})(problem).settings
+    return Remedy(settings=settings)
+
+
+def _allow_drift(_: Problem, pool: Manifest) -> Values:
+    """Exempt drift from the budgets of 0 nodes. Their schedules and the other budgets stay."""
+    budgets = []
+    for budget in entries(at(pool.value, "spec", "disruption"), "budgets"):
+        reasons = [reason for reason in budget.get("reasons") or ("Empty", "Underutilized") if reason != "Drifted"]
+        if budget.get("nodes") not in {"0", "0%"}:
+            budgets.append(budget)
+        elif reasons:
+            budgets.append({**budget, "reasons": reasons})
+    return {"spec.disruption.budgets": as_value([*budgets, {"nodes": "1", "reasons": ["Drifted"]}])}
+
+
+_BUDGET: Final = Cause(
+    "{objects} allows no eviction{detail: of %}", Fix("let the budget allow one eviction", _allow_eviction)
+)
+_UNPROTECT: Final = Fix("remove the annotation karpenter.sh/do-not-disrupt", _allow_disruption)
+
+KEPT: Final = {
+    "pdb": _BUDGET,
+    "pdb-overlap": Cause(
+        "{objects} select the same pods{detail: of %}, which forbids their eviction",
+        "change the selectors so that one PDB selects each pod",
+    ),
+    "do-not-disrupt": Cause("of the annotation karpenter.sh/do-not-disrupt on {objects}", _UNPROTECT),
+    "safe-to-evict": Cause(
+        "the annotation cluster-autoscaler.kubernetes.io/safe-to-evict forbids evicting {objects}",
+        Fix("remove the annotation", on_templates({_SAFE_TO_EVICT: NULL})),
+    ),
+    "scale-down-disabled": Cause(
+        "of the annotation cluster-autoscaler.kubernetes.io/scale-down-disabled on {objects}", "remove the annotation"
+    ),
+    "local-storage": Cause(
+        "of local storage (emptyDir or hostPath) in {objects}",
+        Fix(
+            _MAY_LOSE_DATA,
+            on_templates({_SAFE_TO_EVICT: "true"}, _MAY_LOSE_DATA),
+            flag("skip-nodes-with-local-storage", "false"),
+        ),
+    ),
+    "kube-system-pod": Cause(
+        "of kube-system pods without a PDB: {objects}",
+        Fix("add a PodDisruptionBudget for them", flag("skip-nodes-with-system-pods", "false")),
+    ),
+    "no-controller": Cause("no built-in controller would recreate {objects}", GIVE_CONTROLLER),
+    "min-replica-count": Cause(
+        "of too few replicas in {objects}", Fix("lower --min-replica-count", flag("min-replica-count", "0"))
+    ),
+}
+
+DRAINS: Final = {
+    "tolerates-cordon": Cause(
+        "{objects} tolerates the cordon, so its pods can return to a drained node", TOLERATE_LESS
+    ),
+    "pdb": _BUDGET,
+    "pdb-waits": Cause("{objects} allows the next eviction only when a replacement is ready", "raise maxUnavailable"),
+    "pdb-unhealthy": Cause(
+        "{objects} has too few healthy pods, because some are broken already",
+        Fix("repair the pods", on_objects(["PodDisruptionBudget"], {"spec.unhealthyPodEvictionPolicy": "AlwaysAllow"})),
+    ),
+    "pdb-uncounted": Cause(
+        "{objects} allows no eviction, because it also selects pods whose controller has no scale",
+        "leave the pods of Jobs and DaemonSets out of the selector",
+    ),
+    "pdb-overlap": KEPT["pdb-overlap"],
+    "do-not-disrupt": Cause("karpenter.sh/do-not-disrupt is set on {objects}", _UNPROTECT),
+    "task": Cause(
+        "karpenter.sh/do-not-disrupt protects {objects} until it ends", "set terminationGracePeriod in the NodePool"
+    ),
+    "disruption-budget": Cause(
+        "a disruption budget of {objects} allows 0 drifted nodes",
+        Fix(
+            "allow at least one node for the reason Drifted",
+            on_objects(
+                ["NodePool"],
+                _allow_drift,
+                "limit the budget of 0 nodes to Empty and Underutilized, and allow 1 for Drifted",
+            ),
+        ),
+    ),
+    "no-replacement": Cause(
+        "no node that fits the pods can be launched, or NotReady nodes use up the disruption budgets",
+        "allow the pool one more node of a type that fits the pods, and remove NotReady nodes",
+    ),
+}
+
+LATE_DRAINS: Final = {
+    **DRAINS,
+    "slow-stop": Cause("pods take that long to stop", "shorten terminationGracePeriodSeconds"),
+}

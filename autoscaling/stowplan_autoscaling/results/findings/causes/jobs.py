@@ -1,0 +1,82 @@
+"""Causes for which pods that run once wait or fail."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from stowplan_autoscaling.edits.remedy import (
+    Problem,
+    Remedy,
+    Setting,
+)
+from stowplan_autoscaling.loading.changed_fields import SCHEDULER
+from stowplan_autoscaling.loading.job_groups import runs_by_group
+
+from .cause import Cause, Fix
+from .resources import OOM, RAISE_REQUEST
+from .room import OUTRANK
+
+_ANNOTATIONS: Final = "spec.template.metadata.annotations"
+
+
+def _pack_gpus(problem: Problem) -> Remedy:
+    profile = f"{SCHEDULER} {problem.evidence['scheduler']}"
+    return Remedy(settings=[Setting(profile, "pack", str(problem.evidence["resource"]))])
+
+
+def _protect(problem: Problem) -> Remedy:
+    loaded = problem.origins.loaded
+    key, value = "karpenter.sh/do-not-disrupt", "true"
+    if loaded.spec.supply.cluster_autoscaler is not None:
+        key, value = "cluster-autoscaler.kubernetes.io/safe-to-evict", "false"
+    groups = runs_by_group(loaded)
+    settings = [Setting(name, f"{_ANNOTATIONS}.{key}", value) for name in problem.names if name in groups]
+    return Remedy(settings=settings, text=f'annotate the pods with {key}: "{value}"')
+
+
+MORE_GRACE: Final = "raise terminationGracePeriod above the time that the pods need"
+
+REASONS: Final = {
+    "grace-period": Cause("their pods were deleted when the terminationGracePeriod of {by} ran out", MORE_GRACE),
+    "pods-evicted": Cause(
+        "their pods were evicted ({said})", "add a podFailurePolicy that ignores the condition DisruptionTarget"
+    ),
+    "deadline": Cause("activeDeadlineSeconds had passed", "raise activeDeadlineSeconds"),
+    "next-run": Cause("the next run was due, and concurrencyPolicy is Replace", "set concurrencyPolicy to Forbid"),
+}
+
+KILLS: Final = {
+    "eviction": Cause(
+        "got evicted from a drained node",
+        Fix(
+            'annotate the pods with karpenter.sh/do-not-disrupt: "true" (for the Cluster Autoscaler, '
+            'cluster-autoscaler.kubernetes.io/safe-to-evict: "false")',
+            _protect,
+        ),
+    ),
+    "preemption": Cause("got preempted", OUTRANK),
+    "node-lost": Cause("went down with a failed or reclaimed node", "use on-demand nodes"),
+    "deletion": Cause(
+        "got deleted with a node that was removed or tainted",
+        "give the node more time to drain than the longest job takes",
+    ),
+    "node-pressure": Cause("got evicted under memory pressure", RAISE_REQUEST),
+    "oom": Cause("got OOM-killed", OOM.fix),
+}
+
+FRAGMENTS: Final = {
+    "spread": Cause(
+        "the scheduler does not pack pods by GPU",
+        Fix("fill one node's GPUs first, with a profile that packs them; it moves no running pod", _pack_gpus),
+    ),
+    "packed": Cause("smaller jobs hold a part of each node", "give large jobs a node pool of their own"),
+}
+
+GANGS: Final = {
+    "no-room": Cause("they were not all there, or did not all fit", "add capacity"),
+    "partial": Cause(
+        "some of them held nodes meanwhile",
+        "enable the Coscheduling plugin in their profile; if it is on, add capacity",
+    ),
+    "no-pod-group": Cause("the PodGroup does not exist", "add the PodGroup"),
+}

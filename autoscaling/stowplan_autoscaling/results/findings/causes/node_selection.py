@@ -1,0 +1,139 @@
+"""Causes in the labels and taints by which a pod selects its nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from stowplan_autoscaling.edits.edit import Object
+from stowplan_autoscaling.edits.field_paths import NULL
+from stowplan_autoscaling.edits.remedy import (
+    Problem,
+    Remedy,
+    Values,
+    as_value,
+    on_pods,
+    settings_of,
+)
+from stowplan_autoscaling.loading.owners import at, entries
+from stowplan_autoscaling.supply.pools import ARCH_LABEL, OS_LABEL
+
+from .cause import Cause, Fix
+from .constraint import Constraint
+
+_REQUIRED: Final = ("affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution")
+_NOT_ENOUGH: Final = ", although that alone does not place all pods"
+PLATFORM_LABELS: Final = (ARCH_LABEL, OS_LABEL, f"beta.{ARCH_LABEL}", f"beta.{OS_LABEL}")
+"""An image runs only where it was built for, so no fix changes how a pod selects these."""
+
+
+def _terms(pod: Object) -> list[Object]:
+    return entries(at(pod, *_REQUIRED), "nodeSelectorTerms")
+
+
+def _expressions(pod: Object, label: str) -> Iterator[str]:
+    """Yield the path of each expression of the required node affinity that is about a label."""
+    for number, term in enumerate(_terms(pod)):
+        for index, rule in enumerate(entries(term, "matchExpressions")):
+            if rule.get("key") == label:
+                yield f"{'.'.join(_REQUIRED)}.nodeSelectorTerms[{number}].matchExpressions[{index}]"
+
+
+def _meant_label(problem: Problem, pod: Object) -> Values:
+    found = Constraint.of(problem.evidence)
+    if not found.meant:
+        return {}
+    if found.rule == "selector-key":
+        return {f"nodeSelector.{found.label}": NULL, f"nodeSelector.{found.meant}": found.label_value or '""'}
+    if found.rule == "node-affinity":
+        field = "values" if found.present else "key"
+        return {f"{path}.{field}": found.meant for path in _expressions(pod, found.label)}
+    return {f"nodeSelector.{found.label}": found.meant}
+
+
+def _without_label(problem: Problem, pod: Object) -> Values:
+    label = Constraint.of(problem.evidence).label
+    if label in PLATFORM_LABELS:
+        return {}
+    if label in at(pod, "nodeSelector"):
+        return {f"nodeSelector.{label}": NULL}
+    paths = list(_expressions(pod, label))
+    # A term without expressions would match no node.
+    if any({rule.get("key") for rule in entries(term, "matchExpressions")} == {label} for term in _terms(pod)):
+        paths = [".".join(_REQUIRED)]
+    return dict.fromkeys(reversed(paths), NULL)
+
+
+def _label_pool(problem: Problem) -> Remedy:
+    """Add a label to a NodePool, unless its domain shows that Kubernetes, Karpenter or a cloud may own it."""
+    found = Constraint.of(problem.evidence)
+    pool = problem.origins.objects.get(f"NodePool {found.pool}")
+    if pool is None or not found.label_value or found.present or "/" in found.label:
+        return Remedy()
+    return Remedy(
+        settings=settings_of(pool, {f"spec.template.metadata.labels.{found.label}": found.label_value}),
+        text=f"add the label {found.label}={found.label_value} to {pool.described}, which replaces its nodes",
+    )
+
+
+def _tolerate(problem: Problem, pod: Object) -> Values:
+    found = Constraint.of(problem.evidence)
+    toleration = {"key": found.taint_key, "value": found.taint_value, "effect": found.taint_effect}
+    return {"tolerations": as_value([*entries(pod, "tolerations"), toleration])}
+
+
+def _correction(text: str, values: Callable[[Problem, Object], Values]) -> Fix:
+    """Return the fix of a mistake that has to be corrected even if the pods lack something else too."""
+    return Fix(text, on_pods(values, text), is_tried=True, if_rejected=text + _NOT_ENOUGH)
+
+
+_OTHER_VALUE: Final = "change the nodeSelector to {label}={meant}"
+_DROP_LABEL: Final = on_pods(_without_label, "stop requiring the label {label}")
+
+REASONS: Final = {
+    "selector-value": Cause(
+        "no node has the label {said} of its nodeSelector, only {present}", _correction(_OTHER_VALUE, _meant_label)
+    ),
+    "selector-unmet": Cause(
+        "no node has the label {said} of its nodeSelector, only {present}",
+        Fix("add a node with the label {said}", on_pods(_meant_label, _OTHER_VALUE), is_tried=True),
+    ),
+    "selector-key": Cause(
+        "no node has the label {said} of its nodeSelector",
+        _correction("change the key in the nodeSelector to {meant}", _meant_label),
+    ),
+    "node-selector": Cause(
+        "no node has the label {said} of its nodeSelector{present: (nodes have %)}",
+        Fix("add a node with the label {said}", _DROP_LABEL, is_tried=True),
+    ),
+    "selector-conflict": Cause(
+        "no node has {said} together", Fix("add a node with {said}", _DROP_LABEL, is_tried=True)
+    ),
+    "node-affinity": Cause(
+        "no node meets its required node affinity ({said}{present:; nodes have %})",
+        Fix(
+            "add a node that meets the node affinity",
+            on_pods(_meant_label, "change the node affinity on {label} to {meant}"),
+            _DROP_LABEL,
+            is_tried=True,
+        ),
+    ),
+    "pool-label": Cause(
+        "no node with {said} takes another pod, and no node pool launches such a node{present: (only %)}",
+        Fix("let a node pool launch nodes with {said}", _label_pool, _DROP_LABEL, is_tried=True),
+    ),
+    "pinned": Cause("no other node meets the {said} of {object}", "add such a node elsewhere"),
+    "taint": Cause(
+        "it does not tolerate the taint {said} of the nodes that it could use",
+        _correction("tolerate {said}", _tolerate),
+    ),
+    "node-condition": Cause(
+        "the nodes that it could use have the taint {said}", "repair the condition that this taint stands for"
+    ),
+    "cordon": Cause("the nodes that it could use are cordoned", "uncordon {said}"),
+    "node-not-ready": Cause("the nodes that it could use are NotReady", "bring back {said}"),
+    "volume": Cause(
+        "no node that it could use can have its volume{claims: %}: {said}",
+        "provide a volume for the claim where a node can attach it",
+    ),
+}

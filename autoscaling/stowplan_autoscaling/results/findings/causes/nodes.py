@@ -1,0 +1,208 @@
+"""Causes in the settings of a node autoscaler: why it keeps, replaces or chooses a node."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from copy import deepcopy
+from math import ceil, inf
+from typing import Final
+
+from stowplan_autoscaling.edits.edit import ObjectEdit
+from stowplan_autoscaling.edits.groups.offers import offer_for
+from stowplan_autoscaling.edits.remedy import (
+    Problem,
+    Proposer,
+    Remedy,
+    Setting,
+    Values,
+    as_value,
+    on_objects,
+)
+from stowplan_autoscaling.edits.setters import set_key
+from stowplan_autoscaling.kernel import MINUTE
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at, entries
+from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, AUTOSCALER_NAME, GROUP
+from stowplan_autoscaling.spec.node_pools import NodePool
+from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec
+from stowplan_autoscaling.spec.values import parse_duration
+from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
+
+from .cause import Cause, Fix
+from .room import MORE_PODS
+
+
+def _is_offered(problem: Problem, setting: Setting) -> bool:
+    old = problem.origins.group_objects[setting.target]
+    new = deepcopy(old)
+    set_key(new, setting.key, setting.value)
+    return not offer_for([ObjectEdit("", old, new)]).refusals
+
+
+def flag(key: str, value: str, helps: Callable[[ClusterAutoscalerSpec], bool] = lambda _: True) -> Proposer:
+    """Return a proposer that sets a flag of the Cluster Autoscaler, if that `helps` and the provider allows it."""
+
+    def propose(problem: Problem) -> Remedy:
+        today = problem.origins.loaded.spec.supply.cluster_autoscaler
+        if today is None or not problem.origins.node_groups or not helps(today):
+            return Remedy()
+        setting = Setting(f"{AUTOSCALER} {AUTOSCALER_NAME}", key, value)
+        return Remedy(settings=[setting]) if _is_offered(problem, setting) else Remedy()
+
+    return propose
+
+
+def _groups(problem: Problem) -> Iterator[tuple[str, NodePool]]:
+    """Yield the object to edit and the present settings of each node group that the problem names."""
+    for pool in problem.origins.loaded.pools:
+        if f"{GROUP} {pool.name}" in problem.names and (target := problem.origins.node_groups.get(pool.name)):
+            yield f"{GROUP} {target}", pool.spec
+
+
+def _lower_minimum(problem: Problem) -> Remedy:
+    spare = ceil(int(problem.evidence.get("nodes", 1)) / max(len(problem.names), 1))
+    settings: dict[str, Setting] = {}
+    for target, pool in _groups(problem):
+        lower = (Setting(target, "min", str(count)) for count in range(max(pool.min - spare, 0), pool.min))
+        if setting := next((setting for setting in lower if _is_offered(problem, setting)), None):
+            settings[target] = setting
+    return Remedy(settings=list(settings.values()))
+
+
+def _on_pools(values: Callable[[Manifest], Values]) -> Proposer:
+    return on_objects(
+        ["NodePool"], lambda _, pool: values(pool) if pool.api_version.startswith("karpenter.sh/") else {}
+    )
+
+
+def _open_budgets(pool: Manifest) -> Values:
+    return {
+        f"spec.disruption.budgets[{index}].nodes": "10%"
+        for index, budget in enumerate(entries(at(pool.value, "spec", "disruption"), "budgets"))
+        if budget.get("nodes") in {"0", "0%"} and budget.get("reasons") != ["Drifted"]
+    }
+
+
+def _consolidate_after(pool: Manifest) -> float:
+    text = at(pool.value, "spec", "disruption").get("consolidateAfter") or "0s"
+    return inf if text == "Never" else parse_duration(text)
+
+
+def _consolidate_sooner(pool: Manifest) -> Values:
+    return {"consolidateAfter": "1m"} if _consolidate_after(pool) > parse_duration("1m") else {}
+
+
+def _consolidate_later(pool: Manifest) -> Values:
+    return {"consolidateAfter": "30m"} if _consolidate_after(pool) < parse_duration("30m") else {}
+
+
+def _without_type(problem: Problem, pool: Manifest) -> Values:
+    rules = entries(at(pool.value, "spec", "template", "spec"), "requirements")
+    rule = {"key": INSTANCE_TYPE_LABEL, "operator": "NotIn", "values": [problem.evidence["type"]]}
+    return {"spec.template.spec.requirements": as_value([*rules, rule])} if rules else {}
+
+
+_WITHOUT_TYPE: Final = "take {type} out of the instance types of the NodePool"
+DROP_TYPE: Final = Fix(_WITHOUT_TYPE, on_objects(["NodePool"], _without_type, _WITHOUT_TYPE))
+EXPIRE_LATER: Final = Fix("raise expireAfter", _on_pools(lambda _: {"spec.template.spec.expireAfter": "720h"}))
+REMOVE_LATER: Final = Fix(
+    "raise consolidateAfter (in the Cluster Autoscaler, scaleDownUnneededTime)",
+    flag("unneededTime", "30m", lambda today: today.scale_down_unneeded_time < 30 * MINUTE),
+    _on_pools(_consolidate_later),
+)
+
+KEPT: Final = {
+    "pod-limit": Cause("of the limit{detail: of %} pods per node in {objects}", MORE_PODS),
+    "disruption-budget": Cause(
+        "a disruption budget of {objects} allows 0 nodes",
+        Fix("let the budget allow at least one node", _on_pools(_open_budgets)),
+    ),
+    "consolidation-disabled": Cause(
+        "consolidateAfter is Never in {objects}",
+        Fix("set consolidateAfter to a duration", _on_pools(lambda _: {"consolidateAfter": "5m"})),
+    ),
+    "spot-to-spot-off": Cause(
+        "Karpenter's feature gate SpotToSpotConsolidation is off, so that no spot node of {objects} is replaced "
+        "by a cheaper one",
+        "set SpotToSpotConsolidation=true in Karpenter's FEATURE_GATES",
+    ),
+    "min-values": Cause("fewer cheaper instance types fit than minValues of {objects} asks for", "lower minValues"),
+    "static-pool": Cause("{objects} is a static pool{detail: of % nodes}", "lower the pool's replicas"),
+    "spot-too-few-types": Cause(
+        "Karpenter replaces a spot node only if 15 cheaper instance types fit, and {objects} allows {detail}",
+        "allow more instance types in the NodePool",
+    ),
+    "when-empty": Cause(
+        "consolidationPolicy is WhenEmpty in {objects}",
+        Fix(
+            "set consolidationPolicy to WhenEmptyOrUnderutilized",
+            _on_pools(lambda _: {"consolidationPolicy": "WhenEmptyOrUnderutilized"}),
+        ),
+    ),
+    "consolidate-after": Cause(
+        "of consolidateAfter{detail: (%)} in {objects}, which restarts whenever a pod comes or goes",
+        Fix("lower consolidateAfter", _on_pools(_consolidate_sooner)),
+    ),
+    "scale-down-off": Cause(
+        "scale-down is disabled for {objects}", Fix("set --scale-down-enabled=true", flag("scale-down-enabled", "true"))
+    ),
+    "pool-minimum": Cause(
+        "of the minimum size{detail: (%)} of {objects}", Fix("lower the pool's minimum", _lower_minimum)
+    ),
+    "utilization-threshold": Cause(
+        "requests are above the scale-down utilization threshold{detail: (%)} in {objects}",
+        Fix("raise --scale-down-utilization-threshold", flag("threshold", "0.7")),
+    ),
+    "unneeded-time": Cause(
+        "scaleDownUnneededTime{detail: (%)} has not passed in {objects}",
+        Fix(
+            "lower --scale-down-unneeded-time",
+            flag("unneededTime", "5m", lambda today: today.scale_down_unneeded_time > 5 * MINUTE),
+        ),
+    ),
+    "scale-down-delay": Cause(
+        "each scale-up pauses scale-down in {objects} for scaleDownDelayAfterAdd{detail: (%)}",
+        Fix(
+            "lower --scale-down-delay-after-add",
+            flag("delayAfterAdd", "2m", lambda today: today.scale_down_delay_after_add > 2 * MINUTE),
+        ),
+    ),
+}
+
+UNBUDGETED: Final = {
+    "schedule": Cause(
+        "a budget limits nothing outside its schedule",
+        'add a budget without a schedule; to forbid disruption at some times, give that one nodes: "0"',
+    ),
+    "reason": Cause("no budget names that reason", "add a budget without reasons"),
+}
+
+CHOICES: Final = {
+    "cheapest": Cause("it was the pool's cheapest type that held the pods that Karpenter packed together"),
+    "replacement": Cause("it was the cheapest allowed type that held the pods of the nodes it replaced"),
+    "only-option": Cause("no other node group that may grow would take the pods"),
+    "balance": Cause("--balance-similar-node-groups shared the new nodes among similar groups"),
+    "priority": Cause("the priority expander ranks it above {others}"),
+    "least-waste": Cause("the expander least-waste found that it leaves less unused than {others}"),
+    "most-pods": Cause("the expander most-pods found that it takes more pods than {others}"),
+    "least-nodes": Cause("the expander least-nodes found that it needs fewer nodes than {others}"),
+    "price": Cause("the expander price found it cheaper than {others}"),
+    "random": Cause("no expander preferred it to {others}, so the choice was random"),
+}
+
+REASONS: Final = {
+    "pool-weight": Cause("NodePool {others} suits them too, and lost by its weight ({said}), whatever its prices"),
+    "pool-name": Cause(
+        "NodePool {others} suits them too, and lost by its name: at equal weights, Karpenter takes the last pool in "
+        "the alphabet, whatever its prices"
+    ),
+}
+
+INERT: Final = {
+    "expander-priorities": Cause(
+        "the priority expander has no effect: no pattern of its ConfigMap ranks one node group above another, so "
+        "the choice is left to the expander {by}",
+        "match the names that the provider gives the groups, such as those of the Auto Scaling groups, with a "
+        "pattern like .*NAME.*",
+    ),
+}

@@ -1,0 +1,238 @@
+"""Causes in the rules between pods: affinity, topology spread and host ports."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from stowplan_autoscaling.ecosystem.workloads import traits_of
+from stowplan_autoscaling.edits.edit import Object
+from stowplan_autoscaling.edits.field_paths import NULL
+from stowplan_autoscaling.edits.origins import Origins
+from stowplan_autoscaling.edits.remedy import (
+    Problem,
+    Remedy,
+    Setting,
+    Values,
+    as_value,
+    on_pods,
+    on_templates,
+)
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at, entries
+from stowplan_autoscaling.loading.rebuilding import replicas_of
+from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
+from stowplan_scheduler.names import ZONE_LABEL
+
+from .cause import Cause, Fix
+from .constraint import Constraint
+from .room import old_pod_first
+
+_MORE_SKEW: Final = 2
+_REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
+_PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
+
+
+def _preferred(field: str, _: Problem, pod: Object) -> Values:
+    rules = at(pod, "affinity", field)
+    terms = [{"weight": 100, "podAffinityTerm": term} for term in entries(rules, _REQUIRED)]
+    return {f"affinity.{field}": as_value({_PREFERRED: [*entries(rules, _PREFERRED), *terms]})} if terms else {}
+
+
+def _fewer_replicas(problem: Problem, workload: Manifest) -> Values:
+    """Give up the replicas that never run. The rule stays, as the old pods would hold up a rollout without it."""
+    running = Constraint.of(problem.evidence).running
+    is_fixed = traits_of(workload.kind).serves_load and problem.origins.scaler_of(workload) is None
+    return {"replicas": str(running)} if is_fixed and 1 < running < replicas_of(workload) else {}
+
+
+def _hard_spreads(pod: Object) -> Iterator[tuple[str, Object]]:
+    for index, rule in enumerate(entries(pod, "topologySpreadConstraints")):
+        if rule.get("whenUnsatisfiable") == "DoNotSchedule":
+            yield f"topologySpreadConstraints[{index}]", rule
+
+
+def _without_min_domains(_: Problem, pod: Object) -> Values:
+    return {f"{path}.minDomains": NULL for path, rule in _hard_spreads(pod) if "minDomains" in rule}
+
+
+def _schedule_anyway(problem: Problem, pod: Object) -> Values:
+    softened = {f"{path}.whenUnsatisfiable": "ScheduleAnyway" for path, _ in _hard_spreads(pod)}
+    # The API server allows minDomains only with DoNotSchedule.
+    return {**softened, **_without_min_domains(problem, pod)}
+
+
+def _honor_taints(_: Problem, pod: Object) -> Values:
+    return {f"{path}.nodeTaintsPolicy": "Honor" for path, _ in _hard_spreads(pod)}
+
+
+def _meant_topology(problem: Problem, pod: Object) -> Values:
+    found = Constraint.of(problem.evidence)
+    paths = (path for path, rule in _hard_spreads(pod) if rule.get("topologyKey") == found.label)
+    return {f"{path}.topologyKey": found.meant for path in paths} if found.meant else {}
+
+
+def _without_host_ports(_: Problem, pod: Object) -> Values:
+    return {
+        f"containers[{container['name']}].ports[{index}].hostPort": NULL
+        for container in entries(pod, "containers")
+        for index, port in enumerate(entries(container, "ports"))
+        if port.get("hostPort") and not pod.get("hostNetwork")
+    }
+
+
+def _wider_spread(when: str, problem: Problem, workload: Manifest) -> Values:
+    """Return a higher maxSkew for the constraints on hostnames, or for the others if there is none."""
+    constraints = entries(at(workload.value, "spec", "template", "spec"), "topologySpreadConstraints")
+    rules = {index: rule for index, rule in enumerate(constraints) if rule.get("whenUnsatisfiable") == when}
+    least = 0
+    if when == "ScheduleAnyway":
+        # With this skew Karpenter is free to pack, while kube-scheduler still prefers to spread.
+        least = max(replicas_of(user) for user in problem.objects if problem.origins.template_holder(user) is workload)
+    on_hosts = {index: rule for index, rule in rules.items() if rule.get("topologyKey") == HOSTNAME_LABEL}
+    return {
+        f"spec.template.spec.topologySpreadConstraints[{index}].maxSkew": str(
+            max(rule.get("maxSkew", 1) + _MORE_SKEW, least)
+        )
+        for index, rule in (on_hosts or rules).items()
+    }
+
+
+def selector_of(workload: Manifest, origins: Origins) -> Object:
+    """Return the label selector of a workload's pods. A Rollout may take it from its workloadRef."""
+    return at(workload.value, "spec", "selector") or at(origins.template_holder(workload).value, "spec", "selector")
+
+
+def spread(workload: Manifest, topology: str, origins: Origins) -> Setting:
+    """Return the setting that spreads a workload's replicas evenly. Constraints on other topologies stay.
+
+    Lost nodes are tainted, and must not count as places to spread to. Nor may the pods that a rollout replaces count.
+    """
+    holder = origins.template_holder(workload)
+    rule: Object = {
+        "maxSkew": 1,
+        "topologyKey": topology,
+        "whenUnsatisfiable": "DoNotSchedule",
+        "nodeTaintsPolicy": "Honor",
+        "labelSelector": selector_of(workload, origins),
+    }
+    if label := traits_of(workload.kind).revision_label:
+        rule["matchLabelKeys"] = [label]
+    constraints = entries(at(holder.value, "spec", "template", "spec"), "topologySpreadConstraints")
+    others = [constraint for constraint in constraints if constraint.get("topologyKey") != topology]
+    return Setting(holder.described, "spec.template.spec.topologySpreadConstraints", as_value([*others, rule]))
+
+
+def _spread_first(topology: str, problem: Problem) -> Remedy:
+    """Spread the first workload, unless volumes tie its pods down. One constraint already makes a long command."""
+    for workload in problem.objects[:1]:
+        if traits_of(workload.kind).rolls_out and not at(workload.value, "spec").get("volumeClaimTemplates"):
+            text = f"add a topologySpreadConstraint on {topology} to {workload.described}"
+            return Remedy(settings=[spread(workload, topology, problem.origins)], text=text, spreads_over=topology)
+    return Remedy()
+
+
+def _spreading(topology: str, place: str) -> Fix:
+    lacking = f"give {{object}} room in another {place}, since a spread constraint alone does not spread it"
+    advice = f"add a topologySpreadConstraint on {topology}"
+    return Fix(advice, partial(_spread_first, topology), is_tried=True, if_rejected=lacking)
+
+
+def _without_preference(field: str) -> Fix:
+    text = f"remove the preferred {field}"
+    return Fix(text, on_templates({f"spec.template.spec.affinity.{field}.{_PREFERRED}": NULL}, text))
+
+
+_SOFT_SPREAD: Final = on_pods(_schedule_anyway)
+_USE_SERVICE: Final = "use a Service instead of the hostPort"
+_NO_HOST_PORT: Final = on_pods(_without_host_ports, _USE_SERVICE)
+_EVEN_ROOM: Final = "add room in the domains that have the fewest of its pods"
+
+REASONS: Final = {
+    "host-port": Cause(
+        "its hostPort {said} is taken on every node with room",
+        Fix("add a node for each Pending pod", old_pod_first, _NO_HOST_PORT, is_tried=True),
+    ),
+    "anti-affinity": Cause(
+        "its required pod anti-affinity rules out each {said} that has a matching pod, and no other has room",
+        Fix(
+            "add a node in a further {said} for each Pending pod",
+            old_pod_first,
+            on_pods(partial(_preferred, "podAntiAffinity"), "make the anti-affinity preferred"),
+            on_templates(_fewer_replicas),
+            is_tried=True,
+        ),
+    ),
+    "others-anti-affinity": Cause(
+        "the required anti-affinity of other pods keeps it off every node with room", "add a node apart from those pods"
+    ),
+    "pod-affinity": Cause(
+        "its required pod affinity finds no pod{present: with %} in the {said} of a node with room",
+        Fix(
+            "make room beside a matching pod",
+            old_pod_first,
+            on_pods(partial(_preferred, "podAffinity"), "make the pod affinity preferred"),
+            is_tried=True,
+        ),
+    ),
+    "spread": Cause(
+        "its topology spread constraint ({said}) rules out every node with room",
+        Fix(_EVEN_ROOM, old_pod_first, on_pods(_without_min_domains), _SOFT_SPREAD, is_tried=True),
+    ),
+    "spread-taints": Cause(
+        "its topology spread constraint ({said}) counts tainted or lost nodes as places to spread to",
+        Fix(
+            "set nodeTaintsPolicy: Honor in the constraint",
+            on_pods(_honor_taints, "set nodeTaintsPolicy: Honor in the constraint"),
+            _SOFT_SPREAD,
+            is_tried=True,
+            if_rejected=_EVEN_ROOM,
+        ),
+    ),
+    "spread-label": Cause(
+        "the nodes with room lack the label {said} of its topology spread constraint",
+        Fix("give the nodes the label {said}", on_pods(_meant_topology), _SOFT_SPREAD, is_tried=True),
+    ),
+}
+
+KEPT: Final = {
+    "preferred-anti-affinity": Cause(
+        "Karpenter honors the preferred pod anti-affinity of {objects}", _without_preference("podAntiAffinity")
+    ),
+    "preferred-affinity": Cause(
+        "Karpenter honors the preferred pod affinity of {objects}", _without_preference("podAffinity")
+    ),
+    "preferred-node-affinity": Cause(
+        "Karpenter honors the preferred node affinity of {objects}", _without_preference("nodeAffinity")
+    ),
+    "preferred-spread": Cause(
+        "Karpenter honors the ScheduleAnyway topology spread constraint of {objects}",
+        Fix("raise maxSkew", on_templates(partial(_wider_spread, "ScheduleAnyway"))),
+    ),
+    "required-affinity": Cause(
+        "of the required pod anti-affinity or affinity of {objects}",
+        "replace the rule with a topology spread constraint that lets pods share a node",
+    ),
+    "required-spread": Cause(
+        "of the DoNotSchedule topology spread constraint of {objects}",
+        Fix("raise maxSkew", on_templates(partial(_wider_spread, "DoNotSchedule"))),
+    ),
+    "host-port": Cause("of the hostPort of {objects}", Fix(_USE_SERVICE, _NO_HOST_PORT)),
+}
+
+NOT_SPREAD: Final = {
+    "node": Cause("one node{places: (%)}", _spreading(HOSTNAME_LABEL, "node")),
+    "zone": Cause("one zone ({places})", _spreading(ZONE_LABEL, "zone")),
+}
+
+INERT: Final = {
+    "spread-selector": Cause(
+        "the topology spread constraint of {object} over {key} has no effect: its labelSelector matches no pod",
+        "set the labelSelector to the labels of its own pods",
+    ),
+    "topology-key": Cause(
+        "the rule that spreads {object} over {key} has no effect: no node has that label",
+        "set topologyKey to a label that the nodes have",
+    ),
+}

@@ -1,0 +1,195 @@
+"""Causes for which a workload has too few ready replicas."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from stowplan_autoscaling.ecosystem.workloads import traits_of
+from stowplan_autoscaling.edits.edit import Object
+from stowplan_autoscaling.edits.origins import Origins
+from stowplan_autoscaling.edits.remedy import (
+    Problem,
+    Remedy,
+    Setting,
+    in_drills,
+)
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at, is_selected_by
+from stowplan_autoscaling.loading.rebuilding import replicas_of
+from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
+from stowplan_scheduler.names import ZONE_LABEL
+
+from . import resources, room
+from .cause import Cause, Fix
+from .pod_rules import selector_of, spread
+
+_KEDA_MAXIMUM: Final = 100
+_BUDGET: Final = "a PodDisruptionBudget of maxUnavailable: 1"
+
+
+def _bounds(scaler: Manifest) -> tuple[int, int]:
+    spec = at(scaler.value, "spec")
+    if scaler.kind == "ScaledObject":
+        return spec.get("minReplicaCount") or 0, spec.get("maxReplicaCount") or _KEDA_MAXIMUM
+    return spec.get("minReplicas") or 0, spec["maxReplicas"]
+
+
+def at_least(workload: Manifest, replicas: int, origins: Origins) -> list[Setting]:
+    """Return the settings for at least this many replicas. Under an autoscaler, spec.replicas must stay out of Git."""
+    scaler = origins.scaler_of(workload)
+    if scaler is None:
+        return [Setting(workload.described, "replicas", str(replicas))] if replicas_of(workload) < replicas else []
+    bounds = zip(("min", "max"), _bounds(scaler), strict=True)
+    return [Setting(scaler.described, key, str(replicas)) for key, bound in bounds if bound < replicas]
+
+
+def _protect(problem: Problem) -> Remedy:
+    """Keep a second replica: behind a budget where nodes are drained, and elsewhere where they are lost."""
+    origins, is_drained = problem.origins, problem.drill not in {"zone", "node"}
+    topology = ZONE_LABEL if problem.drill == "zone" else HOSTNAME_LABEL
+    existing = origins.loaded.of("PodDisruptionBudget")
+    counts, spreads, budgets = [], [], []
+    for workload in problem.objects:
+        if traits_of(workload.kind).is_stateless:
+            counts += at_least(workload, 2, origins)
+        elif not traits_of(workload.kind).rolls_out or (replicas_of(workload) < 2 and at_least(workload, 2, origins)):
+            return Remedy()
+        if not is_drained:
+            spreads.append(spread(workload, topology, origins))
+        elif not any(is_selected_by(origins.template_holder(workload), budget) for budget in existing):
+            budgets.append(_budget(workload, origins))
+    if counts:
+        # A manifest need not show that its program is a singleton, and a run cannot find out.
+        text = "run at least 2 replicas if the application allows it"
+        if spreads:
+            text += f", spread over {topology}"
+        elif budgets:
+            text += f", with {_BUDGET}"
+    else:
+        text = f"add {_BUDGET}" if is_drained else f"spread the replicas over {topology}"
+    if spreads:
+        text += " with maxSkew: 1, DoNotSchedule, nodeTaintsPolicy: Honor"
+        if any(traits_of(workload.kind).revision_label for workload in problem.objects):
+            text += " and matchLabelKeys"
+    return Remedy(settings=[*counts, *spreads], added=budgets, text=text)
+
+
+def _budget(workload: Manifest, origins: Origins) -> Object:
+    name = workload.name
+    while f"PodDisruptionBudget {workload.namespace}/{name}" in origins.objects:
+        name += "-pods"
+    return {
+        "apiVersion": "policy/v1",
+        "kind": "PodDisruptionBudget",
+        "metadata": {"name": name, "namespace": workload.namespace},
+        "spec": {"maxUnavailable": 1, "selector": selector_of(workload, origins)},
+    }
+
+
+def _double_replicas(problem: Problem) -> Remedy:
+    settings = []
+    for name in problem.names:
+        workload = problem.origins.written(name)
+        if workload is None or not traits_of(workload.kind).is_stateless:
+            return Remedy()
+        settings += at_least(workload, 2 * max(problem.shortages[name].replicas, 1), problem.origins)
+    return Remedy(settings=settings, text="run twice the replicas (minReplicas under an HPA)")
+
+
+def _double_maximum(problem: Problem) -> Remedy:
+    scalers = filter(None, map(problem.origins.scaler_of, problem.objects))
+    settings = [Setting(scaler.described, "max", str(2 * _bounds(scaler)[1])) for scaler in scalers]
+    return Remedy(settings=settings)
+
+
+_TWICE: Final = in_drills(_double_replicas)
+_SPARE_REPLICAS: Final = Fix("raise minReplicas", _TWICE)
+_ON_DEMAND: Final = "keep enough replicas on on-demand nodes"
+_OUT_OF_SERVICE: Final = "have dead nodes tainted node.kubernetes.io/out-of-service, and run replicas in other zones"
+_SPREAD: Final = Fix("run at least 2 replicas, and spread them with a topologySpreadConstraint", in_drills(_protect))
+PROTECT: Final = Fix("run at least 2 replicas and add a PodDisruptionBudget that keeps one available", _protect)
+PRELOAD: Final = "preload the image on the nodes"
+GIVE_CONTROLLER: Final = "run the pods under a controller, such as a Deployment"
+ROLL_GENTLY: Final = "use a RollingUpdate with maxUnavailable: 0, a readiness probe and at least 2 replicas"
+TOLERATE_LESS: Final = "replace the toleration of all taints by tolerations of the keys that the pods need"
+
+REASONS: Final = {
+    "on-lost-node": Cause("{by} is not replaced while it is bound to the lost node {said}", _OUT_OF_SERVICE),
+    "image-pull": Cause("new pods spent {delay:duration} pulling their image", PRELOAD),
+    "slow-start": Cause(
+        "new pods took {delay:duration} to become ready", "keep spare replicas for that time, with a higher minReplicas"
+    ),
+    "not-starting": Cause("the kubelet reports: {said}", "repair what keeps its containers from becoming ready"),
+}
+
+OUTAGES: Final = {
+    "expiry": Cause("its nodes expired, and expiry ignores NodePool disruption budgets", PROTECT),
+    "consolidation": Cause("Karpenter consolidated the node of its last ready pod", PROTECT),
+    "drift": Cause("Karpenter replaced the drifted node of its last ready pod", PROTECT),
+    "upgrade": Cause("the upgrade drained the node of its last ready pod", PROTECT),
+    "scale-down": Cause("the Cluster Autoscaler drained the node of its last ready pod", PROTECT),
+    "static-pool": Cause("its static NodePool got fewer replicas, which drained its last ready pod", PROTECT),
+    "spot-interruption": Cause("a spot interruption took its last ready pod", _ON_DEMAND),
+    "node-lost": Cause("the node of its last ready pod failed", _SPREAD),
+    "preemption": Cause("its last ready pod was preempted", room.OUTRANK),
+    "node-pressure": Cause("the kubelet evicted its last ready pod under memory pressure", resources.RAISE_REQUEST),
+    "oom": resources.OOM,
+    "probe": Cause("its probes failed{detail: (%)}", "give the probes more time, with a startupProbe for the start-up"),
+    "rollout": Cause("its controller deleted the last ready pod before a new one was serving", ROLL_GENTLY),
+    "unschedulable": Cause("its pods were Pending{detail: (%)}", room.ADD_ROOM),
+    "not-created": Cause("no pod could be created{detail: (%)}", "make its pods meet the rule that refuses them"),
+    "not-started": Cause(
+        "its pods did not finish starting{detail: (%)}", "check the image, the init containers and the start-up time"
+    ),
+}
+
+DRILL_OUTAGES: Final = {
+    "preempted": room.SHORTAGES["preempted"],
+    "slow-start": Cause("the notice ended before new pods were ready, which no budget prevents", _ON_DEMAND),
+    "spot-shutdown": Cause("GKE shuts the pods of a spot node down without regard to PodDisruptionBudgets", _ON_DEMAND),
+    "spot-upgrade": Cause("AKS upgrades a spot pool without a surge node or a drain", _ON_DEMAND),
+    "single-replica": Cause("there is only one replica", PROTECT),
+    "drained-together": Cause("too many replicas were evicted before a new one was ready", PROTECT),
+    "not-spread": Cause("too many replicas were on the lost nodes", _SPREAD),
+    "no-interruption-queue": Cause(
+        "Karpenter has no interruption queue, so nothing drains a spot node at its notice",
+        "create the SQS queue, and set settings.interruptionQueue in Karpenter's chart",
+    ),
+    "evicted-by-force": Cause("GKE evicted the pods by force", "let the drain of a node end within 1 h"),
+    "no-spot-handler": Cause("nothing drains a spot node at its notice", "run AWS Node Termination Handler"),
+    "tolerates-cordon": Cause("the pods tolerate the cordon, and were removed with their node", TOLERATE_LESS),
+}
+
+SHORTAGES: Final = {
+    "node-start-up": Cause("node start-up is too slow", Fix(room.PLACEHOLDERS, _TWICE)),
+    "pod-start-up": Cause("pod start-up is too slow", _SPARE_REPLICAS),
+    "hpa-lag": Cause("the HPA adds replicas too slowly", _SPARE_REPLICAS),
+    "max-replicas": Cause("the HPA is at maxReplicas{detail: (%)}", Fix("raise maxReplicas", _double_maximum)),
+    "fixed-replicas": Cause("there is no HPA, and the pods get no more CPU", Fix("add replicas", _TWICE)),
+    "too-few-left": Cause(
+        "too few replicas were left until those on the lost nodes were evicted",
+        Fix("spread the replicas evenly, and run enough of them to lose some", _TWICE),
+    ),
+    "downstream": Cause("a downstream limit is reached{detail: (%)}", "raise the downstream limit"),
+    "not-evicted": Cause(
+        "the pods on the lost nodes are not evicted",
+        "tolerate node.kubernetes.io/unreachable only with tolerationSeconds",
+    ),
+    "stuck-terminating": Cause(
+        "a StatefulSet does not replace a pod that is Terminating on a dead node", _OUT_OF_SERVICE
+    ),
+    "no-controller": Cause("no controller recreates them", GIVE_CONTROLLER),
+}
+
+FAILED_REQUESTS: Final = {
+    "cold-start": Cause(
+        "they arrived before its first pod was serving",
+        "keep one replica running; if this was the start of the run, set spec.settle",
+    ),
+    "no-readiness-probe": Cause("pods were Ready and got traffic before they could answer", "add a readiness probe"),
+    "oom": resources.OOM,
+    "throttled": Cause("its pods did not get the CPU they needed", resources.MORE_CPU),
+    "overloaded": Cause(
+        "more arrived than its ready pods could serve in time", "keep more replicas ready (minReplicas under an HPA)"
+    ),
+}

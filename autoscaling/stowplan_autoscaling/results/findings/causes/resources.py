@@ -1,0 +1,85 @@
+"""Causes in the requests and limits of containers: OOM kills, evictions and throttling."""
+
+from __future__ import annotations
+
+from math import ceil, inf, isfinite
+from typing import Final
+
+from stowplan_autoscaling.edits.field_paths import NULL
+from stowplan_autoscaling.edits.remedy import (
+    Problem,
+    Values,
+    on_templates,
+)
+from stowplan_autoscaling.loading.limits import limits_of
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at, entries
+from stowplan_autoscaling.spec.recording import Incident
+from stowplan_scheduler.quantity import parse_quantity
+
+from .cause import Cause, Fix
+
+_MORE_MEMORY: Final = 1.5
+
+
+def _incidents(problem: Problem, holder: Manifest) -> list[Incident]:
+    origins = problem.origins
+    recording = origins.loaded.spec.recording
+    return [
+        incident
+        for incident in (recording.incidents if recording else ())
+        if (workload := origins.written(incident.workload)) and origins.template_holder(workload) is holder
+    ]
+
+
+def _no_cpu_limit(problem: Problem, holder: Manifest) -> Values:
+    return {f"cpuLimit@{incident.container}": NULL for incident in _incidents(problem, holder) if incident.throttled}
+
+
+def _more_memory(problem: Problem, holder: Manifest) -> Values:
+    incidents = _incidents(problem, holder)
+    killed = {incident.container for incident in incidents if incident.oom_kills and not incident.leaks}
+    return {
+        f"memoryLimit@{container}": f"{ceil(limit * _MORE_MEMORY / 2**20)}Mi"
+        for container, limit in limits_of(holder, "memory").items()
+        if container in killed and isfinite(limit)
+    }
+
+
+def _enough_limit(problem: Problem, holder: Manifest) -> Values:
+    container, enough = str(problem.evidence.get("container", "")), str(problem.evidence["enough"])
+    if not isfinite(limits_of(holder, "memory").get(container, inf)):
+        return {}
+    key = f"memoryLimit@{container}"
+    # A recorded kill hides how much the container wanted, so the run understates it.
+    return {key: max(enough, _more_memory(problem, holder).get(key, enough), key=parse_quantity)}
+
+
+def _enough_request(problem: Problem, holder: Manifest) -> Values:
+    """Return the amount for a pod of one container. The run does not say which of several needs it."""
+    containers = entries(at(holder.value, "spec", "template", "spec"), "containers")
+    return {"memory": str(problem.evidence["enough"])} if len(containers) == 1 else {}
+
+
+OOM: Final = Cause("its containers were OOM-killed", "raise its memory limit and request")
+RAISE_REQUEST: Final = "raise the memory requests on that node to what the pods use"
+MORE_MEMORY: Final = Fix(
+    "find out how much memory it needs, and whether it leaks: the history ends at its memory limit",
+    on_templates(_more_memory),
+)
+MORE_CPU: Final = Fix("raise its CPU limit", on_templates(_no_cpu_limit))
+
+REASONS: Final = {
+    "over-limit": Cause(
+        "a pod needed {used} of memory, against a limit of {allowed}",
+        Fix("raise its memory limit to at least {enough}", on_templates(_enough_limit)),
+    ),
+    "sidecar-over-limit": Cause(
+        "the container {said} needed {used} of memory, against a limit of {allowed}",
+        Fix("raise the memory limit of the container {said} to at least {enough}", on_templates(_enough_limit)),
+    ),
+    "over-request": Cause(
+        "a node ran out of memory, because pods of {by} used up to {used} each and requested {allowed}",
+        Fix("raise the memory request of {by} to {enough}", on_templates(_enough_request)),
+    ),
+}

@@ -1,0 +1,316 @@
+"""Causes for which a pod finds no room: on the nodes, within the limits of a pool, or under a quota."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Mapping
+from functools import partial
+from typing import Final
+
+from stowplan_autoscaling.cluster.objects.quota import ResourceQuota
+from stowplan_autoscaling.edits.edit import Object
+from stowplan_autoscaling.edits.remedy import (
+    Problem,
+    Remedy,
+    Setting,
+    Values,
+    in_drills,
+    on_objects,
+    on_pods,
+)
+from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.checks.pool_use import pod_of
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at, entries, template_of
+from stowplan_autoscaling.loading.pools.group_objects import GROUP
+from stowplan_autoscaling.loading.rebuilding import replicas_of
+from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, ON_DEMAND
+from stowplan_scheduler.names import ZONE_LABEL
+from stowplan_scheduler.objects import key_of
+from stowplan_scheduler.quantity import NANOS, format_quantity, parse_quantity
+from stowplan_scheduler.resources import pod_requests
+
+from .cause import Cause, Fix
+from .constraint import Constraint, Evidence
+
+_MOST_NODES: Final = 200
+_SHARES: Final = (0.9, 0.75, 0.6, 0.45, 0.3, 0.2, 0.1)
+"""A pod that is larger than every node is tried with these shares of the largest."""
+_FACTORS: Final = (2, 4, 10)
+_NEW_QUOTA: Final = "hard."
+"""Evidence whose key is this prefix and a resource has the amount that a quota needs."""
+
+
+def old_pod_first(problem: Problem) -> Remedy:
+    """Let a rollout do without a surge pod, if only that one is Pending and another replica serves meanwhile."""
+    running = Constraint.of(problem.evidence).running
+
+    def strategy(_: Problem, workload: Manifest) -> Values:
+        if min(running, replicas_of(workload)) < 2:
+            return {}
+        return {"spec.strategy.rollingUpdate.maxSurge": "0", "spec.strategy.rollingUpdate.maxUnavailable": "1"}
+
+    return on_objects(["Deployment"], strategy, "let an old pod go first, with maxSurge: 0 and maxUnavailable: 1")(
+        problem
+    )
+
+
+def _smaller_request(share: float, problem: Problem) -> Remedy:
+    """Lower the largest request of a container, so that the pod takes a share of the largest node."""
+    found = Constraint.of(problem.evidence)
+    if found.resource not in {"cpu", "memory", "ephemeral-storage"}:
+        return Remedy()
+
+    def request_of(container: Object) -> int:
+        amounts = at(container, "resources", "limits") | at(container, "resources", "requests")
+        return parse_quantity(amounts.get(found.resource) or 0)
+
+    def lowered(_: Problem, pod: Object) -> Values:
+        containers = {
+            f"{field}[{container['name']}]": request_of(container)
+            for field in ("containers", "initContainers")
+            for container in entries(pod, field)
+        }
+        path = max(containers, key=containers.__getitem__)
+        amount = containers[path] - parse_quantity(found.asked) + int(share * parse_quantity(found.room))
+        amount -= amount % parse_quantity("100m" if found.resource == "cpu" else "128Mi")
+        return {f"{path}.resources.requests.{found.resource}": quantity(found.resource, amount)} if amount > 0 else {}
+
+    # The next rollout needs room for its surge pod.
+    return Remedy(settings=on_pods(lowered)(problem).settings, spare_pods=1)
+
+
+def quantity(resource: str, nanos: int) -> str:
+    """Return an amount of a resource, or of a quota's key such as requests.cpu, as a manifest would have it."""
+    name = resource.removeprefix("requests.").removeprefix("limits.")
+    text = format_quantity(name, nanos // (NANOS // 1000 if name == "cpu" else NANOS))
+    # Bytes are rounded for readers, and a quota must not be too low by that.
+    return (
+        f"{math.ceil(nanos / NANOS / 2**20)}Mi"
+        if text.endswith("i") and ("." in text or parse_quantity(text) != nanos)
+        else text
+    )
+
+
+def quota_evidence(
+    quota: ResourceQuota, total: Mapping[str, int], per_pod: Mapping[str, int], used: Mapping[str, int]
+) -> Evidence:
+    """Return why a quota refuses a workload's pods, or nothing if it has room for them.
+
+    The amounts are in nanos: the `total` of the namespace once all replicas exist, and what is `used` now. The new
+    quota has room for one more pod, which a rollout needs.
+    """
+    evidence: Evidence = {}
+    for resource, hard in (quota.spec.hard or {}).items():
+        if not per_pod.get(resource):
+            continue
+        needed = max(total[resource], used.get(resource, 0) + per_pod[resource])
+        enough = max(needed, total[resource] + per_pod[resource])
+        if enough > parse_quantity(hard):
+            evidence[_NEW_QUOTA + resource] = quantity(resource, enough)
+        if needed > parse_quantity(hard):
+            name, asked = f"ResourceQuota {key_of(quota.metadata)}", quantity(resource, needed)
+            evidence |= Constraint("quota", by=name, resource=resource, asked=asked, room=str(hard)).evidence
+    return evidence if "reason" in evidence else {}
+
+
+def _higher_quota(problem: Problem) -> Remedy:
+    quota = Constraint.of(problem.evidence).by
+    amounts = {key: amount for key, amount in problem.evidence.items() if key.startswith(_NEW_QUOTA)}
+    return Remedy(settings=[Setting(quota, f"spec.{key}", str(amount)) for key, amount in amounts.items()])
+
+
+def _add_nodes(problem: Problem) -> Remedy:
+    """Copy the largest node of each zone until the missing pods fit, also without one of the zones."""
+    loaded = problem.origins.loaded
+    nodes = [node for node in loaded.of("Node") if not at(node.value, "spec").get("taints")]
+    missing = {name: problem.shortages[name].missing for name in problem.names}
+    if loaded.pools or not nodes or not all(missing.values()):
+        return Remedy()
+    nodes.sort(key=lambda node: _allocatable(node, "cpu"))
+    models = list({labels_of_node(node).get(ZONE_LABEL): node for node in nodes}.values())
+    needed = 0.0
+    for workload in loaded.objects:
+        if workload.described in missing:
+            requests = pod_requests(pod_of({}, at(template_of(workload), "spec")), use_status=False, pod_level=True)
+            fitting = min(
+                _allocatable(node, name) // max(requests.get(name, 0), 1)
+                for node in models
+                for name in ("cpu", "memory")
+            )
+            needed += missing[workload.described] / fitting if fitting else math.inf
+    if needed > _MOST_NODES:
+        return Remedy()
+    count = math.ceil(needed)
+    if problem.drill == "zone":
+        count = math.ceil(count / max(len(models) - 1, 1)) * len(models)
+    text = "add 1 node" if count == 1 else f"add {count} nodes"
+    if count > 1 and len(models) > 1:
+        text += ", evenly over the zones"
+    added = [_copy(models[number % len(models)], f"spare-{len(nodes) + number}") for number in range(count)]
+    return Remedy(added=added, text=text)
+
+
+def _allocatable(node: Manifest, resource: str) -> int:
+    status = at(node.value, "status")
+    return parse_quantity((at(status, "allocatable") or at(status, "capacity")).get(resource, 0))
+
+
+def _copy(node: Manifest, name: str) -> Object:
+    status = {part: at(node.value, "status", part) for part in ("capacity", "allocatable")}
+    metadata = {"name": name, "labels": {**labels_of_node(node), HOSTNAME_LABEL: name}}
+    return {"apiVersion": "v1", "kind": "Node", "metadata": metadata, "status": status}
+
+
+def _higher_limits(factor: int, problem: Problem) -> Remedy:
+    """Multiply the limits of the pool that binds. A drill does not know which one does, and takes all."""
+    origins, binding = problem.origins, Constraint.of(problem.evidence).pool
+    settings, specs = [], {}
+    for pool in origins.loaded.pools:
+        if pool.name != binding and not problem.drill:
+            continue
+        manifest = origins.objects.get(pool.origin)
+        if manifest is not None and (limits := at(manifest.value, "spec", "limits")):
+            for resource, amount in _multiplied(limits, factor).items():
+                settings.append(Setting(pool.origin, "spec.limits." + resource.replace(".", r"\."), amount))
+        elif not problem.drill:
+            if pool.spec.max and (group := origins.node_groups.get(pool.name)):
+                settings.append(Setting(f"{GROUP} {group}", "max", str(factor * pool.spec.max)))
+        elif not pool.origin and (pool.spec.limits or pool.spec.max):
+            spec: Object = {
+                "instanceTypes": list(pool.spec.instance_types),
+                "limits": _multiplied(pool.spec.limits, factor),
+            }
+            if pool.spec.max:
+                spec["max"] = factor * pool.spec.max
+            specs[pool.name] = spec
+    if specs:
+        return Remedy(
+            settings=settings, spec={"nodePools": specs}, text=f"multiply the limits of the node pools by {factor}"
+        )
+    return Remedy(settings=settings)
+
+
+def _multiplied(limits: Mapping[str, str], factor: int) -> dict[str, str]:
+    """Return a multiple of each limit, in its own unit if it is a whole number of them."""
+    multiples = {}
+    for name, limit in limits.items():
+        whole = re.fullmatch(r"([0-9]+)([A-Za-z]*)", str(limit))
+        multiples[name] = (
+            f"{factor * int(whole[1])}{whole[2]}" if whole else str(factor * parse_quantity(limit) // NANOS)
+        )
+    return multiples
+
+
+def _allow_on_demand(problem: Problem) -> Remedy:
+    loaded = problem.origins.loaded
+    if loaded.spec.supply.karpenter is None:
+        return Remedy()
+    pools = [pool for pool in loaded.pools if ON_DEMAND not in pool.spec.capacity_types]
+    settings, specs = [], {}
+    for pool in pools:
+        types = [*pool.spec.capacity_types, ON_DEMAND]
+        if pool.origin:
+            settings.append(Setting(pool.origin, "capacityType", "+".join(types)))
+        else:
+            specs[pool.name] = {"instanceTypes": list(pool.spec.instance_types), "capacityTypes": types}
+    text = f"add on-demand to the capacity types of NodePool {', '.join(pool.name for pool in pools)}"
+    return Remedy(settings=settings, spec={"nodePools": specs} if specs else {}, text=text)
+
+
+_SMALLER: Final = [partial(_smaller_request, share) for share in _SHARES]
+_REPLICATE: Final = "replicate the data to another node and zone"
+ADD_ROOM: Final = "keep room for its pods on the nodes that they may use"
+ADD_POOL: Final = "add a node pool that meets the pod's requests and constraints"
+MORE_OFFERS: Final = "allow more instance types, zones and capacity types"
+MORE_PODS: Final = "raise maxPods (on EKS, with prefix delegation)"
+OUTRANK: Final = "give it a PriorityClass at least as high as that of the other pods"
+PLACEHOLDERS: Final = "keep spare nodes with placeholder pods"
+RAISE_LIMIT: Final = Fix("raise the {bound}", *(partial(_higher_limits, factor) for factor in _FACTORS), is_tried=True)
+RAISE_QUOTA: Final = Fix("raise the ResourceQuota", _higher_quota)
+
+REASONS: Final = {
+    "no-room": Cause(
+        "a pod requests {asked} {resource}, and the nearest node that it could use has {room} free",
+        Fix("add nodes that have {asked} {resource} free for each Pending pod", old_pod_first, is_tried=True),
+    ),
+    "too-large": Cause(
+        "a pod requests {asked} {resource}, and the largest node that it could use has {room}",
+        Fix(
+            "add a node that has {asked} {resource}, since more nodes of this size do not help",
+            *_SMALLER,
+            is_tried=True,
+        ),
+    ),
+    "no-type-fits": Cause(
+        "no type of NodePool {pool} holds a pod{said: (%)}",
+        Fix("allow a larger instance type in NodePool {pool}", *_SMALLER, is_tried=True),
+    ),
+    "no-resource": Cause(
+        "a pod requests {asked} {resource}, and no node that it could use has any", "add a node that has {resource}"
+    ),
+    "daemon-no-room": Cause(
+        "its pods do not fit on their nodes ({said}), and with their priority of {priority} they cannot preempt enough",
+        "give the DaemonSet a PriorityClass above that of the other pods; more nodes do not help a DaemonSet",
+    ),
+    "max-pods": Cause("the nodes with room have reached their limit of {said} pods", MORE_PODS),
+    "preempted": Cause("{by} had preempted its pods", OUTRANK),
+    "pool-limit": Cause("the node autoscaler has reached the {bound}", RAISE_LIMIT),
+    "volume-lost": Cause("no other node can attach the volume of {claims}", _REPLICATE),
+    "quota": Cause("{by} allows {room} of {resource}, and {asked} is needed", RAISE_QUOTA),
+    "min-values": Cause(
+        "Karpenter launches no node, because fewer instance types fit the pods than minValues asks for",
+        "lower minValues",
+    ),
+    "gpu-slices": Cause(
+        "Karpenter launches no node, because it knows only the physical GPUs and not their slices",
+        "state the slices in the capacity of a NodeOverlay",
+    ),
+    "out-of-stock": Cause("the provider had {said}", MORE_OFFERS),
+    "no-node": Cause("the node autoscaler adds no node: {said}", ADD_POOL),
+    "node-launch": Cause("new pods waited {delay:duration} for a node", PLACEHOLDERS),
+    "scheduling-gate": Cause("its pods have the scheduling gate {said}", "have the gate's controller remove it"),
+    "no-scheduler": Cause("no scheduler is named {said}", "set schedulerName to a scheduler that runs"),
+    "filter": Cause("{by} rejects every node with room: {said}", "give the pod what {by} asks for"),
+}
+
+SHORTAGES: Final = {
+    "preempted": Cause("the pods were preempted{detail: by %}", OUTRANK),
+    "no-room": Cause("no node has room{detail: (%)}", Fix("add nodes", in_drills(_add_nodes))),
+    "no-node": Cause("no node takes the pods{detail: (%)}", "add a node elsewhere that the pods may use"),
+    "constraints": Cause(
+        "topology spread constraints or pod affinity rule out the nodes that are left{detail: (%)}",
+        "add a node elsewhere that the pods may use",
+    ),
+    "max-pods": Cause("the nodes have no pod slots or IPs left", MORE_PODS),
+    "volume": Cause("their volumes are tied to a node or zone", _REPLICATE),
+    "pool-limit": Cause("the node pool is at its limit{detail: (%)}", RAISE_LIMIT),
+    "spot-only": Cause(
+        "they or their node pools allow nothing but spot",
+        Fix(
+            "let a node pool buy on-demand instances, and do not require spot in the pods' node selection",
+            _allow_on_demand,
+        ),
+    ),
+    "quota": Cause("a ResourceQuota refuses more pods{detail: (%)}", RAISE_QUOTA),
+    "pod-ips": Cause("no pod IPs are left", "add an address range for pods"),
+    "webhook-down": Cause(
+        "a webhook with failurePolicy: Fail has no ready pod and refuses all new ones{detail: (%)}",
+        "exempt the webhook's own namespace in its namespaceSelector, and spread its replicas over zones",
+    ),
+    "autoscaler-down": Cause(
+        "the node autoscaler has no ready pod{detail: (%)}, so no node is launched",
+        "give the node autoscaler nodes in at least two zones that do not depend on it, and spread it over them",
+    ),
+    "scheduler-down": Cause(
+        "their scheduler has no ready pod{detail: (%)}",
+        "run 2 replicas of the scheduler in different zones, and let kube-scheduler place them",
+    ),
+    "no-node-left": Cause("all nodes are lost, so Kubernetes evicts nothing", "run nodes in several zones"),
+}
+
+LOSSES: Final = {
+    "node": Cause("the largest node{place: (%)}", "add a spare node"),
+    "zone": Cause("zone {place}", "add capacity in the other zones"),
+}
