@@ -105,11 +105,9 @@ spec:
           spec:
             description: What is simulated.
             type: object
-            required:
-            - duration
             properties:
               duration:
-                description: Length of the run in simulated time.
+                description: Length of the run in simulated time. With run.live, the default is 24h.
                 type: string
                 maxLength: 64
                 pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
@@ -4876,6 +4874,112 @@ spec:
                     description: 'Run only for the gates that name it, and never by itself. It excludes drills and schedule.
                       Default: false.'
                     type: boolean
+                  tune:
+                    description: 'Review the cluster: its costs, findings and advice. It needs live, and excludes drills and
+                      any change.'
+                    type: object
+                    properties:
+                      wholeCluster:
+                        description: 'Run the whole cluster, and so advise on pools and profiles too. Default: false.'
+                        type: boolean
+                      lookback:
+                        description: 'How much history containers are sized from. Absent: 336h, or spec.duration if that is
+                          set.'
+                        type: string
+                        maxLength: 64
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                      only:
+                        description: 'Workloads that may change, as NS or NS/NAME. Empty: all but kube-system.'
+                        type: array
+                        items:
+                          type: string
+                          maxLength: 320
+                          minLength: 1
+                        maxItems: 256
+                        x-kubernetes-list-type: atomic
+                      skip:
+                        description: Workloads that stay as they are.
+                        type: array
+                        items:
+                          type: string
+                          maxLength: 320
+                          minLength: 1
+                        maxItems: 256
+                        x-kubernetes-list-type: atomic
+                      keep:
+                        description: Settings that stay.
+                        type: array
+                        items:
+                          type: string
+                          enum:
+                          - cpu
+                          - memory
+                          - hpa
+                          - consolidation
+                          - families
+                          - scheduler
+                        maxItems: 6
+                        x-kubernetes-list-type: atomic
+                      include:
+                        description: Opportunities to patch too, if they save and harm nothing. It needs wholeCluster.
+                        type: array
+                        items:
+                          type: string
+                          enum:
+                          - spot
+                          - arm64
+                        maxItems: 2
+                        x-kubernetes-list-type: atomic
+                      repairs:
+                        description: 'Raise requests, limits and maxReplicas that are too low. Default: true.'
+                        type: boolean
+                      lowerLimits:
+                        description: 'Shrink Guaranteed pods too, as far as the recorded peaks allow. Default: false.'
+                        type: boolean
+                      minReplicas:
+                        description: 'No minReplicas is lowered below this. Default: 2.'
+                        type: integer
+                        maximum: 10000
+                        minimum: 1
+                        format: int32
+                      margin:
+                        description: 'Headroom of requests, such as 20%. Absent: by each container''s volatility.'
+                        type: string
+                        maxLength: 10
+                        pattern: ^(100|[0-9]{1,2}(\.[0-9]{1,6})?)%$
+                      maxTarget:
+                        description: 'The highest CPU target of an HPA. Absent: 15 points above today''s, and at most 80%.'
+                        type: string
+                        maxLength: 10
+                        pattern: ^(100|[0-9]{1,2}(\.[0-9]{1,6})?)%$
+                      tolerance:
+                        description: 'How much more of a workload''s CPU use may be above its requests than today. Default:
+                          1%.'
+                        type: string
+                        maxLength: 10
+                        pattern: ^(100|[0-9]{1,2}(\.[0-9]{1,6})?)%$
+                      allow:
+                        description: 'How much a metric may get worse, as in downtime: 60s.'
+                        type: object
+                        additionalProperties:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          x-kubernetes-int-or-string: true
+                          maxLength: 64
+                        maxProperties: 32
+                      trials:
+                        description: Simulate at most this many candidates beyond the first advice.
+                        type: integer
+                        maximum: 10000
+                        minimum: 0
+                        format: int32
+                      budget:
+                        description: 'Instead of trials: how long it may take. With neither, only wholeCluster searches, for
+                          10m.'
+                        type: string
+                        maxLength: 64
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
               ttlSecondsAfterFinished:
                 description: 'The operator deletes it so long after its run, unless a gate names it. Absent: never.'
                 type: integer
@@ -4883,6 +4987,9 @@ spec:
                 minimum: 0
                 format: int32
             x-kubernetes-validations:
+            - rule: has(self.duration) || (has(self.run) && has(self.run.live))
+              message: must be set, unless spec.run.live is
+              fieldPath: .duration
             - rule: '!has(self.change) || !has(self.candidates) || size(self.candidates) == 0'
               message: excludes candidates
               fieldPath: .change
@@ -5247,7 +5354,7 @@ spec:
                     type: string
                     maxLength: 16
                   saving:
-                    description: What the change, or the recommended candidate, saves a month.
+                    description: What the change, the advice or the recommended candidate, saves a month.
                     type: string
                     maxLength: 64
                   currency:
@@ -5343,6 +5450,72 @@ spec:
                       maxLength: 1000
                     maxItems: 16
                     x-kubernetes-list-type: atomic
+                  advice:
+                    description: The advice of spec.run.tune.
+                    type: object
+                    properties:
+                      savingPerMonth:
+                        description: 'What all of it saves. Absent: no saving was shown.'
+                        type: string
+                        maxLength: 32
+                      repairCount:
+                        description: The number of repairs, which raise what is too low.
+                        type: integer
+                        minimum: 0
+                        format: int64
+                      repairs:
+                        description: The first repairs.
+                        type: array
+                        items:
+                          description: The advice about one workload or setting.
+                          type: object
+                          required:
+                          - object
+                          - change
+                          properties:
+                            object:
+                              description: What it is about.
+                              type: string
+                              maxLength: 1000
+                            change:
+                              description: The old and new values.
+                              type: string
+                              maxLength: 1000
+                            reason:
+                              description: Why.
+                              type: string
+                              maxLength: 1000
+                        maxItems: 10
+                        x-kubernetes-list-type: atomic
+                      changeCount:
+                        description: The number of the other changes.
+                        type: integer
+                        minimum: 0
+                        format: int64
+                      changes:
+                        description: Those that save most.
+                        type: array
+                        items:
+                          description: The advice about one workload or setting.
+                          type: object
+                          required:
+                          - object
+                          - change
+                          properties:
+                            object:
+                              description: What it is about.
+                              type: string
+                              maxLength: 1000
+                            change:
+                              description: The old and new values.
+                              type: string
+                              maxLength: 1000
+                            reason:
+                              description: Why.
+                              type: string
+                              maxLength: 1000
+                        maxItems: 10
+                        x-kubernetes-list-type: atomic
                   assumptions:
                     description: What the answer about a change takes for granted.
                     type: array

@@ -1,6 +1,6 @@
-"""Peak memory of a live gate with drills on the typical cluster, under the operator's default limits.
+"""Peak memory of a live gate with drills, or of a review, on the typical cluster under the operator's default limits.
 
-    python tests/benchmarks/typical_gate.py [--minutes 30] [--scale 1]
+    python tests/benchmarks/typical_gate.py [--minutes 30] [--scale 1] [--review] [--gib 1]
 
 The gate runs in a process of its own, as in the operator. It reads a real Prometheus, and a snapshot file in place of
 an API server. It needs Linux, prometheus and promtool.
@@ -26,15 +26,17 @@ from support.prometheus import serving
 
 GATE = """
 import os, sys
+from dataclasses import replace
 from pathlib import Path
 from stowplan_operator.simulations import live
 from stowplan_operator.simulations.__main__ import run_limited
 from stowplan_operator.simulations.messages import Live, Request, Trial
 
 folder, url = Path(sys.argv[1]), sys.argv[2]
-start, end, seconds, memory = map(int, sys.argv[3:])
-endpoint = live.direct_endpoint(url, live.Credentials())
-live._sources = lambda *_: live.Sources(snapshot=str(folder / "cluster.json"), endpoint=endpoint, start=start, end=end)
+start, end, seconds, memory, is_review = map(int, sys.argv[3:])
+source, live_sources = Live(prometheus_url=url), live.live_sources
+live.load_connection, live.latest_end = lambda *_: None, lambda: end
+live.live_sources = lambda *given: replace(live_sources(*given), snapshot=str(folder / "cluster.json"))
 
 def tell(line):
     status = dict(row.split(":", 1) for row in Path("/proc/self/status").read_text().splitlines())
@@ -46,7 +48,9 @@ proposed = {"schedulerName": "gated", "percentageOfNodesToScore": 50}
 drills = ["zone", "node"]
 trial = Trial(current=None, proposed=proposed, require="NoWorse", max_backtest_error_percent=25, drills=drills)
 spec = {"duration": f"{end - start}s", "seeds": 1}
-request = Request(name="typical", spec=spec, seconds=seconds, memory=memory, live=Live(), trial=trial)
+if is_review:
+    spec, trial = {"duration": spec["duration"], "run": {"live": {}, "tune": {}}}, None
+request = Request(name="typical", spec=spec, seconds=seconds, memory=memory, live=source, trial=trial)
 outcome = run_limited(request, folder, tell)
 tell(f"{outcome.reason} {outcome.verdict}, {len(outcome.drills)} drills: {outcome.message}")
 sys.exit(outcome.reason != "Completed")
@@ -57,6 +61,8 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--minutes", type=int, default=30)
     parser.add_argument("--scale", type=float, default=1, help="times the workloads, CronJobs and nodes")
+    parser.add_argument("--review", action="store_true", help="run spec.run.tune instead of the gate")
+    parser.add_argument("--gib", type=int, default=1, help="the memory limit")
     options = parser.parse_args()
     cluster = TypicalCluster(scale=options.scale, from_hour=8, hours=options.minutes / 60)
     pods = sum(each["kind"] == "Pod" for each in cluster.objects)
@@ -67,7 +73,15 @@ def main() -> int:
         (folder / "cluster.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": cluster.objects}))
         write_open_metrics(cluster, folder / "history.om")
         with serving(folder / "history.om", folder / "prometheus") as url:
-            arguments = [folder, url, cluster.start, cluster.end, int(limits.max_seconds), limits.max_memory]
+            arguments = [
+                folder,
+                url,
+                cluster.start,
+                cluster.end,
+                int(limits.max_seconds),
+                options.gib << 30,
+                int(options.review),
+            ]
             return subprocess.call([sys.executable, "-c", GATE, *map(str, arguments)], env=environment(**ONE_THREAD))
 
 

@@ -3,6 +3,8 @@
 import json
 import re
 
+import requests
+
 from deploy.manifests import read
 from gitops.helm import DEPLOY
 
@@ -40,10 +42,18 @@ def _snake(name):
     return re.sub(r"[A-Z]", lambda found: f"_{found[0].lower()}", name)
 
 
-def dashboard_queries():
-    """Every query of every panel and variable, with the variables set to "All"."""
+def query(url, expression):
+    answer = requests.get(f"{url}/api/v1/query", {"query": expression}, timeout=60).json()
+    assert answer["status"] == "success", (expression, answer)
+    return [(each["metric"], float(each["value"][1])) for each in answer["data"]["result"]]
+
+
+def dashboard_queries(*, of_review=False):
+    """Every query of every panel and variable, with the variables set to "All". The review's need a history."""
     for path in sorted((MONITORING / "dashboards").glob("*.json")):
         dashboard = json.loads(path.read_text())
+        if (dashboard["uid"] == "stowplan-review") != of_review:
+            continue
         values = {"__rate_interval": "5m"}
         for variable in dashboard["templating"]["list"]:
             if variable["type"] == "query":

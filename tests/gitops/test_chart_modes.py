@@ -89,6 +89,7 @@ def test_a_cluster_api_target_that_only_grows_gets_no_permission_to_drain():
     ("values", "said"),
     [
         ("simulations: {live: {prometheusURLs: ['http://p:9090']}}", "needs simulations.live.enabled"),
+        ("simulations: {review: {enabled: true}}", "needs simulations.live.enabled"),
         ("pools: {scaleTargets: [{resource: machinesets.cluster.x-k8s.io, name: a}]}", "needs a namespace"),
         ("pools: {scaleTargets: [{resource: MachineDeployment, name: a}]}", "/pools/scaleTargets/0/resource"),
     ],
@@ -111,3 +112,17 @@ def test_the_limits_of_simulations_become_flags():
     (deployment,) = (each for each in rendered(values).values() if each["kind"] == "Deployment")
     flags = {"--simulation-max-time=1h30m", "--simulation-max-memory=3Gi", "--simulation-job-max-memory=16Gi"}
     assert flags <= set(deployment["spec"]["template"]["spec"]["containers"][0]["args"])
+
+
+def test_the_manual_s_overlay_and_the_chart_give_the_operator_the_same_prices(tmp_path):
+    (overlay,) = re.findall(r"```yaml\n(.*?)```", (REPOSITORY / "docs/prices.md").read_text(), re.DOTALL)
+    (tmp_path / "kustomization.yaml").write_text(overlay)
+    (tmp_path / "stowplan").symlink_to(REPOSITORY)
+    prices = {"book": "type,price\na,1\n", "catalog": "name,vcpus,memory_gib\na,2,8\n"}
+    (tmp_path / "prices.csv").write_text(prices["book"])
+    (tmp_path / "catalog.csv").write_text(prices["catalog"])
+    objects, chart = kustomized(tmp_path), rendered({"simulations": {"prices": prices}})
+    files, deployment = "ConfigMap stowplan-system/stowplan-prices", "Deployment stowplan-system/stowplan-operator"
+    assert objects[files]["data"] == chart[files]["data"] == prices
+    assert objects[deployment] == chart[deployment]
+    assert "--simulation-prices=/etc/stowplan/prices/book" in flags(chart)

@@ -8,7 +8,7 @@ import pytest
 import requests
 
 from gitops.helm import CHART, REPOSITORY, helm
-from gitops.monitoring import MONITORING, alerts, dashboard_queries, scrape_configs
+from gitops.monitoring import MONITORING, alerts, dashboard_queries, query, scrape_configs
 from integration.kube_api import sure
 from integration.pod_cluster import pod_cluster
 from integration.scheduling_load import create_all, pod
@@ -42,12 +42,6 @@ def prometheus(cluster, tmp_path_factory):
         # Two operators with two endpoints each, and one worker's pod.
         cluster.until(lambda: [value for _, value in query(url, "up")] == [1] * 5, "all targets are up")
         yield url
-
-
-def query(url, expression):
-    answer = requests.get(f"{url}/api/v1/query", {"query": expression}, timeout=60).json()
-    assert answer["status"] == "success", (expression, answer)
-    return [(each["metric"], float(each["value"][1])) for each in answer["data"]["result"]]
 
 
 def test_an_answer_that_changes_fires_its_alert(cluster, prometheus):

@@ -377,6 +377,14 @@ _SIMULATIONS: Final = (
             {"cluster": {"nodeGroups": []}, "nodePools": []},
         ),
     ),
+    Case(
+        kind=SIMULATION,
+        at="spec",
+        message="must be set, unless spec.run.live is",
+        field="spec.duration",
+        accepts=({"duration": None, "run": {"live": {}}},),
+        refuses=({"duration": None}, {"duration": None, "run": {}}),
+    ),
 )
 
 CASES: Final = (

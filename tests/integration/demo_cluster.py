@@ -36,6 +36,7 @@ from integration.accounts import kubeconfig_of  # noqa: E402
 from integration.control_plane import CONTROLLER_MANAGER, HOST, SCHEDULER, ControlPlane, ControlPlaneError  # noqa: E402
 from integration.demo_gate import show_gate  # noqa: E402
 from integration.demo_pool import POOL_OPTIONS, show_pool  # noqa: E402
+from integration.demo_review import show_review  # noqa: E402
 from integration.kubectl import Kubectl, KubectlError  # noqa: E402
 from integration.operator_process import NAMESPACE, OperatorProcess  # noqa: E402
 from integration.simulation_bench import PATIENCE  # noqa: E402
@@ -169,11 +170,11 @@ def ask(kubectl: Kubectl, operator: OperatorProcess) -> None:
     show(kubectl, "get", "sim")
     if "lastResult" not in status():
         raise DemoError(status()["result"]["message"])
-    show(kubectl, "get", "sim", "packing-jobs", "--output=jsonpath={.status.lastResult.message}")
 
 
 def play(rig: Path, folder: Path, *, keep: bool) -> None:
     """Start everything, show it, stop everything. Raises ControlPlaneError, DemoError, KubectlError, ProcessError."""
+    show_review(rig, REPOSITORY, folder / "review", show)
     work = folder / "work"
     components = (CONTROLLER_MANAGER, SCHEDULER)
     # No kubelet sends heartbeats, and the nodes must stay Ready all the same.

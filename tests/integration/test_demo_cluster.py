@@ -10,6 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from support.prometheus import program
+
 
 def demo(repository: Path, folder: Path, **variables: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
@@ -29,8 +31,11 @@ def test_the_bookshop_s_pods_are_placed_by_its_profile_beside_kube_scheduler_s(
     rig: Path, repository: Path, tmp_path: Path
 ) -> None:
     """The Jobs packed, the storefront placed by kube-scheduler, the profile ready, and nothing left behind."""
+    program("prometheus")
     done = demo(repository, tmp_path, STOWPLAN_RIG=str(rig))
     assert done.returncode == 0, done.stderr + done.stdout
+    assert re.search(r"^nightly +Completed .* 841 USD a month", done.stdout, re.MULTILINE)
+    assert "patches: stowplan-nightly/patches, undo: stowplan-nightly/undo" in done.stdout
     lines = [line.split() for line in done.stdout.splitlines()]
     assert ["NODE", "batch-packer", "default-scheduler"] in lines
     assert "The Jobs fill one batch node before they open the next: 7 + 3 + 0." in done.stdout

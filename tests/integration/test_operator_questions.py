@@ -1,48 +1,18 @@
 """Questions asked with spec.change and with `stowplan plan`, on a real control plane with a real Prometheus."""
 
-import json
 import re
-import time
-from contextlib import ExitStack, closing
-from types import SimpleNamespace
 
 import pytest
 import yaml
 from click.testing import CliRunner
 
 from integration.kube_api import sure
-from integration.operator_bench import ACCOUNT, operator_bench
-from integration.simulation_bench import PATIENCE, conditions, grant, settled, simulation, warnings_about
+from integration.recorded_shop import recorded_shop
+from integration.simulation_bench import conditions, settled, simulation, warnings_about
 from stowplan_operator.cli import cli
-from stowplan_operator.handlers.simulations.rights import SIMULATION_LIVE
-from support import recorded_cluster
-from support.prometheus import serving
-from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, container, hpa
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
-POOL_DEFINITION = """
-apiVersion: apiextensions.k8s.io/v1
-kind: CustomResourceDefinition
-metadata: {name: nodepools.karpenter.sh}
-spec:
-  group: karpenter.sh
-  scope: Cluster
-  names: {kind: NodePool, plural: nodepools}
-  versions:
-  - name: v1
-    served: true
-    storage: true
-    schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
-"""
-POOL = """
-apiVersion: karpenter.sh/v1
-kind: NodePool
-metadata: {name: default}
-spec:
-  template: {spec: {requirements: [{key: node.kubernetes.io/instance-type, operator: In, values: [size-4]}]}}
-  disruption: {consolidationPolicy: WhenEmpty, consolidateAfter: 1m}
-"""
 PROFILE = """
 apiVersion: stowplan.io/v1alpha1
 kind: SchedulerProfile
@@ -56,62 +26,10 @@ spec: {template: {spec: {containers: [{name: app, env: [{name: JAVA_TOOL_OPTIONS
 """
 
 
-def recorded():
-    """Six nodes in two zones under a steady load, from 25 minutes ago until well after the tests have ended."""
-    cluster = RecordedCluster(3600)
-    for number in range(6):
-        labels = {"karpenter.sh/nodepool": "default", "karpenter.sh/capacity-type": "on-demand"}
-        cluster.node(f"node-{number}", 4, labels={**labels, "topology.kubernetes.io/zone": "ab"[number % 2]})
-    app = container(cpu="1")
-    app["resources"]["limits"] = {"memory": "512Mi"}
-    for name, replicas, load in (("web", 9, 4.4), ("search", 3, 1.5), ("checkout", 3, 1.0)):
-        lives = [Life(node=f"node-{(number + len(name)) % 6}") for number in range(replicas)]
-        cluster.workload(name, lives, load, memory=300 * 2**20, containers=[app])
-    cluster.add(hpa("web", 50, minReplicas=2, maxReplicas=20))
-    spec = {"selector": {"app": "checkout"}, "ports": [{"port": 80}]}
-    metadata = {"name": "checkout", "namespace": NAMESPACE}
-    cluster.add({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec})
-    return cluster
-
-
-def create(bench, objects):
-    """Create the objects of a dump, with their owners and the status of its pods."""
-    uids = {}
-    for value in objects:
-        dumped = value["metadata"].pop("uid")
-        for owner in value["metadata"].get("ownerReferences", ()):
-            owner["uid"] = uids[owner["uid"]]
-        uids[dumped] = sure(bench.api.create(value))["metadata"]["uid"]
-        if value["kind"] == "Pod":
-            status = json.dumps({"status": value["status"]})
-            bench.kubectl(
-                "patch", "pod", value["metadata"]["name"], "-n", NAMESPACE, "--subresource=status", "-p", status
-            )
-
-
 @pytest.fixture(scope="module")
 def site(rig, repository, tmp_path_factory):
-    folder = tmp_path_factory.mktemp("questions")
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(recorded_cluster, "START", int(time.time()) - 1500)
-        cluster = recorded()
-        history = cluster.write(folder)[1]
-    with ExitStack() as stack:
-        bench = stack.enter_context(operator_bench(rig, repository, folder))
-        api = stack.enter_context(closing(bench.api))
-        bench.kubectl("delete", "nodes", "--all")
-        bench.kubectl("create", "namespace", NAMESPACE)
-        bench.kubectl("apply", "--filename=-", stdin=POOL_DEFINITION)
-        bench.kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=50s")
-        bench.kubectl("apply", "--filename=-", stdin=POOL)
-        create(bench, cluster.objects)
-        grant(api, "test-live", SIMULATION_LIVE, ACCOUNT)
-        url = stack.enter_context(serving(history, folder / "prometheus"))
-        options = ["--simulation-live", "--simulation-prometheus", url]
-        operator = stack.enter_context(bench.operator(folder, options=options))
-        operator.patience = PATIENCE
-        operator.wait_acting()
-        yield SimpleNamespace(bench=bench, api=api, operator=operator, url=url)
+    with recorded_shop(rig, repository, tmp_path_factory.mktemp("questions"), 1500) as made:
+        yield made
 
 
 def planned(site, change, folder):
@@ -195,7 +113,7 @@ def test_the_readme_and_the_manual_show_the_real_answer(site, repository, tmp_pa
     for field, value in finding.items():
         assert words_of(str(value)) == words_of(str(status["lastResult"]["findings"][0][field]))
 
-    site.bench.kubectl("wait", "--for=condition=Succeeded", "sim/limit", "--timeout=10s")
+    site.bench.kubectl("wait", "--for=condition=Finished", "sim/limit", "--timeout=10s")
     waited = site.bench.plane.kubectl("wait", "--for=condition=Harmless", "sim/limit", "--timeout=0")
     assert waited.returncode == 1
 
@@ -218,5 +136,7 @@ def test_a_typo_is_invalid_and_a_text_that_is_too_long_is_not_stored(site):
     status = settled(site.api, site.operator, "typo")
     assert (conditions(status)["Accepted"], conditions(status)["Harmless"]) == ("False Invalid", "Unknown Invalid")
     assert "shop/web" in status["result"]["message"]
+    site.bench.kubectl("wait", "--for=condition=Finished", "sim/typo", "--timeout=10s")
+    assert "spec.change.set hpa/shop/wbe" in site.bench.kubectl("get", "sim", "typo")
     refused = site.api.create(simulation("long", {**spec, "change": {"manifests": "a" * 200_001}}))
     assert "spec.change.manifests: Too long" in refused.body["message"]

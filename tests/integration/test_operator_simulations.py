@@ -38,6 +38,7 @@ from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.connection import load_connection
 from stowplan_operator.api.rights import Right, Scope
 from stowplan_operator.handlers.observed import observed
+from stowplan_operator.handlers.simulations.report_store import Sections
 from stowplan_operator.handlers.simulations.reports import Reports
 from stowplan_operator.handlers.simulations.rights import SIMULATION_JOBS, SIMULATION_LIVE
 from stowplan_operator.simulations.__main__ import _send_progress
@@ -209,7 +210,7 @@ def test_a_report_of_several_parts_is_replaced_at_the_same_path(site):
 
     async def store(page):
         async with ApiClient(load_connection(site.bench.kubeconfig, None)) as client:
-            return await Reports(client, NAMESPACE).replace(ran, gzip.compress(page))
+            return await Reports(client, NAMESPACE).replace(ran, Sections(gzip.compress(page)))
 
     path = asyncio.run(store(b"first"))
     for page, parts in ((random.Random(0).randbytes(1 << 20), 2), (b"last", 1)):

@@ -8,10 +8,14 @@ from pydantic import field_validator
 
 from .base import FromList, Labels, Part, option, parts
 from .node_pools import checked_schedule
+from .tune import TuneSpec
 from .values import Bytes, PositiveDuration
 
 OF_OPERATOR: Final = ("run", "ttlSecondsAfterFinished")
 """The fields of spec that say how to run it. Of these, `stowplan compare` reads only the drills of a change."""
+
+LIVE_DURATION: Final = "24h"
+"""The spec.duration of a live run that sets none."""
 
 Drill = Literal["zone", "node", "spot", "upgrade", "traffic"]
 DRILLS: Final[tuple[Drill, ...]] = get_args(Drill)
@@ -55,6 +59,9 @@ class RunSpec(Part):
     )
     gate_only: bool = option(
         False, "Run only for the gates that name it, and never by itself. It excludes drills and schedule."
+    )
+    tune: TuneSpec | None = option(
+        None, "Review the cluster: its costs, findings and advice. It needs live, and excludes drills and any change."
     )
 
     @field_validator("schedule")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import model_validator
 
@@ -16,7 +16,7 @@ from .group_edits import GroupEdits
 from .metrics import MetricsSpec
 from .node_pools import InstanceType, NodePool, ProviderSpec, StockOut
 from .recording import RecordingSpec
-from .run import RunSpec
+from .run import LIVE_DURATION, RunSpec
 from .settings import ControllersSpec, KubeletSpec
 from .sizes import MOST_ENTRIES
 from .supply import SupplySpec
@@ -74,7 +74,7 @@ class SimulationSpec(GrownPart):
         "change",
     )
 
-    duration: PositiveDuration = needed("Length of the run in simulated time.")
+    duration: PositiveDuration = needed("Length of the run in simulated time. With run.live, the default is 24h.")
     seed: int = option(
         0,
         "Random seed. The same seed gives byte-identical results.",
@@ -160,6 +160,24 @@ class SimulationSpec(GrownPart):
         ge=0,
         le=2**31 - 1,
     )
+
+    @model_validator(mode="before")
+    @classmethod
+    def _default_duration(cls, value: Any) -> Any:
+        run = value.get("run") if isinstance(value, dict) else None
+        is_live = isinstance(run, dict) and run.get("live") is not None
+        return {"duration": LIVE_DURATION, **value} if is_live else value
+
+    @model_validator(mode="after")
+    def _check_tune(self) -> SimulationSpec:
+        run = self.run
+        if run is None or run.tune is None:
+            return self
+        if run.live is None or run.drills or run.gate_only or self.change is not None or self.candidates:
+            raise problem("run.tune: needs run.live, and excludes change, candidates, run.drills and run.gateOnly")
+        if (run.tune.lookback or self.duration) < self.duration:
+            raise problem("run.tune.lookback: must not be shorter than spec.duration, which is 24h unless it is set")
+        return self
 
     @model_validator(mode="after")
     def _check_change(self) -> SimulationSpec:

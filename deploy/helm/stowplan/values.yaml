@@ -74,6 +74,15 @@ simulations:
     prometheusURLs: []
     # In a store that several clusters share, limits every Simulation to this cluster's series: {cluster: prod}.
     clusterLabels: {}
+  review:
+    # Installs the Simulation `nightly`: costs by namespace, findings and advised requests. Needs live, with a Prometheus.
+    enabled: false
+    # Merged over its spec.run, as in {schedule: 0 5 * * 1, executor: Job, memory: 4Gi, tune: {skip: [ci]}}.
+    run: {}
+  # The text of a price book and of a catalog, as in --set-file simulations.prices.book=prices.csv. At most 1MiB together.
+  prices:
+    book: ""
+    catalog: ""
   jobs:
     # Lets Simulations run as Jobs in the release's namespace.
     enabled: false

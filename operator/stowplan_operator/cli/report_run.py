@@ -11,7 +11,10 @@ from typing import Final
 
 import click
 
+from stowplan_autoscaling.edits.component import Components
+from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER
 from stowplan_autoscaling.inputs.atomic import replacing
+from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.one_line import one_line
 from stowplan_operator.api.call import Call
 from stowplan_operator.api.client import ApiClient
@@ -20,7 +23,8 @@ from stowplan_operator.api.errors import ApiError, NotFoundError
 from stowplan_operator.handlers.listing import OURS
 from stowplan_operator.handlers.names import GROUP, PROFILE, SIMULATION
 from stowplan_operator.handlers.observed import mapping, observed
-from stowplan_operator.handlers.simulations.report_store import first_part, parts_of, read_page
+from stowplan_operator.handlers.simulations.report_store import first_part, parts_of, read_sections
+from stowplan_operator.simulations.patches import unpack_patches, write_patches
 
 from .application import BadInput, Failure
 from .options.live import connection_of
@@ -32,8 +36,15 @@ _KINDS: Final = {
 _NAME: Final = re.compile(r"[a-z0-9][-a-z0-9.]{0,252}")
 
 
-def save_report(resource: str, output: str | None, namespace: str, kubeconfig: str | None, context: str | None) -> None:
-    """Write the report to a file, and say which run it is from. Raises BadInput, Failure."""
+def save_report(
+    resource: str,
+    output: str | None,
+    namespace: str,
+    kubeconfig: str | None,
+    context: str | None,
+    results: str | None = None,
+) -> None:
+    """Write the report and the patches, and say which run they are from. Raises BadInput, Failure."""
     prefix, _, name = resource.rpartition("/")
     kind = _KINDS.get(prefix.lower().removesuffix(f".{GROUP}"))
     if kind is None or not _NAME.fullmatch(name):
@@ -41,24 +52,45 @@ def save_report(resource: str, output: str | None, namespace: str, kubeconfig: s
     if not _NAME.fullmatch(namespace):
         raise BadInput(f"--namespace: {namespace}: must be the name of a namespace")
     try:
-        page, about = asyncio.run(_fetch(connection_of(kubeconfig, context), kind, name, namespace))
+        page, components, about = asyncio.run(_fetch(connection_of(kubeconfig, context), kind, name, namespace))
     except ApiError as error:
         raise Failure(f"the report of {kind} {name} cannot be read: {error}") from None
     output = output or f"{name}.html"
+    is_piped = output == "-"
+    if page:
+        _save_page(page, output)
+        click.echo(one_line(about if is_piped else f"{output}: {about}"), err=is_piped)
+    else:
+        click.echo(one_line(f"{about}. Its HTML report was too large to keep"), err=True)
+    if results is None and not is_piped:
+        results = str(Path(output).with_name(f"stowplan-{name}"))
+    if results is not None:
+        try:
+            write_patches(components, results)
+        except InputError as error:
+            raise BadInput(str(error)) from None
+        except OSError as error:
+            raise Failure(f"{results}: cannot be written: {error.strerror}") from None
+        for component in components:
+            folders = Path(results, PATCHES_FOLDER, component), Path(results, UNDO_FOLDER, component)
+            click.echo(one_line(f"patches: {folders[0]}, undo: {folders[1]}"), err=is_piped)
+
+
+def _save_page(page: bytes, output: str) -> None:
     if output == "-":
         click.echo(page, nl=False)
-        click.echo(one_line(about), err=True)
         return
     try:
         with replacing(Path(output)) as file:
             file.write(page)
     except OSError as error:
         raise Failure(f"{output}: cannot be written: {error.strerror}") from None
-    click.echo(one_line(f"{output}: {about}"))
 
 
-async def _fetch(connection: Connection, kind: str, name: str, namespace: str) -> tuple[bytes, str]:
-    """Return the page, and a line about its run. Raises ApiError, BadInput, Failure."""
+async def _fetch(
+    connection: Connection, kind: str, name: str, namespace: str
+) -> tuple[bytes, dict[str, Components], str]:
+    """Return the page, the patches, and a line about its run. Raises ApiError, BadInput, Failure."""
     async with ApiClient(connection) as client:
         try:
             owner = observed((await client.call(Call("GET", OURS[kind].path(name)))).sure().json())
@@ -74,7 +106,8 @@ async def _fetch(connection: Connection, kind: str, name: str, namespace: str) -
                 state = "it has not run; a gate's report is at sprof/NAME" if kind == SIMULATION else "no gate has run"
             raise Failure(f"{kind} {name} has no report ({state})")
         try:
-            page = gzip.decompress(await read_page(client, namespace, first))
+            sections = await read_sections(client, namespace, first)
+            page, components = gzip.decompress(sections.page), unpack_patches(sections.patches)
         except (KeyError, ValueError, EOFError, gzip.BadGzipFile, zlib.error):
             raise Failure(f"the ConfigMap {namespace}/{first['metadata']['name']} is damaged") from None
     data = first["data"]
@@ -83,4 +116,4 @@ async def _fetch(connection: Connection, kind: str, name: str, namespace: str) -
         about += f", for generation {data['generation']} (the newest is {owner.generation})"
     if newest and not newest.get("report"):
         about += f". Since then: {state}"
-    return page, about
+    return page, components, about

@@ -205,6 +205,12 @@ _SIMULATION: Final = (
     *_file_rules(),
     Rule(
         at="spec",
+        rule="has(self.duration) || (has(self.run) && has(self.run.live))",
+        message="must be set, unless spec.run.live is",
+        field=".duration",
+    ),
+    Rule(
+        at="spec",
         rule="!has(self.change) || !has(self.candidates) || size(self.candidates) == 0",
         message="excludes candidates",
         field=".change",

@@ -163,11 +163,13 @@ def definition(kind: CustomKind) -> dict[str, Any]:
     }
     if kind.selectable:
         version["selectableFields"] = [{"jsonPath": path} for path in kind.selectable]
-    version["schema"] = {
-        "openAPIV3Schema": structural_schema(
-            kind.model, rules=RULES[kind.kind], list_keys=LIST_KEYS[kind.kind], defaults=kind.defaults
-        )
-    }
+    schema = structural_schema(
+        kind.model, rules=RULES[kind.kind], list_keys=LIST_KEYS[kind.kind], defaults=kind.defaults
+    )
+    if kind.kind == simulation.KIND:
+        # The only required field is the duration, which a live run may leave out. A rule requires it of the others.
+        del schema["properties"]["spec"]["required"]
+    version["schema"] = {"openAPIV3Schema": schema}
     return {
         "apiVersion": "apiextensions.k8s.io/v1",
         "kind": "CustomResourceDefinition",

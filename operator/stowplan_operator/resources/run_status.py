@@ -72,6 +72,24 @@ class FindingStatus(Part):
     cost_per_month: str | None = option(None, "What the problem costs.", max_length=32)
 
 
+class AdvisedChange(Part):
+    """The advice about one workload or setting."""
+
+    object: str = needed("What it is about.", max_length=LONGEST_TEXT)
+    change: str = needed("The old and new values.", max_length=LONGEST_TEXT)
+    reason: str = option("", "Why.", max_length=LONGEST_TEXT)
+
+
+class AdviceStatus(Part):
+    """The advice of spec.run.tune. `stowplan report` fetches all of it, as patches."""
+
+    saving_per_month: str | None = option(None, "What all of it saves. Absent: no saving was shown.", max_length=32)
+    repair_count: int = option(0, "The number of repairs, which raise what is too low.", ge=0)
+    repairs: Annotated[tuple[AdvisedChange, ...], FromList] = parts("The first repairs.", max_length=MAX_ITEMS)
+    change_count: int = option(0, "The number of the other changes.", ge=0)
+    changes: Annotated[tuple[AdvisedChange, ...], FromList] = parts("Those that save most.", max_length=MAX_ITEMS)
+
+
 class RunResult(Part):
     """How far a run is, and what it found."""
 
@@ -107,7 +125,7 @@ class LastResult(RunResult):
         "before. Absent: nothing is changed.",
         max_length=16,
     )
-    saving: str = option("", "What the change, or the recommended candidate, saves a month.", max_length=64)
+    saving: str = option("", "What the change, the advice or the recommended candidate, saves a month.", max_length=64)
     currency: str = option("", "The currency of all amounts.", max_length=32)
     candidates: Annotated[tuple[CandidateStatus, ...], FromList] = parts(
         "The first candidates, without the baseline.", max_length=MAX_CANDIDATES
@@ -119,6 +137,7 @@ class LastResult(RunResult):
     )
     finding_count: int | None = option(None, "The number of all findings; the report has them.", ge=0)
     failed_on: _Lines = parts("The conditions of change.failOn that are met, and max-cost-increase.", max_length=16)
+    advice: AdviceStatus | None = option(None, "The advice of spec.run.tune.")
     assumptions: _Lines = parts("What the answer about a change takes for granted.", max_length=MAX_ITEMS)
     change_hash: str = option("", "A hash of the spec.change that was answered.", max_length=64)
     unapplied_edits: int | None = option(None, "How many of its edits the live cluster lacked then.", ge=0)

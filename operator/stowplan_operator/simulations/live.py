@@ -34,6 +34,7 @@ from stowplan_scheduler.framework.handle import PluginFactory
 
 from .files import OwnFiles
 from .messages import CLUSTER_UNAVAILABLE, INVALID, Live, RunError
+from .prices import OperatorPrices
 from .profiles import compiled
 
 _FROM_HISTORY: Final = ("start", "recording")
@@ -46,6 +47,7 @@ class LiveSources(SimulationSources):
     """The cluster in which the operator runs. `profiles` has the specs of its Active SchedulerProfiles."""
 
     profiles: Sequence[Object] = ()
+    prices: OperatorPrices
 
     def read_cluster(self, report: Report = silent) -> Cluster:
         """List the cluster, with the profiles that really run. Raises RunError, SnapshotError."""
@@ -80,7 +82,7 @@ class LiveSources(SimulationSources):
         # Candidates are patches themselves, whose nulls must stay.
         candidates = own.pop("candidates", None)
         settings = replace(settings, name=self.name, surveys_nodes=settings.surveys_nodes and not candidates)
-        files = super().fit(objects, history, change, settings, report, kept=kept)
+        files = super().fit(objects, history, change, self.prices.for_fit(settings, own), report, kept=kept)
         fitted = yaml.safe_load(files.pop(SIMULATION_FILE))["spec"]
         spec = merged(fitted, own, SimulationSpec)
         running = running_schedulers(objects, self.third_party)
@@ -106,7 +108,7 @@ class LiveSources(SimulationSources):
 
 def live_sources(
     name: str, spec: Object, live: Live, folder: Path, third_party: Mapping[str, PluginFactory],
-    gated: GatedProfile | None = None,
+    gated: GatedProfile | None = None, prices: OperatorPrices | None = None,
 ) -> LiveSources:  # fmt: skip
     """Return the sources of a live Simulation. Raises RunError, ConnectionSettingsError."""
     seconds = parse_duration(spec["duration"]) // 10**9
@@ -123,6 +125,7 @@ def live_sources(
         spec=spec,
         third_party=third_party,
         gated=gated,
+        prices=prices or OperatorPrices(),
         profiles=live.profiles,
         endpoint=direct_endpoint(live.prometheus_url, credentials) if live.prometheus_url else None,
         connection=load_connection(Path(live.kubeconfig) if live.kubeconfig else None, live.context),

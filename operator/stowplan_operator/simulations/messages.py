@@ -15,9 +15,10 @@ LIMIT_EXCEEDED: Final = "LimitExceeded"
 PROMETHEUS_UNAVAILABLE: Final = "PrometheusUnavailable"
 CLUSTER_UNAVAILABLE: Final = "ClusterUnavailable"
 EXECUTOR_UNAVAILABLE: Final = "ExecutorUnavailable"
+PRICES_INVALID: Final = "PricesInvalid"
 RUN_FAILED: Final = "RunFailed"
 
-TRANSIENT: Final = (PROMETHEUS_UNAVAILABLE, CLUSTER_UNAVAILABLE, EXECUTOR_UNAVAILABLE)
+TRANSIENT: Final = (PROMETHEUS_UNAVAILABLE, CLUSTER_UNAVAILABLE, EXECUTOR_UNAVAILABLE, PRICES_INVALID)
 """These causes are outside the Simulation, so the run is retried."""
 REASONS: Final = (COMPLETED, INVALID, NOT_ALLOWED, URL_REFUSED, LIMIT_EXCEEDED, RUN_FAILED, *TRANSIENT)
 
@@ -30,6 +31,7 @@ COST_INCREASE: Final = "max-cost-increase"
 
 MAX_REPORT_BYTES: Final = 8 << 20
 """This limits the compressed size of a report. A larger report is left out."""
+MAX_PATCH_BYTES: Final = 4 << 20
 MAX_DISK_BYTES: Final = 512 << 20
 
 PROGRESS: Final = "progress"
@@ -70,6 +72,36 @@ class Request(msgspec.Struct, frozen=True, kw_only=True):
     live: Live | None = None
     trial: Trial | None = None
     callback: str = ""
+    prices: bytes = b""
+    catalog: bytes = b""
+    """The contents of the operator's price book and catalog, if it has them."""
+
+
+class NamespaceCost(msgspec.Struct, frozen=True, array_like=True):
+    """What a namespace costs a month, without and with its share of the room that no pod requests."""
+
+    namespace: str
+    requested: float
+    with_unallocated: float
+
+
+class ContainerRequests(msgspec.Struct, frozen=True, array_like=True):
+    """A container's present and advised requests by resource, in cores and bytes."""
+
+    namespace: str
+    kind: str
+    workload: str
+    container: str
+    present: dict[str, float]
+    advised: dict[str, float]
+
+
+class ReviewSeries(msgspec.Struct, frozen=True, kw_only=True):
+    """The figures of a review that become metrics. `omitted` counts the rows of each table that its bound cuts."""
+
+    namespaces: list[NamespaceCost]
+    containers: list[ContainerRequests]
+    omitted: dict[str, int]
 
 
 class Outcome(msgspec.Struct, frozen=True, kw_only=True):
@@ -92,6 +124,10 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     report: bytes = b""
     drills: list[dict[str, Any]] = []
     summary: dict[str, Any] = {}
+    patches: bytes = b""
+    """The patches and their undo, from `pack_patches`."""
+    series: bytes = b""
+    """The ReviewSeries of a review, as JSON."""
 
 
 class RunError(Exception):

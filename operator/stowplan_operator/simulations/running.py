@@ -14,9 +14,10 @@ from stowplan_autoscaling.experiment import ComparisonReport, ExecutorError, Fai
 from stowplan_autoscaling.experiment.executor import Silent
 from stowplan_autoscaling.experiment.runner import Progress, RunFailedError
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
+from stowplan_autoscaling.tuning.result import TuningReport
 from stowplan_operator.api.connection import ConnectionSettingsError
 from stowplan_operator.planning import Prepared, PrometheusError
-from stowplan_operator.planning.driver import answered
+from stowplan_operator.planning.driver import advised, answered
 from stowplan_operator.planning.question import Listener
 from stowplan_operator.planning.sources import Report, silent
 from stowplan_operator.resources import ProfileError
@@ -29,6 +30,7 @@ from .messages import (
     CLUSTER_UNAVAILABLE,
     EXECUTOR_UNAVAILABLE,
     INVALID,
+    MAX_PATCH_BYTES,
     MAX_REPORT_BYTES,
     PROMETHEUS_UNAVAILABLE,
     RUN_FAILED,
@@ -36,6 +38,7 @@ from .messages import (
     Request,
     RunError,
 )
+from .patches import pack_patches
 from .scenario import Scenario
 
 
@@ -44,6 +47,9 @@ def run_request(request: Request, folder: Path, progress: Progress | None = None
     progress, trial = progress or Silent(), request.trial
     scenario = Scenario(request, folder, load_third_party())
     listener = _Following(request, scenario, progress)
+    if scenario.is_review:
+        with _run_errors(scenario):
+            return _review(request, scenario, listener, progress)
     with _run_errors(scenario), answered(scenario.question(), listener) as answer:
         if not answer.report.is_complete:
             raise RunError(RUN_FAILED, "not all runs were finished")
@@ -54,7 +60,18 @@ def run_request(request: Request, folder: Path, progress: Progress | None = None
             outcome = gate_outcome(answer.report, trial, listener.gate_runs, is_live=request.live is not None)
         outcome = with_drills(outcome, answer.drills, is_gate=trial is not None, has_change=scenario.has_change)
         progress.step("writing the report", 0)
-        return _with_page(outcome, answer.report, Path(answer.results), answer.drills)
+        return _with_page(_with_patches(outcome, answer.results), answer.report, Path(answer.results), answer.drills)
+
+
+def _review(request: Request, scenario: Scenario, listener: Listener, progress: Progress) -> Outcome:
+    from .review import review_outcome, tuning_options
+
+    options = tuning_options(request)
+    with advised(scenario.question(), options, listener) as answer:
+        assert answer.cluster is not None
+        outcome = _with_patches(review_outcome(answer), answer.results)
+        progress.step("writing the report", 0)
+        return _with_page(outcome, answer.cluster, Path(answer.results), None, answer.tuning)
 
 
 class _Following(Listener):
@@ -80,6 +97,10 @@ class _Following(Listener):
         yield self._progress
         if (trial := self._request.trial) is not None:
             self.gate_runs = gate_runs(plan, Path(results), trial, is_live=self._request.live is not None)
+
+    @contextmanager
+    def searching(self) -> Iterator[Progress]:
+        yield self._progress
 
     @contextmanager
     def drilling(self) -> Iterator[Progress]:
@@ -109,10 +130,24 @@ def _run_errors(scenario: Scenario) -> Iterator[None]:
         raise RunError(EXECUTOR_UNAVAILABLE, str(error)) from None
 
 
-def _with_page(outcome: Outcome, report: ComparisonReport, results: Path, drills: DrillReport | None = None) -> Outcome:
+def _with_patches(outcome: Outcome, results: str) -> Outcome:
+    patches = pack_patches(results)
+    if len(patches) <= MAX_PATCH_BYTES:
+        return msgspec.structs.replace(outcome, patches=patches)
+    warning = f"the patches are not kept: they have more than {MAX_PATCH_BYTES >> 20}Mi compressed"
+    return msgspec.structs.replace(outcome, warnings=[warning, *outcome.warnings])
+
+
+def _with_page(
+    outcome: Outcome,
+    report: ComparisonReport,
+    results: Path,
+    drills: DrillReport | None = None,
+    advice: TuningReport | None = None,
+) -> Outcome:
     from stowplan_autoscaling.report.write import render
 
-    page = gzip.compress(render(report, results, drills=drills).encode(), compresslevel=6, mtime=0)
+    page = gzip.compress(render(report, results, advice, drills).encode(), compresslevel=6, mtime=0)
     if len(page) <= MAX_REPORT_BYTES:
         return msgspec.structs.replace(outcome, report=page)
     warning = f"the report is not kept: it has more than {MAX_REPORT_BYTES >> 20}Mi compressed"

@@ -22,7 +22,8 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import check_simulation, parse_simulation
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.schedulers import users_of
-from stowplan_autoscaling.spec.run import OF_OPERATOR
+from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
+from stowplan_autoscaling.spec.run import LIVE_DURATION, OF_OPERATOR
 from stowplan_operator.planning import Proposal, Sources
 from stowplan_operator.planning.question import Question
 from stowplan_operator.planning.simulation_questions import with_change
@@ -33,6 +34,7 @@ from stowplan_scheduler.framework.handle import PluginFactory
 from .files import OwnFiles
 from .judging import awaits_seeds
 from .messages import INVALID, NOT_ALLOWED, Request, RunError
+from .prices import OperatorPrices, write_prices
 from .profiles import compiled, manifest_of
 
 _NOT_FOR_GATES: Final = ("candidates", "baseline", "change")
@@ -50,8 +52,12 @@ class Scenario:
         self._request, self._folder, self._third_party = request, folder, third_party
         left_out = (*OF_OPERATOR, *(_NOT_FOR_GATES if request.trial else ()))
         self._spec = {name: value for name, value in request.spec.items() if name not in left_out}
+        if request.live is not None:
+            self._spec.setdefault("duration", LIVE_DURATION)
+        self.is_review = request.trial is None and at(request.spec, "run").get("tune") is not None
         self.has_change = self._spec.get("change") is not None
         self._is_written_as_it_is = request.live is None and request.trial is None and not self.has_change
+        self._prices = OperatorPrices()
         self._results = folder / "results"
         self._source = (folder if self._is_written_as_it_is else self._results) / SIMULATION_FILE
 
@@ -75,6 +81,9 @@ class Scenario:
         )
         if self.has_change:
             question = with_change(question, spec)
+        elif self.is_review:
+            is_quick = not at(request.spec, "run", "tune").get("wholeCluster")
+            question = replace(question, quick=is_quick, seeds=self._spec.get("seeds"), seed=self._spec.get("seed"))
         elif trial is None:
             question = replace(question, needs_more_seeds=lambda _: False)
         elif any(profile and profile.get("extenders") for profile in (trial.current, trial.proposed)):
@@ -86,15 +95,18 @@ class Scenario:
                 texts={_PROFILE: json.dumps(manifest_of(trial.proposed))},
                 needs_more_seeds=partial(awaits_seeds, trial=trial),
             )
-        if self._is_resumed():
+        if not self.is_review and self._is_resumed():
             return replace(question, about=str(self._source))
         shutil.rmtree(self._folder, ignore_errors=True)
         self._folder.mkdir(exist_ok=True)
+        self._prices = write_prices(request, self._folder)
+        if request.live is None:
+            self._spec = self._prices.for_inline(self._spec)
         if not self._is_written_as_it_is:
             return question
         candidates = self._spec.get("candidates") or [{"name": CURRENT}]
         document = document_of(request.name, {**self._spec, "candidates": candidates})
-        check_simulation(document, OwnFiles(), third_party=self._third_party)
+        check_simulation(document, OwnFiles(names=self._prices.names), third_party=self._third_party)
         self._source.write_text(json.dumps(document, ensure_ascii=False), encoding="utf-8")
         self.mark_written()
         return replace(question, about=str(self._source))
@@ -116,7 +128,7 @@ class Scenario:
         # The source is the file, which may be empty, and then the place of an object in it.
         source = error.source.removeprefix(str(self._source)).removeprefix(": ")
         found = InputError(source, error.object, error.field, error.message)
-        return found.naming({f"{self._source}: ": "", f"{self._source.parent}/": ""})
+        return found.naming({**self._prices.names, f"{self._source}: ": "", f"{self._source.parent}/": ""})
 
     def _sources(self) -> Sources:
         request, trial, plugins = self._request, self._request.trial, self._third_party
@@ -130,9 +142,16 @@ class Scenario:
 
             if not self.has_change and (trial or spec.get("candidates") or spec.get("goals")):
                 spec.setdefault("seeds", _LIVE_SEEDS)
-            return live_sources(request.name, spec, request.live, self._folder, plugins, gated)
+            # The patches of a review quote its answer, which must read as that of the command line.
+            name = WRITTEN_NAME if self.is_review else request.name
+            return live_sources(name, spec, request.live, self._folder, plugins, gated, self._prices)
         return WrittenSources(
-            name=request.name, spec=spec, third_party=plugins, gated=gated, files=OwnFiles(), results=str(self._results)
+            name=request.name,
+            spec=spec,
+            third_party=plugins,
+            gated=gated,
+            files=OwnFiles(names=self._prices.names),
+            results=str(self._results),
         )
 
     def _drills(self) -> DrillSettings | None:

@@ -36,7 +36,7 @@ _TERMS: Final = {
     "--include": "spec.run.tune.include",
     "--lower-limits": "spec.run.tune.lowerLimits",
     "--no-repairs": "spec.run.tune.repairs: false",
-    "--budget": "spec.run.timeout",
+    "--budget": "spec.run.tune.budget",
     "--details": "the report",
     **{name: f"`stowplan plan {name}`" for name in ("--end", "--request-metric", "--scheduler-for", "--max-input")},
     "--factor": "`stowplan drill --factor`",

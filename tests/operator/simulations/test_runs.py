@@ -41,7 +41,7 @@ def scenario(repository):
 
 
 def stand_in_for_the_cluster(monkeypatch, spec, on_read=lambda: None):
-    def sources(name, _spec, _live, folder, third_party, gated):
+    def sources(name, _spec, _live, folder, third_party, gated, _prices):
         on_read()
         paths = {"files": OwnFiles(), "results": str(folder / "results")}
         return WrittenSources(name=name, spec=spec, third_party=third_party, gated=gated, **paths)

@@ -57,6 +57,7 @@ and crds; the templates read those files and apply the values to them.
 {{- if .pools.kwok.enabled }}{{ $names = append $names "kwok-pools" }}{{ end }}
 {{- if .simulations.live.enabled }}{{ $names = append $names "live-simulations" }}{{ end }}
 {{- if .simulations.jobs.enabled }}{{ $names = append $names "simulation-jobs" }}{{ end }}
+{{- with .simulations.prices }}{{ if or .book .catalog }}{{ $names = append $names "prices" }}{{ end }}{{ end }}
 {{- end }}
 {{- toJson $names }}
 {{- end }}

@@ -45,6 +45,8 @@
 {{- range ($root.Files.Get (printf "files/kustomize/components/%s/kustomization.yaml" .) | fromYaml).patches }}
 {{- range fromYamlArray .patch }}
 {{- if hasSuffix "/args/-" .path }}{{ $args = append $args .value }}{{ end }}
+{{- if hasSuffix "/volumeMounts/-" .path }}{{ $_ := set $container "volumeMounts" (append $container.volumeMounts .value) }}{{ end }}
+{{- if hasSuffix "/volumes/-" .path }}{{ $_ := set $pod "volumes" (append $pod.volumes .value) }}{{ end }}
 {{- end }}
 {{- end }}
 {{- end }}

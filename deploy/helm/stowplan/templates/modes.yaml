@@ -4,6 +4,12 @@
 {{- end }}
 {{- end }}
 
+{{- if has "prices" (include "stowplan.components" . | fromJsonArray) }}
+{{- $metadata := dict "name" "stowplan-prices" "namespace" .Release.Namespace "labels" (dict "app.kubernetes.io/name" "stowplan-operator") }}
+{{- $data := mergeOverwrite (dict "book" "" "catalog" "") .Values.simulations.prices }}
+{{- include "stowplan.print" (list . (dict "apiVersion" "v1" "kind" "ConfigMap" "metadata" $metadata "data" $data)) }}
+{{- end }}
+
 {{- /* One role for the scale targets of each namespace; "" stands for cluster-scoped targets. */}}
 {{- $rules := dict }}
 {{- range .Values.pools.scaleTargets }}

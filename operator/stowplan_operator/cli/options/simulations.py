@@ -31,11 +31,12 @@ _OPTIONS: Final = (
     ),
     click.option(
         "--simulation-retry-period", default="2m", show_default=True, callback=duration, metavar="TIME",
-        help="Time until a run is tried again that failed because Prometheus, Dask or a Job was unavailable.",
+        help="Time until a run is tried again that failed because Prometheus, Dask or a Job was unavailable. "
+        "It doubles with each failure, up to eight times this value.",
     ),
     click.option(
         "--simulation-live", is_flag=True,
-        help="Let Simulations read this cluster. Their status then shows workload names, sizes and costs.",
+        help="Let Simulations read this cluster. Their status then shows workload names, images, sizes and costs.",
     ),
     click.option(
         "--simulation-prometheus", multiple=True, metavar="URL",
@@ -47,6 +48,8 @@ _OPTIONS: Final = (
     ),
     click.option("--simulation-prometheus-token-file", type=_FILE, help="A bearer token for the first Prometheus."),
     click.option("--simulation-prometheus-ca", type=_FILE, help="CA certificates (PEM) for the first Prometheus."),
+    click.option("--simulation-prices", metavar="FILE", help="A price book, as for --prices. Each run reads it anew."),
+    click.option("--simulation-catalog", metavar="FILE", help="A catalog, as for --catalog. Each run reads it anew."),
     click.option(
         "--simulation-dask", multiple=True, metavar="ADDRESS",
         help="A Dask cluster that Simulations may run on; may be repeated. Trust it as you trust the operator.",
@@ -88,6 +91,8 @@ def _settings(flags: dict[str, Any], kubeconfig: str | None, context: str | None
         max_seconds=flags.pop("max_time") / 1e9,
         retry_seconds=flags.pop("retry_period") / 1e9,
         prometheus_ca_file=flags.pop("prometheus_ca"),
+        prices_file=flags.pop("prices"),
+        catalog_file=flags.pop("catalog"),
         cluster_labels=flags.pop("cluster_label"),
         kubeconfig=None if kubeconfig is None else str(Path(kubeconfig).absolute()),
         context=context,

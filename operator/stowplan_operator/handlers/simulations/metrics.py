@@ -1,4 +1,4 @@
-"""This module exports metrics of runs, gates and rollouts. All but the run counts are read from status on a scrape."""
+"""This module exports metrics of runs, gates and rollouts. Most are read from status on a scrape."""
 
 from __future__ import annotations
 
@@ -14,10 +14,11 @@ from stowplan_operator.handlers.names import PROFILE, SIMULATION
 from stowplan_operator.handlers.objects import Objects
 from stowplan_operator.handlers.observed import entries, integer, mapping, text
 from stowplan_operator.resources.run_status import APPLIED, OUTCOMES
-from stowplan_operator.simulations.messages import COMPLETED, FAILED, PASSED, REASONS
+from stowplan_operator.simulations.messages import COMPLETED, FAILED, PASSED, REASONS, ReviewSeries
 from stowplan_scheduler.timestamps import NANOSECONDS
 
 from .gate import WAITING
+from .review_metrics import review_families
 from .runs import numbers_of, schedule_of, time_of
 from .status import last_result
 
@@ -46,6 +47,8 @@ class SimulationMetrics(Collector):
                 self.runs.labels(kind, reason)
         self.running = Gauge("stowplan_simulations_running", "Runs in progress.", registry=registry)
         self.queued = Gauge("stowplan_simulations_queued", "Runs that wait for a slot.", registry=registry)
+        self.reviews: dict[str, ReviewSeries] = {}
+        """The series of the reviews, by UID. They are too many for a status."""
         registry.register(self)
 
     def collect(self) -> Iterator[GaugeMetricFamily]:
@@ -61,6 +64,7 @@ class SimulationMetrics(Collector):
         yield backtest
         yield from self._of_results()
         yield from self._of_answers()
+        yield from review_families(self._objects.of(SIMULATION), self.reviews)
         profiles = self._objects.of(PROFILE)
         gates = GaugeMetricFamily("stowplan_gate_state", "1 for the state of a gate.", labels=("profile", "state"))
         for each in profiles:

@@ -10,7 +10,7 @@ from stowplan_operator.handlers.accepted import Memory
 from stowplan_operator.handlers.choosing import Compiler, Hold, Verdict
 from stowplan_operator.handlers.model_status import ModelVerdict, VerdictKey, verdict_key
 from stowplan_operator.handlers.names import SIMULATION
-from stowplan_operator.handlers.observed import Observed
+from stowplan_operator.handlers.observed import Observed, mapping
 from stowplan_operator.worker.settings import Mode
 
 from .gate import gate_name, gate_of
@@ -26,6 +26,8 @@ class Work:
     runs: list[Run] = field(default_factory=list)
     watches: list[Watch] = field(default_factory=list)
     expired: list[Observed] = field(default_factory=list)
+    reviews: dict[str, Observed] = field(default_factory=dict)
+    """The Simulations that have series, by a key that changes with each result."""
     active: list[dict[str, Any]] = field(default_factory=list)
 
 
@@ -81,6 +83,8 @@ class SimulationPlan:
                     self.work.expired.append(each)
                     continue
                 self.due += [end] if end is not None else []
+                if "advice" in (last := mapping(each.status.get("lastResult"))):
+                    self.work.reviews[f"{each.uid}/{last.get('generation')}/{last.get('completionTime')}"] = each
                 progress = simulation_progress(each, self._known, self._now)
                 self._want(progress)
                 found.append((each, run_status(each, progress.result, self._now)))

@@ -9,15 +9,25 @@ from __future__ import annotations
 import base64
 from collections.abc import Iterable, Mapping
 from hashlib import sha256
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from stowplan_operator.api.call import Call
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.handlers.listing import CONFIG_MAPS, list_all
 
 OWNER_LABEL: Final = "stowplan.io/report-of"
+_PART_BYTES: Final = 700 << 10
+"""As base64 this stays below 1Mi, from which aiohttp warns about a request's body."""
 
 Part = Mapping[str, Any]
+
+
+class Sections(NamedTuple):
+    """What is stored of a run, each as its Outcome has it. `page` is the gzipped HTML report."""
+
+    page: bytes
+    patches: bytes = b""
+    series: bytes = b""
 
 
 def first_name(key: str) -> str:
@@ -50,10 +60,23 @@ async def read_part(client: ApiClient, namespace: str, name: str) -> Part:
     return part
 
 
-async def read_page(client: ApiClient, namespace: str, first: Part) -> bytes:
-    """Return the gzipped page that begins with this part. Raises ApiError."""
+async def read_sections(client: ApiClient, namespace: str, first: Part) -> Sections:
+    """Return the contents of the report that begins with this part. Raises ApiError."""
     parts = [first]
     for number in range(1, int(first["data"]["parts"])):
         name = part_name(first["metadata"]["name"], first["data"].get("revision", ""), number)
         parts.append(await read_part(client, namespace, name))
-    return b"".join(base64.b64decode(each["binaryData"]["page"]) for each in parts)
+
+    def joined(section: str) -> bytes:
+        return b"".join(base64.b64decode(part["binaryData"].get(section) or "") for part in parts)
+
+    return Sections(*map(joined, Sections._fields))
+
+
+def split(sections: Sections) -> list[dict[str, str]]:
+    """Return the binaryData of each part. All have the key `page`, which earlier releases read."""
+    return [
+        {"page": "", section: base64.b64encode(contents[start : start + _PART_BYTES]).decode()}
+        for section, contents in sections._asdict().items()
+        for start in range(0, len(contents), _PART_BYTES)
+    ]

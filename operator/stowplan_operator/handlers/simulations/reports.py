@@ -24,13 +24,22 @@ from stowplan_operator.handlers.listing import CONFIG_MAPS
 from stowplan_operator.handlers.names import API_VERSION, OPERATOR_MANAGER
 from stowplan_operator.handlers.observed import mapping, text
 
-from .report_store import OWNER_LABEL, Part, first_name, first_part, part_name, parts_of, read_page, read_part
+from .report_store import (
+    OWNER_LABEL,
+    Part,
+    Sections,
+    first_name,
+    first_part,
+    part_name,
+    parts_of,
+    read_part,
+    read_sections,
+    split,
+)
 from .runs import Run, timestamp
 
 ROUTE: Final = "/reports/{key}"
 _KEY: Final = re.compile(r"[0-9a-f]{32}")
-_PART_BYTES: Final = 700 << 10
-"""As base64 this stays below 1Mi, from which aiohttp warns about a request's body."""
 _HEADERS: Final = {
     "Content-Type": "text/html; charset=utf-8",
     # The page shows users' text, so it gets no origin and thus no access to other pages of this port.
@@ -64,11 +73,11 @@ class Reports:
         self._namespace = namespace
         self._slots = asyncio.Semaphore(2)
 
-    async def replace(self, run: Run, page: bytes) -> str:
-        """Replace the owner's report with a gzipped page. Return its path, or "" without a page. Raises ApiError."""
+    async def replace(self, run: Run, sections: Sections) -> str:
+        """Replace the owner's report. Return its path, or "" without a page. Raises ApiError."""
         old = await parts_of(self._client, self._namespace, run.owner.uid)
         key, revision = _key_of(run, first_part(old)), secrets.token_hex(4)
-        parts = [page[start : start + _PART_BYTES] for start in range(0, len(page), _PART_BYTES)]
+        parts = split(sections)
         named = {part_name(first_name(key), revision, number): part for number, part in enumerate(parts)}
         data = {
             "parts": str(len(parts)),
@@ -82,14 +91,19 @@ class Reports:
             body = {
                 "metadata": {"labels": {OWNER_LABEL: run.owner.uid}, "ownerReferences": owner_references(run)},
                 "data": data,
-                "binaryData": {"page": base64.b64encode(part).decode()},
+                "binaryData": part,
             }
             await apply_object(
                 self._client, CONFIG_MAPS, name, OPERATOR_MANAGER, body, namespace=self._namespace, force=True
             )
         for name in sorted({each["metadata"]["name"] for each in old} - named.keys()):
             await self._client.call(Call("DELETE", CONFIG_MAPS.path(name, self._namespace)))
-        return ROUTE.format(key=key) if parts else ""
+        return ROUTE.format(key=key) if sections.page else ""
+
+    async def read_series(self, owner_uid: str) -> bytes:
+        """Return the series of an owner's report, or b"" if it has none. Raises ApiError."""
+        first = first_part(await parts_of(self._client, self._namespace, owner_uid))
+        return b"" if first is None else (await read_sections(self._client, self._namespace, first)).series
 
     async def serve(self, request: web.Request) -> web.Response:
         """Serve a report, as a GET on ROUTE."""
@@ -102,7 +116,7 @@ class Reports:
                 first = await read_part(self._client, self._namespace, first_name(key))
                 if first["data"]["source"] != "inline" and (refusal := await self._refusal(request)) is not None:
                     return refusal
-                packed = await read_page(self._client, self._namespace, first)
+                packed = (await read_sections(self._client, self._namespace, first)).page
                 return web.Response(body=await asyncio.to_thread(gzip.decompress, packed), headers=_HEADERS)
         except NotFoundError:
             return missing

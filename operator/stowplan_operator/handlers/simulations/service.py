@@ -24,12 +24,14 @@ from stowplan_operator.handlers.observed import Observed
 from stowplan_operator.simulations.messages import (
     COMPLETED,
     PASSED,
+    PRICES_INVALID,
     PROMETHEUS_UNAVAILABLE,
     RUN_FAILED,
     TRANSIENT,
     Live,
     Outcome,
     Request,
+    ReviewSeries,
     RunError,
 )
 
@@ -41,6 +43,7 @@ from .metrics import SimulationMetrics
 from .observing import Observer
 from .planning import Work
 from .prediction import Watch
+from .report_store import Sections
 from .runs import RUNNING, Known, Result, Run, result_of, timestamp
 from .settings import SimulationSettings
 from .status import judged
@@ -49,6 +52,8 @@ log = logging.getLogger("stowplan.operator.simulations")
 
 _AGAIN_SECONDS: Final = 60.0
 _LONGEST_PROGRESS: Final = 200
+_LARGEST_PRICE_FILE: Final = 32 << 20
+"""The operator holds a few copies of a file while it starts a run, beside the scheduler workers."""
 
 
 class SimulationService:
@@ -99,7 +104,8 @@ class SimulationService:
         started, queued = unfinished[: self._settings.concurrency], unfinished[self._settings.concurrency :]
         wanted = {run.key for run in work.runs} - {run.key for run in queued}
         wanted |= {watch.key for watch in work.watches} | {each.uid for each in work.expired}
-        self._keep_only(wanted)
+        self._keep_only(wanted | work.reviews.keys())
+        self._load_reviews(work.reviews)
         if not self._is_leading:
             self._is_leading = True
             # Abandoned runs would count against the size limit of the pod's emptyDir, which outlives a container.
@@ -137,6 +143,7 @@ class SimulationService:
         """End all runs. The next leader restarts them, or resumes them if it is in this pod."""
         self._is_leading = False
         self._keep_only(set())
+        self._load_reviews({})
         self._metrics.running.set(0)
         self._metrics.queued.set(0)
         await asyncio.gather(*self._ending, return_exceptions=True)
@@ -184,7 +191,7 @@ class SimulationService:
             if run.trial is not None and outcome.verdict == PASSED:
                 await self._observer.keep_prices(run, outcome.prices)
             if outcome.reason == COMPLETED:
-                report = await self._reports.replace(run, outcome.report)
+                report = await self._reports.replace(run, Sections(outcome.report, outcome.patches, outcome.series))
         except ApiError as error:
             outcome = msgspec.structs.replace(outcome, warnings=[f"the report is not kept: {error}", *outcome.warnings])
         result = result_of(outcome)
@@ -204,6 +211,8 @@ class SimulationService:
             dask_address=allowance.dask_address,
             live=None if allowance.live is None else self._live(allowance.live, active),
             trial=run.trial,
+            prices=await asyncio.to_thread(_read_prices, self._settings.prices_file),
+            catalog=await asyncio.to_thread(_read_prices, self._settings.catalog_file),
         )
         tell = partial(self._note_progress, run.key)
         if not allowance.is_job:
@@ -232,6 +241,24 @@ class SimulationService:
             raise RunError(PROMETHEUS_UNAVAILABLE, message) from None
         return msgspec.structs.replace(live, token=token, ca=ca, profiles=active)
 
+    def _load_reviews(self, reviews: dict[str, Observed]) -> None:
+        """Export the series of these reviews alone. They come from the stored reports, so a new leader has them too."""
+        uids = {review.uid for review in reviews.values()}
+        self._metrics.reviews = {uid: series for uid, series in self._metrics.reviews.items() if uid in uids}
+        for key, review in reviews.items():
+            if key not in self._tasks:
+                self._start(key, self._load_series(key, review))
+
+    async def _load_series(self, key: str, review: Observed) -> None:
+        try:
+            stored = await self._reports.read_series(review.uid)
+            self._metrics.reviews[review.uid] = msgspec.json.decode(stored, type=ReviewSeries)
+        except (ApiError, KeyError, ValueError) as error:
+            self._metrics.reviews.pop(review.uid, None)
+            log.warning("the series of a review could not be read", extra={"object": review.name, "error": error})
+            if isinstance(error, ApiError):
+                await self._again(key)
+
     async def _sample(self, watch: Watch) -> None:
         try:
             self._samples[watch.key] = await self._observer.sample(watch)
@@ -254,3 +281,15 @@ class SimulationService:
         await asyncio.sleep(_AGAIN_SECONDS)
         del self._tasks[key]
         self.changed()
+
+
+def _read_prices(path: str | None) -> bytes:
+    """Return the operator's price book or catalog, which is empty if it has none. Raises RunError."""
+    if path is None:
+        return b""
+    try:
+        if Path(path).stat().st_size > _LARGEST_PRICE_FILE:
+            raise RunError(PRICES_INVALID, f"{path}: is larger than {_LARGEST_PRICE_FILE >> 20}Mi: gzip it")
+        return Path(path).read_bytes()
+    except OSError as error:
+        raise RunError(PRICES_INVALID, f"{path}: cannot be read: {error.strerror}") from None

@@ -31,6 +31,8 @@ class SimulationSettings:
     cluster_labels: Mapping[str, str] = field(default_factory=dict)
     prometheus_token_file: str | None = None
     prometheus_ca_file: str | None = None
+    prices_file: str | None = None
+    catalog_file: str | None = None
     dask: tuple[str, ...] = ()
     jobs: bool = False
     job_max_memory: int = 8 << 30

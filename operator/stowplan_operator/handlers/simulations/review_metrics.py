@@ -1,0 +1,51 @@
+"""Export the costs and the advice of the reviews.
+
+No label is called `namespace` or `container`, because a scrape gives those the values of the operator's own pod.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+from prometheus_client.core import GaugeMetricFamily
+
+from stowplan_operator.handlers.observed import Observed, integer, mapping
+from stowplan_operator.simulations.messages import ReviewSeries
+
+from .runs import numbers_of
+
+_NAMESPACE: Final = "workload_namespace"
+_CONTAINER: Final = (_NAMESPACE, "workload_kind", "workload", "workload_container", "resource")
+
+
+def review_families(simulations: Iterable[Observed], reviews: Mapping[str, ReviewSeries]) -> list[GaugeMetricFamily]:
+    """Return the metric families of the last completed run of each review. `reviews` has their series by UID."""
+    saving = _family("saving_per_month", "What all of the advice saves.")
+    repairs = _family("repairs", "Number of repairs, which raise what is too low.")
+    cost = _family("namespace_cost_per_month", "Cost of what a namespace requests.", _NAMESPACE)
+    full_cost = _family("namespace_full_cost_per_month", "That cost with its share of unallocated room.", _NAMESPACE)
+    present = _family("container_request", "A container's present request, in cores or bytes.", *_CONTAINER)
+    advised = _family("container_advised_request", "A container's advised request, in cores or bytes.", *_CONTAINER)
+    omitted = _family("omitted", "Namespaces or containers that are too many to get series.", "table")
+    for simulation in simulations:
+        name, advice = simulation.name, mapping(mapping(simulation.status.get("lastResult")).get("advice"))
+        if advice:
+            repairs.add_metric((name,), integer(advice.get("repairCount")))
+            saving.add_metric((name,), numbers_of(advice).get("savingPerMonth", 0.0))
+        if (series := reviews.get(simulation.uid)) is None:
+            continue
+        for share in series.namespaces:
+            cost.add_metric((name, share.namespace), share.requested)
+            full_cost.add_metric((name, share.namespace), share.with_unallocated)
+        for row in series.containers:
+            for family, requests in ((present, row.present), (advised, row.advised)):
+                for resource, amount in requests.items():
+                    family.add_metric((name, row.namespace, row.kind, row.workload, row.container, resource), amount)
+        for table, count in series.omitted.items():
+            omitted.add_metric((name, table), count)
+    return [saving, repairs, cost, full_cost, present, advised, omitted]
+
+
+def _family(name: str, meaning: str, *labels: str) -> GaugeMetricFamily:
+    return GaugeMetricFamily(f"stowplan_review_{name}", meaning, labels=("simulation", *labels))

@@ -1,0 +1,42 @@
+"""Carry the patches and the undo of a run from its results directory to that of `stowplan report`."""
+
+from __future__ import annotations
+
+import zlib
+from pathlib import Path
+
+import msgspec
+
+from stowplan_autoscaling.edits.component import Components
+from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER, named_components, replace_components
+
+
+def pack_patches(results: str) -> bytes:
+    """Return the patches and the undo in a results directory, compressed, or b"" if there are none."""
+    components = {}
+    # The component of `tune` has no name.
+    for name in ("", *sorted(named_components(results))):
+        patches, undo = (_files_in(Path(results, folder, name)) for folder in (PATCHES_FOLDER, UNDO_FOLDER))
+        if patches:
+            components[name] = patches, undo
+    return zlib.compress(msgspec.msgpack.encode(components)) if components else b""
+
+
+def unpack_patches(packed: bytes) -> dict[str, Components]:
+    """Return the components that `pack_patches` packed. Raises ValueError, zlib.error."""
+    if not packed:
+        return {}
+    found = msgspec.msgpack.decode(zlib.decompress(packed), type=dict[str, tuple[dict[str, bytes], dict[str, bytes]]])
+    for name, (patches, undo) in found.items():
+        if any(part == ".." or Path(part).name != part for part in (name, *patches, *undo)):
+            raise ValueError("a name leads out of its folder")
+    return {name: Components(*files) for name, files in found.items()}
+
+
+def write_patches(components: dict[str, Components], results: str) -> None:
+    """Write the components, and remove those of an earlier run. Raises InputError, OSError."""
+    replace_components(results, {**dict.fromkeys(("", *sorted(named_components(results)))), **components})
+
+
+def _files_in(folder: Path) -> dict[str, bytes]:
+    return {path.name: path.read_bytes() for path in sorted(folder.glob("*")) if path.is_file()}

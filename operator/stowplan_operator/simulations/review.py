@@ -1,0 +1,109 @@
+"""Turn spec.run.tune into the options of `stowplan tune`, and its answer into the outcome of a run."""
+
+from __future__ import annotations
+
+import math
+import time
+from typing import Any, Final
+
+import msgspec
+
+from stowplan_autoscaling.ecosystem.real_names import RealNames
+from stowplan_autoscaling.experiment.wording import money
+from stowplan_autoscaling.loading.load import parse_simulation
+from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
+from stowplan_autoscaling.tuning.result import ChangeReport
+from stowplan_operator.planning.question import Answer, TuningAnswer, TuningOptions
+from stowplan_operator.planning.simulation_sources import document_of
+from stowplan_operator.planning.sources import DEFAULT_LOOKBACK
+from stowplan_operator.resources.run_status import LONGEST_TEXT, MAX_ITEMS
+
+from .judging import outcome_of
+from .messages import LIMIT_EXCEEDED, Outcome, Request, RunError
+from .review_series import series_of
+from .terms import in_resource_terms
+
+_SEARCH_SECONDS: Final = 600
+
+
+def tuning_options(request: Request) -> TuningOptions:
+    """Return the options of a review. A duration that it sets means what --history does. Raises FieldError."""
+    spec = parse_simulation(document_of(request.name, request.spec)).spec
+    tune = spec.run.tune if spec.run else None
+    assert tune is not None
+    trials, has_duration = tune.trials, "duration" in request.spec
+    if trials is None and tune.budget is None and not tune.whole_cluster:
+        trials = 0
+    rules = Rules(
+        tolerance=_share(tune.tolerance),
+        allowed=tune.allow,
+        margin=None if tune.margin is None else _share(tune.margin),
+        min_replicas=tune.min_replicas,
+        only=tune.only,
+        skip=tune.skip,
+        keep=tune.keep,
+        trials=trials,
+        repairs=tune.repairs,
+        max_target=None if tune.max_target is None else _share(tune.max_target),
+        include=tune.include,
+        lower_limits=tune.lower_limits,
+    )
+    seconds = _SEARCH_SECONDS if tune.budget is None else tune.budget / 1e9
+    deadline = time.monotonic() + seconds if trials is None else math.inf
+    lookback = tune.lookback or (spec.duration if has_duration else None)
+    return TuningOptions(
+        rules=rules,
+        budget=Budget(left=lambda: deadline - time.monotonic(), bounds_only_search=tune.budget is None),
+        lookback=DEFAULT_LOOKBACK if lookback is None else lookback // 10**9,
+        picks_days=not has_duration,
+        describes_cluster=True,
+    )
+
+
+def _share(percent: str) -> float:
+    return float(percent.removesuffix("%")) / 100
+
+
+def review_outcome(answer: TuningAnswer) -> Outcome:
+    """Return the outcome of a review, without its report and patches. Raises RunError."""
+    assert answer.cluster is not None
+    tuning = RealNames(answer.tuning.rollouts).view(answer.tuning)
+    if tuning.status == "unconfirmed":
+        raise RunError(LIMIT_EXCEEDED, "no advice was confirmed in time: raise spec.run.tune.budget, or remove it")
+    outcome = outcome_of(Answer(report=answer.cluster, results=answer.results), has_change=False)
+    allocation = answer.cluster.candidates[0].allocation
+    series = series_of(allocation.by_namespace if allocation else (), tuning.containers)
+    cuts = [
+        f"the metrics leave out {count:,} of the {table}; the report and the patches have more"
+        for table, count in series.omitted.items()
+        if count
+    ]
+    summary = {**outcome.summary, "advice": _advice(tuning)}
+    if tuning.saving is not None:
+        summary["saving"] = money(tuning.saving, tuning.currency)
+    return msgspec.structs.replace(
+        outcome,
+        message=f"{outcome.message} {tuning.summary}",
+        warnings=list(filter(None, [*cuts, tuning.notice, *outcome.warnings, *tuning.caveats])),
+        summary=summary,
+        series=msgspec.json.encode(series),
+    )
+
+
+def _advice(tuning: TuningReport) -> dict[str, Any]:
+    repairs = [change for change in tuning.changes if change.is_repair]
+    others = sorted((change for change in tuning.changes if not change.is_repair), key=lambda change: -change.share)
+    advice: dict[str, Any] = {
+        "repairCount": len(repairs),
+        "repairs": [_entry(change) for change in repairs[:MAX_ITEMS]],
+        "changeCount": len(others),
+        "changes": [_entry(change) for change in others[:MAX_ITEMS]],
+    }
+    if tuning.saving is not None:
+        advice["savingPerMonth"] = f"{tuning.saving:.2f}"
+    return advice
+
+
+def _entry(change: ChangeReport) -> dict[str, str]:
+    entry = {"object": change.subject, "change": change.text, "reason": in_resource_terms(change.reason)}
+    return {field: text[:LONGEST_TEXT] for field, text in entry.items()}

@@ -1,0 +1,142 @@
+"""The nightly review beside the command line, on a real control plane with a real Prometheus.
+
+The tests are steps on one cluster, in order.
+"""
+
+import json
+import shlex
+
+import pytest
+import yaml
+from click.testing import CliRunner
+
+from gitops.helm import rendered
+from gitops.monitoring import dashboard_queries, query
+from integration.control_plane import HOST
+from integration.recorded_shop import recorded_shop
+from integration.simulation_bench import conditions, fetch_report, settled, simulation, status_of
+from stowplan_operator.cli import cli
+from support.prometheus import serving
+
+pytestmark = [pytest.mark.rig, pytest.mark.slow]
+
+BOOK = "type,price,currency\nsize-4,0.50,EUR\n"
+MONTHLY = 6 * 0.50 * 730
+
+
+@pytest.fixture(scope="module")
+def site(rig, repository, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("review")
+    book = folder / "prices.csv"
+    book.write_text(f"{BOOK}size-8,-1,EUR\n")
+    with recorded_shop(
+        rig, repository, folder, 3600, f"--simulation-prices={book}", "--simulation-retry-period=2s"
+    ) as made:
+        made.book, made.folder = book, folder
+        made.bench.kubectl("set", "env", "-n=shop", "deployment/checkout", "PASSWORD=hunter2")
+        yield made
+
+
+def command(site, *words):
+    source = [f"--kubeconfig={site.bench.plane.kubeconfig}", f"--prometheus-url={site.url}", f"--prices={site.book}"]
+    options = [f"--results={site.folder / words[0]}", "-j1", "-q", "--no-report", "-ojson"]
+    done = CliRunner().invoke(cli, [*words, *source, *options])
+    assert done.exit_code == 0, done.output
+    return json.loads(done.stdout)
+
+
+def patches_in(folder):
+    paths = (path for name in ("patches", "undo") for path in (folder / name).rglob("*") if path.is_file())
+    return {str(path.relative_to(folder)): path.read_bytes().decode() for path in paths}
+
+
+def fetch(site, name):
+    done = fetch_report(site.bench.plane.kubeconfig, name, f"--results={site.folder / name}")
+    assert done.exit_code == 0, done.stderr
+    patches = patches_in(site.folder / name)
+    assert patches
+    assert "hunter2" not in done.stdout + str(patches)
+    return patches
+
+
+def test_the_chart_s_review_waits_for_a_wrong_price_book_to_be_fixed(site):
+    values = {"crds": {"enabled": False}, "simulations": {"live": {"enabled": True}, "review": {"enabled": True}}}
+    site.bench.kubectl("apply", "--filename=-", stdin=yaml.safe_dump(rendered(values)["Simulation nightly"]))
+    result = settled(site.api, site.operator, "nightly")["result"]
+    assert result["reason"] == "PricesInvalid"
+    assert "line 3" in result["message"]
+    site.book.write_text(BOOK)
+    site.operator.until(lambda: status_of(site.api, "nightly")["result"]["reason"] != "PricesInvalid", "it runs again")
+    status = status_of(site.api, "nightly")
+    assert conditions(status)["Succeeded"] == "True Completed", status
+    assert "2,190 EUR" in status["summary"]["message"]
+
+
+def test_it_has_the_advice_and_the_costs_of_the_commands(site):
+    # The default window is longer than this history, which grows between two questions.
+    site.bench.kubectl("patch", "sim/nightly", "--type=merge", '--patch={"spec": {"duration": "40m"}}')
+    last = settled(site.api, site.operator, "nightly")["lastResult"]
+    tuned = command(site, "tune", "--quick", "--history=40m")
+    assert tuned["summary"] in last["message"]
+    repairs = [change["subject"] for change in tuned["changes"] if change["isRepair"]]
+    assert [repair["object"] for repair in last["advice"]["repairs"]] == repairs != []
+    assert fetch(site, "nightly") == patches_in(site.folder / "tune")
+    (cluster,) = command(site, "plan", "--no-replay", "--history=40m")["candidates"]
+    assert last["findingCount"] == len(cluster["findings"])
+    cost = sum(row["monthly"] for row in cluster["allocation"]["byNamespace"][:-1])
+    assert site.operator.metric("stowplan_review_namespace_cost_per_month") == pytest.approx(cost)
+
+
+def test_every_panel_has_data_after_a_restart(site):
+    site.operator.stop()
+    site.operator.start()
+    target = {"targets": [f"{HOST}:{site.operator.port}"], "labels": {"namespace": "own", "container": "operator"}}
+    config = {"global": {"scrape_interval": "1s"}, "scrape_configs": [{"job_name": "a", "static_configs": [target]}]}
+    with serving(None, site.folder / "scraper", config=json.dumps(config)) as url:
+        full_cost = "sum(stowplan_review_namespace_full_cost_per_month)"
+        site.operator.until(lambda: query(url, full_cost), "the series are scraped")
+        assert query(url, full_cost)[0][1] == pytest.approx(MONTHLY, rel=0.001)
+        assert [text for text in dashboard_queries(of_review=True) if not query(url, text)] == []
+        ((_, request),) = query(url, 'stowplan_review_container_request{workload="search",resource="memory"}')
+        assert request == 256 << 20
+
+
+def apply(site, folder):
+    """Run the command in the first line of each patch."""
+    for file in folder.glob("*_*.yaml"):
+        words = shlex.split(file.read_text().splitlines()[0].removeprefix("# kubectl "))
+        site.bench.kubectl(*(str(file) if word == file.name else word for word in words))
+
+
+def test_the_patches_apply_and_their_undo_reverts_them(site):
+    def specs():
+        return [found["spec"] for found in site.bench.kubectl.get("deployments,hpa", "-n=shop")["items"]]
+
+    before = specs()
+    apply(site, site.folder / "nightly/patches")
+    assert specs() != before
+    apply(site, site.folder / "nightly/undo")
+    assert specs() == before
+
+
+def test_a_harmful_change_keeps_its_answer_and_its_undo_once_it_is_applied(site):
+    setting = "deploy/shop/checkout:memoryLimit=256Mi"
+    question = simulation("limit", {"duration": "20m", "run": {"live": {}}, "change": {"set": [setting]}})
+    site.bench.kubectl("apply", "--filename=-", stdin=yaml.safe_dump(question))
+    assert settled(site.api, site.operator, "limit")["summary"]["outcome"] == "Harm"
+    command(site, "plan", "--quick", "--history=20m", f"--set={setting}")
+    assert fetch(site, "limit") == patches_in(site.folder / "plan")
+
+    apply(site, site.folder / "limit/patches/proposed")
+    site.bench.kubectl("patch", "sim/limit", "--type=merge", '--patch={"spec": {"run": {"schedule": "0 3 1 1 *"}}}')
+    status = settled(site.api, site.operator, "limit")
+    assert (status["summary"]["outcome"], conditions(status)["Harmless"]) == ("Applied", "False Harm")
+    assert fetch(site, "limit") == patches_in(site.folder / "plan")
+
+
+def test_a_price_in_the_spec_reaches_the_backtest(site):
+    site.book.write_text("")
+    spec = {"duration": "10m", "seeds": 1, "run": {"live": {}}, "instanceTypes": [{"name": "size-4", "price": "0.50"}]}
+    site.bench.kubectl("apply", "--filename=-", stdin=yaml.safe_dump(simulation("priced", spec)))
+    last = settled(site.api, site.operator, "priced")["lastResult"]
+    assert (last["predicted"]["costPerHour"], last["backtestErrorPercent"]) == ("3", 0)
