@@ -3,7 +3,7 @@
     python tests/benchmarks/typical_plan.py [--only ROW]... [--baseline COMMIT|FOLDER|none] [-- STOWPLAN ARGS]
 
 Each command runs in the working tree and in --baseline at the same time, so that both see the same machine. It gets
-`-j 1 --seeds 1`, unless STOWPLAN ARGS say otherwise; the rows about one HPA get the default seeds.
+`-j 1 --seeds 1`, unless STOWPLAN ARGS say otherwise; the rows about one HPA and first answers get the default seeds.
 Those that read Prometheus take turns, so that its CPU time can be told apart.
 A second question reuses the results of the first.
 It needs Linux and two idle cores, and prometheus and promtool for the recordings that are not given.
@@ -72,6 +72,8 @@ class Row(NamedTuple):
 
 
 ONE_HPA = "plan -f one-hpa.yaml --no-report"
+AS_IT_IS = "plan --no-report"
+FIRST_ADVICE = "tune --trials 0 --no-report"
 ROWS = {
     "diff": Row("plan --base that ends at the diff", "typical", "plan --base old.yaml -f new.yaml"),
     "plan": Row("a whole plan", "typical", "plan -f change.yaml"),
@@ -104,11 +106,22 @@ ROWS = {
         "one HPA, --quick, with Prometheus's time", "served", ONE_HPA, own_options="--quick", seeds=""
     ),
     "both-runs": Row("one HPA, without --quick", "typical", ONE_HPA, seeds=""),
+    "no-replay": Row("plan --no-replay", "typical", AS_IT_IS, own_options="--no-replay", seeds=""),
+    "both-plans": Row("plan, without --no-replay", "typical", AS_IT_IS, seeds=""),
+    "quick-tune": Row("tune --quick", "typical", FIRST_ADVICE, own_options="--quick", seeds=""),
+    "both-tunes": Row("tune --trials 0, without --quick", "typical", FIRST_ADVICE, seeds=""),
+    "large-quick-tune": Row("tune --quick", "large", FIRST_ADVICE, own_options="--quick", seeds=""),
+    "prometheus-no-replay": Row(
+        "plan --no-replay, with Prometheus's time", "served", AS_IT_IS, own_options="--no-replay", seeds=""
+    ),
+    "prometheus-quick-tune": Row(
+        "tune --quick, with Prometheus's time", "served", FIRST_ADVICE, own_options="--quick", seeds=""
+    ),
     "jobs": Row(f"plan, a day with {JOBS_A_DAY:,} Jobs", "jobs", "plan"),
 }
 DEFAULT_ROWS = ("large-second", "large-drill", "example-second", "plan", "jobs")
-WITHOUT_BASELINE = ("jobs", "large-tune")
-"""Release 0.4.0 refuses the input of these rows."""
+WITHOUT_BASELINE = ("jobs", "large-tune", "large-quick-tune", "prometheus-no-replay", "prometheus-quick-tune")
+"""The whole command of an earlier release takes too long for these rows, or refuses their input."""
 
 
 def write_inputs(cluster: TypicalCluster, folder: Path) -> None:
@@ -274,7 +287,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--cores", default="8,16", help="instance sizes of the pools; with 2,4,8 the nodes double")
     parser.add_argument("--autoscaler", choices=("karpenter", "cluster-autoscaler"), default="karpenter")
-    parser.add_argument("--baseline", default="6af42e1b", help="a commit, a checkout or none; default: release 0.4.0")
+    parser.add_argument("--baseline", default="e38c4a07", help="a commit, a checkout or none; default: release 0.6.0")
     parser.add_argument("--only", choices=ROWS, action="append", help=f"default: {', '.join(DEFAULT_ROWS)}")
     for name in SIZES:
         parser.add_argument(f"--{name}", metavar="RECORDING", type=Path, help="an existing recording of that cluster")

@@ -129,6 +129,11 @@ class Search:
             checks.append("the node and zone drills")
         return checks
 
+    @property
+    def _saves_nodes(self) -> bool:
+        """Whether the runs show the nodes that advice frees."""
+        return has_autoscaler(self.trials.today)
+
     def changes(self, advice: Advice) -> list[Change]:
         """Return the repairs and the savings of the workloads, then the changes of the cluster."""
         settings = sorted(advice.settings.items())
@@ -149,8 +154,7 @@ class Search:
         if grids is None:
             self._cut_short("screening")
             return
-        is_elastic = has_autoscaler(self.trials.today)
-        finalists = {name: grid.finalists(self.rules, more_replicas=is_elastic) for name, grid in grids.items()}
+        finalists = {name: grid.finalists(self.rules, more_replicas=self._saves_nodes) for name, grid in grids.items()}
         finalists = {name: settings for name, settings in finalists.items() if settings}
         before_checks = self.budget.left()
         self._check(self._ranked(finalists, 0))
@@ -247,7 +251,7 @@ class Search:
                 # This one has already failed its validation.
                 passed[name] = [finalist for finalist in passed[name] if finalist.setting != settings[0]]
         fewer = _best(checked, {name: [each for each in own if not each.adds_replicas] for name, own in passed.items()})
-        cheapest = _best(checked, passed) if has_autoscaler(self.trials.today) else fewer
+        cheapest = _best(checked, passed) if self._saves_nodes else fewer
         if cheapest == fewer or not self._allowed(1):
             return fewer
         # More and smaller replicas are worth it only if they make nodes go away.
@@ -478,7 +482,7 @@ class Search:
 
     def _attribute(self, confirmed: Confirmed) -> None:
         advice, repairs = confirmed.advice, self.judge.repairs(confirmed.advice)
-        if repairs.settings and has_autoscaler(self.trials.today):
+        if repairs.settings and self._saves_nodes:
             (self.repairs_alone,) = self._run("pricing the repairs", [Trial(self.changes(repairs))], self.budget.stop())
         if advice.settings != repairs.settings and advice.cluster:
             alone = replace(repairs, cluster=advice.cluster)

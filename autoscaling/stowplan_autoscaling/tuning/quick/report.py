@@ -9,7 +9,6 @@ import numpy as np
 from msgspec.structs import replace
 
 from stowplan_autoscaling.edits.origins import rollouts_of
-from stowplan_autoscaling.experiment.assumptions import premises_of
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Rank, Scope
 from stowplan_autoscaling.experiment.coverage import common_gaps, coverage_of
 from stowplan_autoscaling.experiment.pricing.holds import pool_holds
@@ -202,7 +201,6 @@ class _Reporter:
 
     def _caveats(self) -> Iterator[str]:
         search = self._search
-        yield from (f"Assumed: {premise}" for premise in premises_of(search.plan, ()))
         replica_ratios = {name: self._replica_ratio(name) for name in self._changed}
         yield from sentences.usage_caveats(self._loaded, self._subjects, replica_ratios, search.lookback, search.rules)
         if self._saving and self._loaded.estimated_prices:

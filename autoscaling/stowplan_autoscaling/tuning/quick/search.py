@@ -16,20 +16,19 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import LoadedSimulation, parse_simulation
 from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.results.review import StaticFinding
-from stowplan_autoscaling.tuning.cluster import has_autoscaler
 from stowplan_autoscaling.tuning.figures import Demanded, read_samples
 from stowplan_autoscaling.tuning.finalists import Subject, grids_of
 from stowplan_autoscaling.tuning.queues import queue_effect
 from stowplan_autoscaling.tuning.rules import Budget, Rules
 from stowplan_autoscaling.tuning.subjects import subjects_of
-from stowplan_autoscaling.tuning.trials import Trial, Trials
+from stowplan_autoscaling.tuning.trials import Trials
 from stowplan_autoscaling.tuning.usage import Lookback
 from stowplan_autoscaling.tuning.validation import Confirmed
 from stowplan_autoscaling.tuning.workloads import Inventory, Workload
 
 from .cluster_checks import ClusterChecks
 from .effects import Effect, recorded_day
-from .small_search import SmallSearch, SmallTrials, lacks_nodes
+from .small_search import SmallSearch, SmallTrials
 
 
 class QuickSearch:
@@ -111,7 +110,7 @@ class QuickSearch:
 
     def _searched(self) -> dict[str, Effect]:
         """Return the effects that the small run confirms."""
-        trials, plan = self._small_trials(), self.plan
+        trials, plan = SmallTrials(self.trials, self.reach), self.plan
         if trials.delay and len(plan.seeds) == 1:
             plan = plan.with_another_seed()
         plan = replace(plan, loaded={plan.baseline: trials.today}, rehearses=False)
@@ -125,18 +124,6 @@ class QuickSearch:
             self.left_out |= dict.fromkeys(inventory.workloads, "the small run did not finish")
             return {}
         return _effects_of(small, small.confirmed)
-
-    def _small_trials(self) -> SmallTrials:
-        """Return the trials on fixed nodes, or with the node autoscaler if the workloads outgrow those."""
-        trials, budget = SmallTrials(self.trials, self.reach), self._budget
-        if not has_autoscaler(self.trials.today):
-            return trials
-        days = [Trial(), Trial(on_peak=True)] if trials.peak else [Trial()]
-        stop = budget.is_interrupted if budget.bounds_only_search else budget.stop()
-        runs = trials.run("simulating the workloads that scale", days, stop, later=[Trial(seed=1)])
-        if any(run and lacks_nodes(run) for run in runs):
-            return SmallTrials(self.trials, self.reach, keeps_pools=True)
-        return trials
 
 
 def check_separable(loaded: LoadedSimulation, source: str) -> None:

@@ -5,26 +5,27 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
-from stowplan_autoscaling.experiment.run_tables import read_rows
+from stowplan_autoscaling.experiment.measuring import Measures
 from stowplan_autoscaling.experiment.small_run.cutting import cut_down, node_start, with_late_pods
 from stowplan_autoscaling.loading.load import LoadedSimulation
+from stowplan_autoscaling.spec.node_pools import NEVER
 from stowplan_autoscaling.tuning.cluster import Knob, has_autoscaler
 from stowplan_autoscaling.tuning.finalists import Grid
 from stowplan_autoscaling.tuning.search import Search
 from stowplan_autoscaling.tuning.trials import Run, Trial, Trials
-from stowplan_autoscaling.tuning.validation import Advice, Confirmed
+from stowplan_autoscaling.tuning.validation import Advice
 
 
 class SmallTrials(Trials):
-    """The trials of the workloads in `reach`, on the first nodes as fixed ones unless `keeps_pools` is set.
+    """The trials of the workloads in `reach`. The node autoscaler adds nodes for them, but removes none.
 
     Those nodes have room that the real ones lack. So where a node autoscaler runs, each new pod waits as if for a
     node, with every second seed and on the most demanding day.
     """
 
-    def __init__(self, whole: Trials, reach: Collection[str], *, keeps_pools: bool = False) -> None:
-        self._whole, self._reach, self._keeps_pools = whole, reach, keeps_pools
-        self.delay = node_start(whole.today.spec) if has_autoscaler(whole.today) and not keeps_pools else 0
+    def __init__(self, whole: Trials, reach: Collection[str]) -> None:
+        self._whole, self._reach = whole, reach
+        self.delay = node_start(whole.today.spec) if has_autoscaler(whole.today) else 0
         super().__init__(whole.source, whole.document, whole.executor, whole.progress, today=self._cut(whole.today))
         self.peak = whole.peak and replace(whole.peak, rehearses=False)
 
@@ -43,27 +44,42 @@ class SmallTrials(Trials):
 
     def _cut(self, whole: LoadedSimulation) -> LoadedSimulation:
         small = cut_down(whole, self._reach)
-        if not self._keeps_pools:
-            return small
-        supply = {name: getattr(whole.spec, name) for name in ("instance_types", "node_pools", "supply")}
-        simulation = small.simulation.model_copy(update={"spec": small.spec.model_copy(update=supply)})
-        small = replace(small, simulation=simulation, pools=whole.pools, node_offers=whole.node_offers)
-        return small.with_seed(whole.spec.seed)
+        return _with_growing_pools(small, whole) if has_autoscaler(whole) else small
+
+    def _run_of(self, folder: str, loaded: LoadedSimulation, measures: Measures) -> Run:
+        """Return a run without a cost, since that of its nodes says nothing about the cluster's."""
+        run = super()._run_of(folder, loaded, measures)
+        return replace(run, searched=replace(run.searched, cost=0.0), held_out=replace(run.held_out, cost=0.0))
 
 
 class SmallSearch(Search):
     """A search without the steps that compare the cost of nodes."""
 
+    @property
+    def _saves_nodes(self) -> bool:
+        return False
+
     def _knobs(self, *, are_advised: bool) -> list[Knob]:
         return []
-
-    def _attribute(self, confirmed: Confirmed) -> None:
-        """Leave the price of the repairs to the estimate."""
 
     def _curve(self, advice: Advice, grids: Mapping[str, Grid]) -> None:
         """Trace no curve of cost against risk."""
 
 
-def lacks_nodes(run: Run) -> bool:
-    """Return whether a pod found no node in a run."""
-    return any(result == "Unschedulable" for (result,) in read_rows(run.folder, "attempts.csv", "result"))
+def _with_growing_pools(small: LoadedSimulation, whole: LoadedSimulation) -> LoadedSimulation:
+    """Give a small run the pools back, without scale-down. The first nodes may be too few for the peak."""
+    pools, supply = [], whole.spec.supply
+    for pool in whole.pools:
+        disruption = pool.spec.disruption.model_copy(update={"consolidate_after": NEVER})
+        pools.append(replace(pool, spec=pool.spec.model_copy(update={"disruption": disruption}), drifted=frozenset()))
+    if supply.cluster_autoscaler is not None:
+        autoscaler = supply.cluster_autoscaler.model_copy(update={"scale_down_enabled": False})
+        supply = supply.model_copy(update={"cluster_autoscaler": autoscaler})
+    parts = {
+        "supply": supply,
+        "node_pools": tuple(pool.spec for pool in pools),
+        "instance_types": whole.spec.instance_types,
+    }
+    simulation = small.simulation.model_copy(update={"spec": small.spec.model_copy(update=parts)})
+    small = replace(small, simulation=simulation, pools=tuple(pools), node_offers=whole.node_offers)
+    return small.with_seed(whole.spec.seed)
