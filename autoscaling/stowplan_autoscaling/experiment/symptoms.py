@@ -22,6 +22,7 @@ _EXPLAINED_BY: Final = {
     "not-created": _NOT_CREATED,
     "rollout": (*_PENDING, *_NOT_CREATED),
     "autoscaler": ("hpa-failing", "hpa-target-missing", "scaler-paused"),
+    "no-request": ("hpa-failing",),
     "at-max": ("hpa-at-max",),
 }
 """By the cause of a symptom, the codes and causes of the findings that report the same fault with its reason."""

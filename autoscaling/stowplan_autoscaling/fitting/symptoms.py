@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
+from itertools import product
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.inputs.keys import Key
@@ -64,15 +65,19 @@ class _Symptom(NamedTuple):
 
 def symptoms_of(objects: Sequence[Object], history: History | None = None) -> list[Finding]:
     """Return at most one finding for each broken workload, autoscaler, budget, pool and node."""
-    snapshot = _Snapshot(objects)
-    of_pods = list(snapshot.pod_findings(Owners(objects, history or NO_HISTORY)))
+    snapshot = _Snapshot(objects, Owners(objects, history or NO_HISTORY))
+    of_pods = list(snapshot.pod_findings())
     return [*of_pods, *snapshot.condition_findings(skipped={found.objects[0] for found in of_pods})]
 
 
 class _Snapshot:
-    def __init__(self, objects: Sequence[Object]) -> None:
+    def __init__(self, objects: Sequence[Object], owners: Owners) -> None:
         self._objects = [value for value in objects if not dig(value, "metadata", "deletionTimestamp")]
         self._now = taken_at(objects) / NANOS if is_dated(objects) else None
+        self._pods: dict[Key, list[Object]] = defaultdict(list)
+        for pod in self._of("Pod"):
+            owner = controller_key(pod)
+            self._pods[owners.top(owner) if owner and owner.kind != "Node" else key_of(pod)].append(pod)
         self._lost_nodes = {key_of(node).name for node in self._of("Node") if _is_unready(node)}
         # A claim that waits for its first consumer is Pending only because its pod is.
         lazy = {
@@ -95,14 +100,12 @@ class _Snapshot:
         begin = seconds_of(since)
         return self._now is None or begin is None or self._now - begin >= seconds
 
-    def pod_findings(self, owners: Owners) -> Iterator[Finding]:
+    def pod_findings(self) -> Iterator[Finding]:
         """Yield the most common symptom among the pods of each workload."""
-        by_workload: dict[Key, list[_Symptom]] = defaultdict(list)
-        for pod in self._of("Pod"):
-            if symptom := self._pod_symptom(pod):
-                owner = controller_key(pod)
-                by_workload[owners.top(owner) if owner and owner.kind != "Node" else key_of(pod)].append(symptom)
-        for workload, symptoms in sorted(by_workload.items()):
+        for workload in sorted(self._pods):
+            symptoms = list(filter(None, map(self._pod_symptom, self._pods[workload])))
+            if not symptoms:
+                continue
             cause, detail = max(sorted(set(symptoms)), key=symptoms.count)
             pods = sum(symptom.cause == cause for symptom in symptoms)
             yield finding(SYMPTOM, [str(workload)], cause=cause, detail=detail, pods=pods)
@@ -161,9 +164,21 @@ class _Snapshot:
                 continue
             is_pinned = bad.cause == "at-max" and spec.get("minReplicas", 1) == spec.get("maxReplicas")
             if not is_pinned and self._has_lasted(condition.get("lastTransitionTime")):
+                if reason == "FailedGetResourceMetric" and (missing := self._missing_request(value)):
+                    return _Symptom("no-request", missing)
                 state = f"{bad.type} is {status}"
                 return _Symptom(bad.cause, f"{state}: {reason}" if reason else state)
         return _Symptom("cordoned") if kind == "Node" and self._is_left_cordoned(value) else None
+
+    def _missing_request(self, hpa: Object) -> str:
+        """Name a container that lacks a request which an HPA needs. Only pods show injected sidecars."""
+        metrics = (at(metric, "resource") for metric in entries(at(hpa, "spec"), "metrics"))
+        resources = [str(metric.get("name")) for metric in metrics if dig(metric, "target", "type") == "Utilization"]
+        for resource, pod in product(resources, self._pods.get(target_key(hpa), ())):
+            for container in entries(at(pod, "spec"), "containers"):
+                if not any(resource in at(part, "resources", "requests") for part in (pod["spec"], container)):
+                    return f"the container {container.get('name')} has no {resource} request"
+        return ""
 
     def _is_left_cordoned(self, node: Object) -> bool:
         """Return whether a node has been cordoned for long, and not by an autoscaler that is removing it."""

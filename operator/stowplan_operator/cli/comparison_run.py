@@ -323,7 +323,6 @@ def _damage(report: ComparisonReport, root: str) -> str:
 
 
 def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> None:
-    from stowplan_autoscaling.experiment.fix_patches import fix_patches
     from stowplan_autoscaling.experiment.wording.answer import answer_of
 
     if showing.output == "table":
@@ -333,7 +332,13 @@ def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> N
         if showing.details:
             print_comparison(report, sys.stdout, root, page, options=showing.input_options)
         else:
-            answer = answer_of(report, options=showing.input_options, patches=fix_patches(report, root))
+            patches = None
+            if report.nodes:
+                # An answer from the diff alone must not wait for this import.
+                from stowplan_autoscaling.experiment.fix_patches import fix_patches
+
+                patches = fix_patches(report, root)
+            answer = answer_of(report, options=showing.input_options, patches=patches)
             print_answer(answer, sys.stdout, {"results": root, "report": page})
     elif showing.output == "markdown":
         from stowplan_autoscaling.answers.markdown import markdown

@@ -243,3 +243,17 @@ def test_the_status_of_a_cluster_has_what_is_broken_before_what_costs_money(plan
     report = replace(report, candidates=(replace(report.candidates[0], findings=findings),))
     summary = summary_of(SimpleNamespace(report=report), has_change=False)
     assert [finding["code"] for finding in summary["findings"]] == ["hpa-failing", "node-kept"]
+
+
+@pytest.mark.parametrize(("saving", "is_same"), [(0.62, True), (62, False)])
+def test_a_saving_of_cents_is_about_the_same_cost(planned, saving, is_same):
+    cost = paired("web-11", "today", "costPerMonth", [(1856 - saving, 1856)] * 2, better="lower", tolerance=0)
+    text = shown(replace(planned(11), differences=(cost,)))
+    assert ("The cost is about the same." in text) == is_same
+
+
+def test_added_objects_that_do_not_affect_capacity_share_a_line(planned):
+    kinds = {"Deployment": "capacity", "Service": "none", "ConfigMap": "none"}
+    diff = [ObjectChange(kind=kind, namespace="a", name="b", action="added", bearing=kinds[kind]) for kind in kinds]
+    text = shown(replace(planned(11), review=Review(diff=tuple(diff))))
+    assert "Deployment a/b: added - 2 more objects are added, which do not affect capacity" in text

@@ -1,10 +1,12 @@
 """The headline says whether a change took effect, and where its saving comes from."""
 
+import json
 import re
 
 import pytest
 
-from support.drill_clusters import Cluster
+from support.commands import invoke
+from support.drill_clusters import ZONE, Cluster
 from support.priced_clusters import AKS, EKS, GKE, NODE, candidates, grouped, monthly, plan
 
 pytestmark = pytest.mark.slow
@@ -18,6 +20,7 @@ NEVER = "The change never took effect"
         ("hpa/web:max=12", f"{NEVER} in the run: under this load"),
         ("pdb/web:maxUnavailable=2", f"{NEVER} in the run: no eviction"),
         ("deploy/off:memory=2Gi", f"{NEVER} for Deployment shop/off, which had no pod"),
+        ("hpa/web:max=12,14", f"{NEVER} in the run"),
         ("hpa/web:min=5", ""),
         ("deploy/web:spec.template.spec.nodeSelector.kubernetes.io/os=linux", ""),
     ],
@@ -74,6 +77,14 @@ def test_a_group_without_an_autoscaler_takes_another_size(tmp_path, label, setti
     assert command.format(4) in (tmp_path / "out/undo/proposed/node-groups.sh").read_text()
 
 
+def test_a_group_that_shrinks_keeps_a_node_in_each_zone(tmp_path):
+    cluster = grouped([("main", 4, 2, 4)], flags=None).deployment("other", 1)
+    for node, zone in zip(cluster.of("Node"), "aabb", strict=True):
+        node["metadata"]["labels"][ZONE] = zone
+    cluster.deployment("web", 2, nodeSelector={ZONE: "b"})
+    assert "No harm found" in plan(tmp_path, cluster, "--set=nodegroup/main:max=2")
+
+
 def test_too_small_a_fixed_group_is_harm(tmp_path):
     assert "The change harms" in plan(
         tmp_path, fixed_group(), "--set=nodegroup/main:min=1", "--set=nodegroup/main:max=1"
@@ -109,7 +120,7 @@ def test_a_long_fix_is_a_patch_that_plan_takes(tmp_path, monkeypatch):
         ),
         (
             grouped([("work", 3, 3, 5)], flags=None).deployment("web", 3),
-            "3 nodes in node group work: the CPU requests need 1; 2 could go but for the minimum size",
+            "3 nodes in node group work: the CPU requests need 1; 2 could go, but stay because of the minimum size",
         ),
         (
             Cluster(karpenter=["on-demand"]).deployment("web", 3, cpu="2100m"),
@@ -119,3 +130,20 @@ def test_a_long_fix_is_a_patch_that_plan_takes(tmp_path, monkeypatch):
 )
 def test_the_answer_about_a_cluster_says_what_holds_each_pool(tmp_path, cluster, words):
     assert words in plan(tmp_path, cluster)
+
+
+def test_unknown_memory_blocks_only_a_change_that_still_scales_on_it(tmp_path):
+    cluster = Cluster().deployment("web", 3).hpa("web", 3, "300m", 10)
+    (hpa,) = cluster.of("HorizontalPodAutoscaler")
+    (cpu,) = hpa["spec"]["metrics"]
+    hpa["spec"]["metrics"].append({**cpu, "resource": {**cpu["resource"], "name": "memory"}})
+    reading = {"name": "memory", "current": {"averageValue": "100Mi"}}
+    hpa["status"]["currentMetrics"].append({"type": "Resource", "resource": reading})
+    gap = {"code": "memory-assumed-flat", "reason": "flat", "bearsOn": "Replicas", "workloads": ["Deployment shop/web"]}
+    target = {"kind": "HorizontalPodAutoscaler", "namespace": "shop", "name": "web"}
+    specs = {"cpu-only": {"metrics": [cpu]}, "higher-min": {"minReplicas": 4}}
+    changes = [{"name": name, "patches": [{"target": target, "patch": {"spec": spec}}]} for name, spec in specs.items()]
+    source = cluster.write(tmp_path, seeds=1, recording={"gaps": [gap]}, candidates=[{"name": "today"}, *changes])
+    invoke("compare", "-f", source, "-j1", "--no-report", "--results", tmp_path / "out")
+    gaps = json.loads((tmp_path / "out/comparison.json").read_text())["coverage"]["gaps"]
+    assert [found["candidates"] for found in gaps if found["code"] == gap["code"]] == [["higher-min"]]

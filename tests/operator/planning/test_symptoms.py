@@ -73,6 +73,13 @@ def test_a_state_that_is_new_or_intended_is_no_symptom(cluster):
     assert symptoms_of(cluster.items) == []
 
 
+def test_a_failing_hpa_names_the_sidecar_without_a_request():
+    cluster = with_condition("HorizontalPodAutoscaler", "ScalingActive", "False", "FailedGetResourceMetric")
+    assert symptoms_of(cluster.items)[0].cause == "autoscaler"
+    cluster.of("Pod")[0]["spec"]["containers"].append({"name": "proxy"})
+    assert "the container proxy has no cpu request" in symptoms_of(cluster.items)[0].message
+
+
 @pytest.mark.slow
 def test_a_symptom_comes_before_the_cost_and_no_change_is_said_to_fix_it(tmp_path):
     text = plan(tmp_path, pending(shop()), "--quiet")

@@ -50,7 +50,7 @@ def missing_targets(loaded: LoadedSimulation) -> Iterator[Finding]:
 def _finds_target(scaler: Manifest) -> bool | None:
     """Return whether the real controller could read the target's scale, or None if the status does not say."""
     for condition in entries(at(scaler.value, "status"), "conditions"):
-        if condition.get("type") in {"AbleToScale", "Ready"}:
+        if condition.get("type") in ("AbleToScale", "Ready"):
             return bool(condition.get("status") == "True")
     return None
 

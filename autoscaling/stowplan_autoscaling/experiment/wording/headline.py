@@ -34,10 +34,18 @@ def headline(report: ComparisonReport) -> Paragraph:
                 return Paragraph(text, "headline", badge=_recommendation(report))
         if report.is_complete and any(_is_harmful(report, candidate.name) for candidate in others):
             return outcomes_headline(report)
-        idle = {"" if is_open(report, other.name) else no_effect_sentence(Subject(report, other)) for other in others}
-        if report.is_complete and len(idle) == 1 and "" not in idle:
-            return Paragraph(f"{report.verdict.summary} {idle.pop()}", "headline", badge=_recommendation(report))
+        if no_effect := _without_effect(report, others):
+            return Paragraph(f"No harm found. {no_effect}", "headline", badge=_recommendation(report))
     return Paragraph(report.verdict.summary, "headline", badge=_recommendation(report))
+
+
+def _without_effect(report: ComparisonReport, others: list[CandidateReport]) -> str:
+    """Return the sentence for alternatives of which none took effect, or "" if any did or has no verdict."""
+    subjects = [Subject(report, other) for other in others]
+    if not report.is_complete or any(is_open(report, other.name) for other in others):
+        return ""
+    sentences = set(map(no_effect_sentence, subjects))
+    return sentences.pop() if len(sentences) == 1 and all(map(has_same_runs, subjects)) else ""
 
 
 def outcomes_headline(report: ComparisonReport) -> Paragraph:

@@ -8,7 +8,7 @@ from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Cell, Column, Listing, Table
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.results.findings.wording import kept_by
+from stowplan_autoscaling.results.findings.wording import kept_because
 from stowplan_autoscaling.results.survey import NodeBlocker, NodeState, PoolSize, SurveyedNode
 from stowplan_autoscaling.spec.errors import some_of
 
@@ -39,7 +39,7 @@ def pool_listing(report: ComparisonReport) -> Listing:
     lines = [
         _pool_line(size, [surveyed[name] for name in size.nodes if name in surveyed]) for size in report.pool_sizes
     ]
-    return Listing(f"Why {counted(len(report.nodes), 'node')}", lines, most=3, is_folded=bool(report.only))
+    return Listing(f"Why {counted(len(report.nodes), 'node')}", lines, most=3, least=2, is_folded=bool(report.only))
 
 
 def _pool_line(size: PoolSize, nodes: Sequence[SurveyedNode]) -> str:
@@ -52,7 +52,8 @@ def _pool_line(size: PoolSize, nodes: Sequence[SurveyedNode]) -> str:
         return f"{counted(count, 'node')} that no autoscaler removes ({pools or some_of(size.nodes, 1)}): {need}"
     clauses = [need]
     if spare:
-        clauses.append(f"{len(spare):,} could go but for {_main_keeper(spare) or _TIMERS}")
+        verb = "stays" if len(spare) == 1 else "stay"
+        clauses.append(f"{len(spare):,} could go, but {verb} because {_main_keeper(spare) or f'of {_TIMERS}'}")
     if unready := sum(node.state == "not-ready" for node in nodes):
         clauses.append(f"{unready:,} {'is' if unready == 1 else 'are'} NotReady")
     rest = count - len(spare) - unready - max(needed, size.fixed)
@@ -61,7 +62,7 @@ def _pool_line(size: PoolSize, nodes: Sequence[SurveyedNode]) -> str:
     elif rest > 0:
         rule = _main_keeper([node for node in nodes if node.state == "needed"])
         clause = f"{rest:,} more {'has' if rest == 1 else 'have'} pods that fit on no other node"
-        clauses.append(f"{clause}, given {rule}" if rule else clause)
+        clauses.append(f"{clause}, partly because {rule}" if rule else clause)
     beside = f" and {size.fixed:,} that no autoscaler removes" if size.fixed else ""
     return f"{counted(count - size.fixed, 'node')} in {pools}{beside}: {'; '.join(clauses)}"
 
@@ -73,8 +74,8 @@ def _main_keeper(nodes: Sequence[SurveyedNode]) -> str:
     if not causes:
         return ""
     main = causes.most_common(1)[0][0]
-    text = _keepers(blocker for blocker in blockers if blocker.cause == main)
-    return text if len(causes) == 1 else f"{text}, and other rules that --details lists"
+    (text,) = _keepers(blocker for blocker in blockers if blocker.cause == main)
+    return text if len(causes) == 1 else f"{text} (--details has more causes)"
 
 
 def node_table(report: ComparisonReport) -> Table:
@@ -103,11 +104,12 @@ def _node_row(node: SurveyedNode) -> list[Cell]:
         Cell(f"{node.memory:.0%}"),
         Cell("-" if node.monthly is None else f"{node.monthly:,.0f}"),
         Cell(node.state),
-        Cell(_keepers(node.blockers) or _STATES[node.state]),
+        Cell("; ".join(clause.removeprefix("of ") for clause in _keepers(node.blockers)) or _STATES[node.state]),
     ]
 
 
-def _keepers(found: Iterable[NodeBlocker]) -> str:
+def _keepers(found: Iterable[NodeBlocker]) -> list[str]:
+    """Return, for each cause, the words that follow "because"."""
     by_cause: dict[str, list[NodeBlocker]] = defaultdict(list)
     for blocker in found:
         by_cause[blocker.cause].append(blocker)
@@ -115,5 +117,5 @@ def _keepers(found: Iterable[NodeBlocker]) -> str:
     for cause, blockers in by_cause.items():
         objects = sorted({blocker.object for blocker in blockers})
         details = sorted({blocker.detail for blocker in blockers})
-        clauses.append(kept_by(cause, objects, some_of(details)))
-    return "; ".join(clauses)
+        clauses.append(kept_because(cause, objects, some_of(details)))
+    return clauses

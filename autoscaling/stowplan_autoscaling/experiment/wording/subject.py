@@ -10,7 +10,7 @@ from typing import Final
 from stowplan_autoscaling.ecosystem.workloads import simulated_kind
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference, Finding, Ruling
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
-from stowplan_autoscaling.results.findings import is_broken
+from stowplan_autoscaling.results.findings import chains, is_broken
 from stowplan_autoscaling.results.findings.symptoms import SYMPTOM
 from stowplan_autoscaling.spec.measures import NOTABLE_WAIT
 
@@ -87,21 +87,23 @@ class Subject:
         coverage = self.report.coverage
         if not self.report.is_complete or (coverage is not None and coverage.gaps_of(self.candidate.name)):
             return []
-        return [
+        fixed = [
             found
             for found in self.baseline.findings
             if len(found.seeds) == len(self.report.seeds) and self._bears_on(found)
             if not _is_among(found, self.candidate.findings)
         ]
+        return list(chains(fixed))
 
     def remaining(self) -> list[Finding]:
         """Return the problems of the baseline that the change bears on, as the candidate still has them."""
-        return [
+        remaining = [
             found
             for found in self.candidate.findings
             if self._bears_on(found) and _is_among(found, self.baseline.findings)
             if is_broken(found) or self._is_offered_for(found)
         ]
+        return list(chains(remaining))
 
     @property
     def baseline(self) -> CandidateReport:

@@ -38,6 +38,9 @@ CODES: Final = {
             "not-created": Cause("the API server refuses the pods of {object} ({detail})" + _RUN_DIFFERS, _EVENTS),
             "rollout": Cause("the rollout of {object} is past its progress deadline" + _RUN_DIFFERS, _EVENTS),
             "autoscaler": Cause("{object} does not scale ({detail})", _EVENTS),
+            "no-request": Cause(
+                "{object} cannot compute a utilization, as {detail}", "give the container that request"
+            ),
             "at-max": Cause("{object} asks for more than its maxReplicas" + _RUN_DIFFERS, "raise maxReplicas"),
             "budget": Cause("{object} cannot count its pods, and so allows no eviction ({detail})", _EVENTS),
             "pool": Cause("{objects} cannot launch nodes ({detail})", _EVENTS),
