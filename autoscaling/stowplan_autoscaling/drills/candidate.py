@@ -25,7 +25,7 @@ from stowplan_autoscaling.spec.values import format_duration
 from . import wording
 from .fixes import fixes_of, with_equal_risks
 from .focus import Focus
-from .gaps import gaps_of, guessed_workloads, unseen_webhooks
+from .gaps import gaps_of, guessed_workloads, unseen_webhooks, without_unknown_nodes
 from .judging import judged
 from .peak import SAMPLE_SECONDS
 from .result import DrillResult, Fix, worsened
@@ -107,8 +107,8 @@ class CandidateDrills:
 
     def _judged(self, kind: str, target: str, nodes: Sequence[NodeShare], outcome: Outcome) -> DrillResult:
         self._seen.setdefault(kind, []).append(outcome.recovery)
-        recovery = self._focus.recovery(outcome.recovery)
-        gaps = [*self._gaps, *gaps_of(kind, self._loaded, self._focus.nodes(nodes), recovery)]
+        recovery, unplaced = without_unknown_nodes(kind, self._loaded, self._focus.recovery(outcome.recovery))
+        gaps = [*self._gaps, *unplaced, *gaps_of(kind, self._loaded, self._focus.nodes(nodes), recovery)]
         drill = judged(kind, target, recovery, gaps, guessed_workloads(kind, self._loaded, recovery))
         return _with(drill, findings=tuple(respecting(each, self._loaded.needs) for each in drill.findings))
 

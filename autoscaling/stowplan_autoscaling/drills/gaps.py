@@ -6,7 +6,11 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import replace
+
 from stowplan_autoscaling.experiment.coverage import unreplayed
+from stowplan_autoscaling.experiment.judging.fault_rules import is_redundant
+from stowplan_autoscaling.experiment.unplaced import unplaced_gap
 from stowplan_autoscaling.inputs import frozen as reasons
 from stowplan_autoscaling.inputs.keys import JOBS, REPLICATED, Key
 from stowplan_autoscaling.inputs.needs import MIN_READY, ONE_POD
@@ -22,6 +26,7 @@ from stowplan_autoscaling.spec.recording import Gap, RecordingSpec
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
+_NO_ROOM: Final = ("no-room", "max-pods", "pool-limit")
 _MOST_UNLOADED: Final = 0.1
 """If more than this share of the pods has no known load, the traffic drill is not evaluated."""
 
@@ -35,6 +40,17 @@ def guessed_workloads(kind: str, loaded: LoadedSimulation, recovery: Recovery) -
     why = {reasons.AUTOSCALER} if kind == "traffic" else {reasons.RESOURCE_CLAIMS, reasons.RUN_TIME}
     operated = {name for gap in _operator_budgets(loaded, recovery) for name in gap.workloads}
     return operated | {each.workload for each in frozen if each.reason in why}
+
+
+def without_unknown_nodes(kind: str, loaded: LoadedSimulation, recovery: Recovery) -> tuple[Recovery, list[Gap]]:
+    """Return the recovery with a gap in place of the harm to pods that lack a node which the provider may create."""
+    gaps = []
+    for provider in (gap for gap in loaded.gaps if gap.code == "nodes-on-demand"):
+        stranded = [harm for harm in recovery.harms if harm.cause in _NO_ROOM and not is_redundant(kind, harm)]
+        if names := sorted({harm.workload for harm in stranded}.intersection(provider.workloads)):
+            recovery = replace(recovery, harms=tuple(harm for harm in recovery.harms if harm.workload not in names))
+            gaps.append(unplaced_gap(names, provider))
+    return recovery, gaps
 
 
 def _operator_budgets(loaded: LoadedSimulation, recovery: Recovery) -> Iterator[Gap]:

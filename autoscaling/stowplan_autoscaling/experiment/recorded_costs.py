@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.ecosystem.clouds import is_serverless
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.results.levels import rounded
 
@@ -37,7 +38,7 @@ class RecordedCosts:
         self._cluster, self._placement, self._loaded = cluster, cluster.placement, cluster.placement.loaded
         self._capacities = capacities
         self._hours = self._loaded.spec.duration / 3600e9
-        self._serverless = {name for name, node in self._placement.nodes.items() if is_serverless(node.metadata.labels)}
+        self._serverless = {node.name for node in self._loaded.of("Node") if is_serverless(labels_of_node(node))}
         self._prices = {name: offer.price for name, offer in self._loaded.node_offers.items()}
         self._prices |= {name: pool.given[name][1].price for name, pool in self._placement.pool_of.items()}
 
@@ -115,6 +116,8 @@ class RecordedCosts:
     def _pod_price(self, workload: str, size: Floats) -> float:
         """Return a pod's hourly share of the nodes that it runs on, or else of those that would suit it."""
         placement = self._placement
+        if (hosts := placement.hosts[workload]) and self._serverless.issuperset(hosts):
+            return sum(self._prices.get(node, 0.0) for node in hosts) / hosts.total()
         nodes = [node for node in placement.hosts[workload].elements() if node in placement.nodes]
         nodes = nodes or [node for node in placement.nodes_for(workload) if _suits(placement.allocatable[node], size)]
         if prices := [self._prices.get(node, 0.0) * _share_of(placement.allocatable[node], size) for node in nodes]:

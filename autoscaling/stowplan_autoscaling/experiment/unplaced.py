@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
@@ -33,8 +33,13 @@ def unplaced_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cel
     for provider in providers:
         if names := sorted(unplaced.intersection(provider.workloads or unplaced)):
             unplaced.difference_update(names)
-            reason = f"no node or pool of today has room for the pods of {some_of(names, 2)}; {provider.reason}"
-            yield new_gap("node-not-simulated", reason, workloads=names)
+            yield unplaced_gap(names, provider)
+
+
+def unplaced_gap(workloads: Sequence[str], provider: Gap) -> Gap:
+    """Return the gap for workloads that lack a node. `provider` is the gap that says who may create one."""
+    reason = f"no simulated node or pool takes all pods of {some_of(workloads, 2)}; {provider.reason}"
+    return new_gap("node-not-simulated", reason, workloads=workloads)
 
 
 def _pending(runs: Iterable[Measures]) -> set[str]:

@@ -5,14 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from stowplan_autoscaling.cosim.diagnosis.kept_nodes import HOURS_A_MONTH
+from stowplan_autoscaling.ecosystem.clouds.aws import FARGATE
 from stowplan_autoscaling.experiment.wording import counted, money
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.pools.objects import is_pool_kind
 
 from .history import History
 from .output import Output
 from .simulation import Settings, load_snapshot, snapshot_spec
-from .snapshot import Object
+from .snapshot import Object, key_of
 
 
 def snapshot_cost(objects: Sequence[Object], prices: History | None, settings: Settings) -> str:
@@ -22,6 +24,9 @@ def snapshot_cost(objects: Sequence[Object], prices: History | None, settings: S
         for found in objects
         if found["kind"] == "Node" or is_pool_kind(found["kind"], found.get("apiVersion", ""))
     ]
+    # A Fargate node costs what its pod does.
+    fargate = {key_of(node).name for node in supply if FARGATE in at(node, "metadata", "labels").items()}
+    supply += [pod for pod in objects if pod["kind"] == "Pod" and at(pod, "spec").get("nodeName") in fargate]
     out = Output()
     try:
         loaded = load_snapshot(snapshot_spec(supply, prices, settings, out), out.files, settings)

@@ -237,7 +237,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         bears_on="Nothing",
     ),
     "node-not-simulated": GapCode(
-        "The change leaves pods without a node in the run, and the provider may create one for them",
+        "The change or drill leaves pods without a node, and the provider may create one for them",
         remedy="check that the provider offers such a node, and that its limits allow it",
         part="change",
         bears_on="Always",

@@ -24,6 +24,7 @@ from stowplan_autoscaling.loading.checks.pool_use import pod_of
 from stowplan_autoscaling.loading.downward import ResourceRead, reads_of
 from stowplan_autoscaling.loading.limits import rolls_out
 from stowplan_autoscaling.loading.load import LoadedSimulation, add_objects
+from stowplan_autoscaling.loading.managers import reconciler_of
 from stowplan_autoscaling.loading.manifests import Files, Manifest, Manifests
 from stowplan_autoscaling.loading.mutations import mutations_of
 from stowplan_autoscaling.loading.owners import Owners, at, entries, owner_of, selects, target_of, template_of
@@ -252,6 +253,8 @@ class Inventory:
     def _obstacle(self, name: str, own: Manifest) -> str:
         if owner_of(own):
             return "a controller manages it"
+        if owner := reconciler_of(own.value):
+            return f"{owner} would undo a patch"
         if not self._demand[name] and name not in self._tasks:
             return "its load is not known"
         return "it has pod-level resources" if has_pod_level_resources(_pod(own)) else ""

@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
+from stowplan_autoscaling.fitting import Settings
+from stowplan_autoscaling.fitting.snapshot_cost import snapshot_cost
 from stowplan_operator.cli import cli
 from support.commands import invoke
 from support.eks_dump import Dump, autoscaler, stored, template, workload
@@ -55,7 +57,7 @@ def plan(dump, *options):
     """Return the gates that fail, or "pass", and the answer on one line."""
     Path("cluster.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": dump.items}))
     command = "plan --snapshot cluster.json --no-prometheus --seeds 1 -j1 --no-report --results out".split()
-    gates = ["--fail-on", "harm,not-evaluated"] if options else []
+    gates = ["--fail-on", "harm,not-evaluated"] if {"-f", "--set"}.intersection(options) else []
     result = CliRunner().invoke(cli, [*command, *gates, *options], catch_exceptions=False)
     assert result.exit_code in {0, 3}, result.output
     failed = result.stderr.partition("gate failed: ")[2].partition(" (")[0]
@@ -192,7 +194,7 @@ def paused(strategy, stable, preview):
     [({"blueGreen": {}}, 4, 4), ({"canary": {"trafficRouting": {"nginx": {}}}}, 4, 2), ({"canary": {}}, 2, 2)],
 )
 def test_a_paused_rollout_keeps_its_pods(strategy, stable, preview):
-    assert f"request {(stable + preview) / 16:.0%} of its CPU" in plan(paused(strategy, stable, preview))[1]
+    assert f"request {(stable + preview) / 16:.0%} of the cluster's CPU" in plan(paused(strategy, stable, preview))[1]
 
 
 @pytest.mark.parametrize(
@@ -237,15 +239,29 @@ def with_serverless_pods(dump, labels, **spec):
 def test_serverless_nodes_count_in_no_share_and_get_no_advice(labels, said):
     dump = cluster()
     dump.running(workload("Deployment", "web", 4))
-    _, text = plan(with_serverless_pods(dump, labels))
-    assert ("request 25% of its CPU" in text, said in text, "Fix" in text) == (True, True, False), text
+    with_serverless_pods(dump, labels)
+    for _, text in (plan(dump), plan(dump, "--no-replay")):
+        assert ("request 25% of the cluster's CPU" in text, said in text, "Fix" in text) == (True, True, False), text
+
+
+@pytest.mark.parametrize(
+    ("tolerations", "verdict"), [([{"key": "serverless", "operator": "Exists"}], "not-evaluated"), ([], "pass")]
+)
+def test_pods_that_may_move_to_a_virtual_node_are_not_taken_to_be_free(tolerations, verdict):
+    dump = with_serverless_pods(cluster(), VIRTUAL_KUBELET)
+    dump.running(workload("Deployment", "web", 2))
+    assert (
+        plan(dump, "-f", file_of("new.json", workload("Deployment", "web", 3, tolerations=tolerations)))[0] == verdict
+    )
 
 
 def test_a_cluster_without_machines_gets_answers_without_advice_about_nodes():
     dump = with_serverless_pods(cluster(), FARGATE, schedulerName="fargate-scheduler")
     del dump.items[:2]
     _, text = plan(dump)
-    assert ("43 USD a month" in text, "% of its CPU" in text) == (True, False), text
+    assert ("43 USD a month" in text, "% of the cluster's CPU" in text) == (True, False), text
+    assert "shop/burst 43 " in plan(dump, "--no-replay")[1]
+    assert snapshot_cost(dump.items, None, Settings()).startswith("43 USD a month")
     verdict, text = plan(dump, "-f", file_of("new.json", workload("Deployment", "new", 2)))
     assert (verdict, "Fix" in text) == ("not-evaluated", False), text
 
@@ -307,6 +323,14 @@ def test_a_cron_job_that_fits_no_pool_is_such_a_gap_whether_it_is_due_or_not(sch
     assert (verdict, "auto-provisioning" in text) == ("not-evaluated", True), text
 
 
+@pytest.mark.parametrize(("labels", "said"), [(AUTO_PROVISIONED, "2 not evaluated"), ({}, "2 failed")])
+def test_a_drill_that_runs_out_of_room_has_that_gap_too(labels, said):
+    dump = cluster(labels)
+    dump.running(workload("Deployment", "web", 2, cpu="3"))
+    Path("cluster.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": dump.items}))
+    assert said in invoke(*"drill node --snapshot cluster.json --no-prometheus --no-report -j1".split()).stdout
+
+
 def test_that_gap_excuses_no_other_harm():
     dump = cluster(AUTO_PROVISIONED)
     dump.running(workload("Deployment", "web", 4))
@@ -360,5 +384,5 @@ def test_the_recorded_replicas_of_a_paused_rollout_do_not_count_its_preview_twic
     with serving(history, tmp_path / "prometheus") as url:
         result = invoke("plan", "--snapshot", objects, "--prometheus-url", url, *recorded.window, "--seeds", 1, "-j1")
     text = " ".join(result.stdout.split())
-    assert "request 50% of its CPU and 25% of its memory, and use 10%" in text
+    assert "request 50% of the cluster's CPU and 25% of its memory, and use 10%" in text
     assert "matches the recording" in text

@@ -11,7 +11,7 @@ from stowplan_autoscaling.ecosystem.clouds import is_serverless, service_of
 from stowplan_autoscaling.ecosystem.clouds.aws import AUTO_MODE
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.owners import Owners, at, controller_ref
+from stowplan_autoscaling.loading.owners import Owners, at, entries, template_of
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
@@ -42,17 +42,27 @@ def cost_gaps(objects: Sequence[Manifest], priced: Collection[str]) -> Iterator[
     for charge, count in sorted(Counter(charge for node in nodes for charge in surcharges_of(node)).items()):
         reason = f"the cost leaves out {charge} for {count:,} of {len(nodes):,} nodes, unless your prices include it"
         yield new_gap("cost-incomplete", reason)
-    if virtual := [node.name for node in nodes if node.name not in priced and is_serverless(labels_of_node(node))]:
-        owners = Owners(objects)
-        pods = (pod for pod in objects if pod.kind == "Pod" and at(pod.value, "spec").get("nodeName") in virtual)
-        workloads = sorted({owners.top(pod) for pod in pods if controller_ref(pod).get("kind") != "DaemonSet"})
+    if virtual := [node for node in nodes if node.name not in priced and is_serverless(labels_of_node(node))]:
+        owners, names = Owners(objects), [node.name for node in virtual]
+        users = {owners.top(user) for user in objects if any(_is_meant_for(user, node) for node in virtual)}
+        workloads = sorted(name for name in users if owners.objects[name].kind != "DaemonSet")
         yield new_gap(
             "cost-incomplete",
-            f"the cost leaves out the pods on virtual nodes ({some_of(virtual, 2)}), which are billed one by one",
+            f"the cost leaves out the pods on virtual nodes ({some_of(names, 2)}), which are billed one by one",
             remedy="compare their replicas and requests",
             workloads=workloads,
             bears_on="Nodes" if workloads else "Nothing",
         )
+
+
+def _is_meant_for(manifest: Manifest, node: Manifest) -> bool:
+    """Return whether a pod runs on a node, or a template may use it and names each of its taints."""
+    spec = at(template_of(manifest), "spec")
+    if not spec or spec.get("nodeName"):
+        return spec.get("nodeName") == node.name
+    taints = {taint.get("key") for taint in entries(at(node.value, "spec"), "taints")}
+    tolerated = {toleration.get("key") for toleration in entries(spec, "tolerations")}
+    return taints <= tolerated and at(spec, "nodeSelector").items() <= labels_of_node(node).items()
 
 
 def other_charges(objects: Sequence[Manifest]) -> list[str]:
