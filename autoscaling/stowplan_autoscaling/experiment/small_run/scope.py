@@ -74,7 +74,6 @@ def without_cost(report: ComparisonReport, names: Collection[str]) -> Comparison
             metrics={metric: band for metric, band in candidate.metrics.items() if metric not in COSTS},
             unknown_metrics=tuple(sorted({*candidate.unknown_metrics, *(candidate.metrics.keys() & COSTS)})),
             allocation=None,
-            workloads=(),
         )
 
     return replace(

@@ -32,7 +32,7 @@ def workload_blocks(report: ComparisonReport, candidate: CandidateReport) -> lis
         effects = list(filter(_is_resized, effects))
     names = member_names(effect.workload for effect in effects)
     columns = [Column("workload", "name"), *_SIZES]
-    if report.currency:
+    if report.currency and parts.MONTHLY not in candidate.unknown_metrics:
         columns.append(Column(f"{report.currency}/month", "figure"))
     rows = [_row(names[effect.workload], [effect])[: len(columns)] for effect in effects]
     shown = rows[:_ROWS]
