@@ -22,7 +22,7 @@ from stowplan_autoscaling.experiment import compare, plan_of
 from stowplan_autoscaling.experiment.executor import Silent
 from stowplan_autoscaling.experiment.measuring import read_measures
 from stowplan_autoscaling.experiment.runner import InProcess
-from stowplan_autoscaling.experiment.small_run.running import RestMattersError
+from stowplan_autoscaling.experiment.small_run.running import NeedsWholeClusterError
 from stowplan_autoscaling.fitting import Change, Settings, fit, write_directory
 from stowplan_operator.garbage import relax_collector
 from stowplan_operator.planning.gate import statuses_of, tripped
@@ -158,7 +158,7 @@ def ask(case, folder):
         )
         try:
             return small_answer(question, plan, root, InProcess(), Silent())
-        except RestMattersError as error:
+        except NeedsWholeClusterError as error:
             if "harm" in gate.fail_on:
                 result.reason = str(error)
             return None

@@ -264,7 +264,7 @@ class _Driver:
         self, loaded: Plan, executor: Executor, namespaces: Collection[str] = ()
     ) -> ComparisonReport | None:
         """Write and return the answer of the small run, or return None if the rest of the cluster matters."""
-        from stowplan_autoscaling.experiment.small_run.running import RestMattersError
+        from stowplan_autoscaling.experiment.small_run.running import NeedsWholeClusterError
 
         from .quick import small_answer
 
@@ -272,7 +272,7 @@ class _Driver:
             self._lock.enter_context(claimed(self._results))
             try:
                 report = small_answer(self._question, loaded, self._results, executor, progress, namespaces)
-            except RestMattersError as error:
+            except NeedsWholeClusterError as error:
                 self._why_whole = str(error)
                 if self._listener.shows_early_figures:
                     self._listener.note(f"the whole cluster runs, because {error}")
@@ -283,11 +283,11 @@ class _Driver:
     def _preview(self, loaded: Plan, executor: Executor) -> None:
         """Show the answer of the small run if it has one. The whole cluster decides."""
         from stowplan_autoscaling.experiment.executor import Silent
-        from stowplan_autoscaling.experiment.small_run.running import RestMattersError
+        from stowplan_autoscaling.experiment.small_run.running import NeedsWholeClusterError
 
         from .quick import small_answer
 
-        with suppress(RestMattersError):
+        with suppress(NeedsWholeClusterError):
             report = small_answer(self._question, loaded, self._results, executor, Silent())
             if report.is_complete:
                 self._listener.early_answer(report)

@@ -12,7 +12,12 @@ from stowplan_autoscaling.answers.gates import CostLimit
 from stowplan_autoscaling.experiment import ComparisonReport, Executor, Failures, LocalExecutor, Plan
 from stowplan_autoscaling.experiment.executor import Listener
 from stowplan_autoscaling.experiment.runner import InProcess
-from stowplan_autoscaling.experiment.small_run.running import MOST_OF_CLUSTER, RestMattersError, SmallAnswer, small_run
+from stowplan_autoscaling.experiment.small_run.running import (
+    MOST_OF_CLUSTER,
+    NeedsWholeClusterError,
+    SmallAnswer,
+    small_run,
+)
 from stowplan_autoscaling.kernel import MINUTE
 
 from .gate import HARM, NO_BACKTEST, cost_objections, statuses_of, tripped
@@ -94,12 +99,12 @@ def small_answer(
     listener: Listener,
     namespaces: Collection[str] = (),
 ) -> ComparisonReport:
-    """Return the answer of the small run, which is incomplete if it was stopped. Raises RestMattersError.
+    """Return the answer of the small run, which is incomplete if it was stopped. Raises NeedsWholeClusterError.
 
     `namespaces` is as for `small_run`.
     """
     if question.drills is not None:
-        raise RestMattersError("drills need it")
+        raise NeedsWholeClusterError("drills need it")
     gate = Gate(question.fail_on, question.cost_limit)
     if isinstance(executor, LocalExecutor) and (executor.jobs == 1 or plan.first.spec.duration <= _SHORT_WINDOW):
         executor = InProcess()
@@ -110,7 +115,7 @@ def small_answer(
             most_of_cluster=MOST_OF_CLUSTER if question.quick else _MOST_OF_PREVIEW,
         )  # fmt: skip
     except Failures:
-        raise RestMattersError("a small run could not be finished") from None
+        raise NeedsWholeClusterError("a small run could not be finished") from None
     if answer.report.is_complete and (doubt := gate.doubt(answer)):
-        raise RestMattersError(doubt)
+        raise NeedsWholeClusterError(doubt)
     return answer.report

@@ -24,6 +24,7 @@ from .pool_use import PoolUse, is_autoscaled
 if TYPE_CHECKING:
     from stowplan_autoscaling.changes.effects import Changes
     from stowplan_autoscaling.experiment.measuring import Measures
+    from stowplan_autoscaling.supply.pools import Pool
 
     from .recorded import RecordedCluster
 
@@ -52,9 +53,8 @@ class RequestPrice:
         seeds: Sequence[tuple[Measures, Measures]],
     ) -> None:  # fmt: skip
         self._before, self._after, self._seeds = before, after, seeds
-        self._scaled_by_hand = {
-            name for record in changes.records if record.leaf.path == "spec.replicas" for name in record.workloads
-        }
+        self._scaled_by_hand = _edited_at(changes, "spec.replicas")
+        self._rolled_out = _edited_at(changes, "spec.template")
         growth = {name: np.array([self._growth(name, *runs) for runs in seeds]) for name in changes.workloads}
         self.growth = {name: table for name, table in growth.items() if table.any() or self._has_other_pods(name)}
         """The cores, bytes, GPUs and pods that each resized workload gains, with a row for each seed."""
@@ -94,9 +94,10 @@ class RequestPrice:
                 yield f"the requests of {title_of(pool.before)} move by more than {_SMALL_SHARE:.0%}"
             if self._monthly(pool).mean() < 0 and pool.after.held_by("kept").any():
                 yield f"a rule against scale-down may keep the room that is freed in {title_of(pool.before)}"
+            scaled = {node for own in self._autoscaled(pool.before) for node in own.given}
             for name in pool.shares:
-                allowed = set(self._side_with(name).placement.nodes_for(name)).intersection(pool.before.nodes)
-                if len(allowed) < min(LEAST_NODES, len(pool.before.nodes)):
+                allowed = scaled.intersection(self._side_with(name).placement.nodes_for(name))
+                if len(allowed) < min(LEAST_NODES, len(scaled)):
                     yield f"{name} may run on only a few nodes, whose cost moves in steps"
         for name, growth in self.growth.items():
             if growth[:, GPUS].any() or not any(name in pool.shares for pool in self.pools):
@@ -135,6 +136,10 @@ class RequestPrice:
             most += node * max(float(steps.max()), added)
         return least, most
 
+    def _autoscaled(self, hold: PoolHold) -> list[Pool]:
+        loaded = self._before.placement.loaded
+        return [pool for pool in loaded.pools if pool.name in hold.pools and is_autoscaled(pool, loaded)]
+
     def _side_with(self, name: str) -> RecordedCluster:
         return self._after if name in self._after.requested else self._before
 
@@ -159,7 +164,7 @@ class RequestPrice:
             return growth
         resized: Floats = self._after.requested[name].pod - self._before.requested[name].pod
         is_fixed = Key.parse(name).kind in REPLICATED and not before.ready and not after.ready
-        if resized.any() and is_fixed:
+        if is_fixed and name in self._rolled_out:
             # The means of the run include the rollout, which is paid once.
             return resized * before.pods
         return np.where((resized != 0) | (np.abs(growth) > _JITTER * _amounts(before)), growth, 0.0)
@@ -198,10 +203,7 @@ class RequestPrice:
     def _can_choose_ratio(self, hold: PoolHold, is_holding: NDArray[np.bool_]) -> bool:
         """Return whether the autoscaler has a type with more of what holds the pool, for as much of the other."""
         placement = self._before.placement
-        pools = [
-            pool for pool in placement.loaded.pools if pool.name in hold.pools and is_autoscaled(pool, placement.loaded)
-        ]
-        sizes = [amounts_of(machine.allocatable) for pool in pools for machine in pool.types]
+        sizes = [amounts_of(machine.allocatable) for pool in self._autoscaled(hold) for machine in pool.types]
         today = np.sum([placement.allocatable[node] for node in hold.nodes], axis=0)
         for size in sizes:
             memory, cpu = size[MEMORY] * today[CPU], size[CPU] * today[MEMORY]
@@ -210,6 +212,10 @@ class RequestPrice:
             ):
                 return True
         return False
+
+
+def _edited_at(changes: Changes, path: str) -> set[str]:
+    return {name for record in changes.records if record.leaf.path.startswith(path) for name in record.workloads}
 
 
 def _footprint(run: Measures, workload: str) -> Footprint:

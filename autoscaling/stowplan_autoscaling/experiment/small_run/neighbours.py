@@ -71,7 +71,8 @@ class Neighbours:
             return most
         shares = (requested / allocatable).clip(min=1e-9)
         # With a choice of types, the node may be replaced by one that has no more of either than is requested.
-        return np.maximum(most, used / (shares if len(pool.types) > 1 else shares.max()))
+        most = np.maximum(most, used / (shares if len(pool.types) > 1 else shares.max()))
+        return most
 
     def _furthest_above(self, node: str, resource: int) -> str:
         def excess(name: str) -> float:

@@ -35,7 +35,7 @@ _LEAST_SURE: Final = 0.25
 _LATE_FOLDER: Final = "late-pods"
 
 
-class RestMattersError(Exception):
+class NeedsWholeClusterError(Exception):
     """The small run cannot decide. The message is a clause that says why."""
 
 
@@ -62,17 +62,17 @@ def small_run(
 
     `is_settled` says whether further harm would leave an answer's outcome as it is. `namespaces` are the only ones
     whose load the plan has, if it lacks any. The answer is incomplete if `stop` returned true.
-    With `fails_on_harm`, a settled answer needs no price. Raises RestMattersError, and what `compare` raises.
+    With `fails_on_harm`, a settled answer needs no price. Raises NeedsWholeClusterError, and what `compare` raises.
     """
     attempt = _Attempt(plan, most_of_cluster, str(Path(root, SMALL_RUN_FOLDER)), executor, stop, listener or Silent())
     if namespaces and (others := sorted(name for name in attempt.reach if Key.parse(name).namespace not in namespaces)):
-        raise RestMattersError(f"the change reaches {others[0]}, in another namespace")
+        raise NeedsWholeClusterError(f"the change reaches {others[0]}, in another namespace")
     return attempt.answer(is_settled, fails_on_harm=fails_on_harm)
 
 
 def _refuse(reasons: Iterable[str]) -> None:
     if reason := next(iter(reasons), ""):
-        raise RestMattersError(reason)
+        raise NeedsWholeClusterError(reason)
 
 
 class _Attempt:
@@ -83,9 +83,9 @@ class _Attempt:
     ) -> None:
         self._root, self._executor, self._stop, self._listener = root, executor, stop, listener
         if len(plan.loaded) == 1:
-            raise RestMattersError("there is no change")
+            raise NeedsWholeClusterError("there is no change")
         if plan.only or plan.by:
-            raise RestMattersError("the answer is to cover other workloads too")
+            raise NeedsWholeClusterError("the answer is to cover other workloads too")
         for loaded in plan.loaded.values():
             _refuse(rules.objections_to_simulation(loaded))
         self._changes = changes_of(plan)
@@ -98,7 +98,7 @@ class _Attempt:
             _refuse(rules.objections_to_reach(reach, side))
         self._recorded = RecordedCluster(self._sides[plan.baseline])
         if len(reach) > most * (count := len(self._recorded.placement.workloads)):
-            raise RestMattersError(f"the change reaches {len(reach):,} of its {count:,} workloads")
+            raise NeedsWholeClusterError(f"the change reaches {len(reach):,} of its {count:,} workloads")
         loaded_small = {name: cut_down(loaded, reach) for name, loaded in plan.loaded.items()}
         # The whole run must not reuse a rehearsal at the peaks of this one.
         self._small = SmallRun(reach, replace(plan, rehearsed={}), self._recorded)
@@ -106,7 +106,7 @@ class _Attempt:
         self._first = {cell.candidate: cell for cell in plan.cells if cell.seed == plan.seeds[0]}
 
     def answer(self, is_settled: Callable[[ComparisonReport], bool], *, fails_on_harm: bool) -> SmallAnswer:
-        """Return the answer, or raise RestMattersError."""
+        """Return the answer, or raise NeedsWholeClusterError."""
         found = self._run(self._plan, self._root, list(self._first.values()))
         if found is None:
             return SmallAnswer(self._compared(), {})
