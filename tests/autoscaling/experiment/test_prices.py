@@ -83,6 +83,15 @@ def test_a_pool_with_one_gateway_on_each_node_is_priced_by_its_nodes(tmp_path, e
     assert added_in_table(tmp_path) == pytest.approx(nodes * NODE)
 
 
+@pytest.mark.parametrize(("when", "basis"), [("DoNotSchedule", "nodes"), ("ScheduleAnyway", "requests")])
+def test_more_pods_that_must_be_spread_over_the_nodes_are_priced_by_nodes(tmp_path, when, basis):
+    spread = {"maxSkew": 1, "topologyKey": "kubernetes.io/hostname", "whenUnsatisfiable": when}
+    spread["labelSelector"] = {"matchLabels": {"app": "tiny"}}
+    cluster = full_group().deployment("tiny", 1, cpu="200m", topologySpreadConstraints=[spread])
+    plan(tmp_path, cluster, "--set=deploy/tiny:replicas=2")
+    assert candidates(tmp_path)[1]["pricedBy"] == basis
+
+
 def test_only_the_resource_that_holds_a_pool_of_one_type_has_a_price(tmp_path):
     cluster = Cluster(10, karpenter=["on-demand"], disruption=CONSOLIDATING)
     cluster.deployment("bulk", 152, cpu="100m").deployment("small", 4, cpu="200m")

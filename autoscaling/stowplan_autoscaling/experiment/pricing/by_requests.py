@@ -16,7 +16,7 @@ from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_scheduler.resources import pod_requests
 
-from .fluidity import LEAST_NODES, share_held_by_requests, title_of, why_not_fluid
+from .fluidity import LEAST_NODES, may_get_own_nodes, share_held_by_requests, title_of, why_not_fluid
 from .holds import PoolHold, pool_holds
 from .placement import COMPUTE, CPU, GPUS, MEMORY, amounts_of
 from .pool_use import PoolUse, is_autoscaled
@@ -99,6 +99,9 @@ class RequestPrice:
                 allowed = scaled.intersection(self._side_with(name).placement.nodes_for(name))
                 if len(allowed) < min(LEAST_NODES, len(scaled)):
                     yield f"{name} may run on only a few nodes, whose cost moves in steps"
+                grows = name in pool.after.workloads and (self.growth[name].mean(axis=0) > 0).any()
+                if grows and may_get_own_nodes(self._after.placement, pool.after, name):
+                    yield f"the pods of {name} are kept apart, so they may need nodes of their own"
         for name, growth in self.growth.items():
             if growth[:, GPUS].any() or not any(name in pool.shares for pool in self.pools):
                 yield f"{name} may need other nodes than those that the window begins with"

@@ -10,7 +10,10 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from .placement import COMPUTE
+from stowplan_autoscaling.loading.owners import at, entries, template_of
+from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
+
+from .placement import COMPUTE, Placement, required_terms
 
 if TYPE_CHECKING:
     from .holds import Kind, PoolHold
@@ -65,3 +68,18 @@ def why_not_fluid(hold: PoolHold, changed: Collection[str] = ()) -> str:
     if max(hold.needed[0], hold.needed.mean()) < _LEAST_EXPLAINED * len(hold.nodes):
         return f"{title} has far more nodes than its requests need"
     return ""
+
+
+def may_get_own_nodes(placement: Placement, hold: PoolHold, workload: str) -> bool:
+    """Return whether each new or larger pod of a workload may get a node, although others have room for it."""
+    pod, spec = placement.pod(workload), at(template_of(placement.workloads[workload]), "spec")
+    spreads = entries(spec, "topologySpreadConstraints")
+    terms = required_terms(placement.workloads[workload], "podAntiAffinity")
+    terms = [*terms, *(spread for spread in spreads if spread.get("whenUnsatisfiable") == "DoNotSchedule")]
+    # Karpenter heeds preferences too, but can consolidate their nodes until each node has such a pod.
+    is_on_every_node = hold.workloads[workload].number.max() > max(len(hold.nodes), hold.needed.max())
+    if placement.loaded.spec.supply.karpenter is not None and is_on_every_node:
+        preferred = entries(at(spec, "affinity", "podAntiAffinity"), "preferredDuringSchedulingIgnoredDuringExecution")
+        terms += [*spreads, *(at(term, "podAffinityTerm") for term in preferred)]
+    has_host_port = any(port.host_port for container in pod.spec.containers for port in container.ports)
+    return has_host_port or any(term.get("topologyKey") == HOSTNAME_LABEL for term in terms)

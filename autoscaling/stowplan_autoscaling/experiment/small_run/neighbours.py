@@ -67,11 +67,10 @@ class Neighbours:
         used, requested, pool = self._used[node], self._requested[node], self._placement.pool_of.get(node)
         fitting = ((allocatable - requested) / self._requests[workload].clip(min=1e-9)).min()
         most: Floats = used + np.clip(fitting, 0.0, new_pods) * self._usage[workload]
-        if pool is None:
-            return most
-        shares = (requested / allocatable).clip(min=1e-9)
-        # With a choice of types, the node may be replaced by one that has no more of either than is requested.
-        most = np.maximum(most, used / (shares if len(pool.types) > 1 else shares.max()))
+        if pool is not None:
+            shares = (requested / allocatable).clip(min=1e-9)
+            # With a choice of types, the node may be replaced by one that has no more of either than is requested.
+            most = np.maximum(most, used / (shares if len(pool.types) > 1 else shares.max()))
         return most
 
     def _furthest_above(self, node: str, resource: int) -> str:
