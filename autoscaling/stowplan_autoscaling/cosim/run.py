@@ -72,7 +72,7 @@ class Run:
         self.assembly = Assembly(simulation, self.recorder, self._sampled)
         self._jobs = JobPods(self.assembly)
         self._gpus = Gpus(self.assembly.world, self.assembly.book)
-        self._diagnosis = Diagnosis(self.assembly)
+        self._diagnosis = Diagnosis(self.assembly) if simulation.is_diagnosed else None
         self._gangs = GangWaits(self.assembly.world)
         self._rollouts = StalledRollouts(self.assembly.world)
         drill = simulation.spec.drill
@@ -122,7 +122,8 @@ class Run:
             self.assembly.kernel.catch_up()
         self.recorder.reached(seconds)
         self._gpus.sampled(seconds)
-        (self._drill or self._diagnosis).sampled(seconds)
+        if watcher := self._drill or self._diagnosis:
+            watcher.sampled(seconds)
         if self._progress is not None:
             self._progress(seconds)
 
@@ -145,12 +146,13 @@ class Run:
         self._rollouts.finish()
         self.assembly.quotas.finish(seconds)
         self.assembly.observations.rest()
+        diagnosis = None if self._drill else self._diagnosis
         observed = [*self._jobs.findings(), *self._gpus.findings()]
         return self.recorder.finish(
             seconds,
             stopped=stopped,
-            diagnose=None if self._drill else partial(self._diagnosis.findings, observed=observed),
-            explain=None if self._drill else self._diagnosis.explanations,
+            diagnose=partial(diagnosis.findings, observed=observed) if diagnosis else None,
+            explain=diagnosis.explanations if diagnosis else None,
             jobs=self._jobs.report(),
             gpus=self._gpus.report(),
             gangs=self._gangs.report(),

@@ -132,6 +132,8 @@ class LoadedSimulation:
     """Of the contents of each file, the simulation's own first."""
     is_reseedable: bool = False
     """Whether `with_seed` may replace a load: no series is random, and no outside code has to be checked for edits."""
+    is_diagnosed: bool = True
+    """Whether a run looks for the causes of its findings. That takes time, and changes no decision."""
     candidate: str = ""
     third_party: Mapping[str, PluginFactory] = field(default_factory=dict)
     extenders: Mapping[str, ExtenderFunction] = field(default_factory=dict)

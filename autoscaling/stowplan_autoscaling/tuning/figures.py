@@ -247,11 +247,12 @@ def lowest_request(name: str, samples: Samples, demanded: Demanded, split: float
     That holds for each part of the run, before and after `split` seconds.
     """
     parts = (samples.seconds < split, samples.seconds >= split)
-    *_, wanted, today = _rates(name, samples, demanded, 1.0)
+    cpu = _WantedCpu(name, samples, demanded)
+    today, allowed = cpu.above(1.0), [added_risk * cpu.cores[part].sum() for part in parts]
 
     def is_enough(step: int) -> bool:
-        added = _rates(name, samples, demanded, step / _REQUEST_STEPS)[-1] - today
-        return all(added[part].sum() <= added_risk * wanted[part].sum() for part in parts)
+        added = cpu.above(step / _REQUEST_STEPS) - today
+        return all(added[part].sum() <= most for part, most in zip(parts, allowed, strict=True))
 
     share = bisect_left(range(_REQUEST_STEPS), 1, key=is_enough) / _REQUEST_STEPS
     request = float((samples.cpu_requested / np.maximum(samples.pods, 1)).max())
@@ -291,17 +292,28 @@ def _in_brief_restart(samples: Samples) -> NDArray[np.bool_]:
     return is_brief
 
 
+class _WantedCpu:
+    """The `cores` that a workload's pods want at each sample."""
+
+    def __init__(self, name: str, samples: Samples, demanded: Demanded) -> None:
+        pod, busiest = demanded.pods[name], demanded.busiest(name, samples)
+        self._samples, self._is_restarting = samples, _in_brief_restart(samples)
+        self._groups = (
+            (busiest, np.minimum(samples.ready, 1)),
+            (busiest / pod.skew, np.maximum(samples.ready - 1, 0)),
+            (pod.startup, samples.starting),
+        )
+        self.cores: Floats = sum((cores * count for cores, count in self._groups), np.zeros(len(busiest)))
+
+    def above(self, cover: float) -> Floats:
+        """Return the cores that they want above a share of their requests."""
+        request = cover * self._samples.cpu_requested / np.maximum(self._samples.pods, 1)
+        of_busiest, of_others, of_starting = (np.maximum(cores - request, 0) * count for cores, count in self._groups)
+        above: Floats = np.where(self._is_restarting, 0.0, of_busiest + of_others) + of_starting
+        return above
+
+
 def _rates(name: str, samples: Samples, demanded: Demanded, cover: float) -> tuple[Floats, ...]:
     """Return the fields of Use, per hour."""
-    pod, busiest = demanded.pods[name], demanded.busiest(name, samples)
-    request = cover * samples.cpu_requested / np.maximum(samples.pods, 1)
-    groups = (
-        (busiest, np.minimum(samples.ready, 1)),
-        (busiest / pod.skew, np.maximum(samples.ready - 1, 0)),
-        (pod.startup, samples.starting),
-    )
-    zero = np.zeros(len(request))
-    wanted = sum((cores * count for cores, count in groups), zero)
-    of_busiest, of_others, of_starting = (np.maximum(cores - request, 0) * count for cores, count in groups)
-    above = np.where(_in_brief_restart(samples), 0.0, of_busiest + of_others) + of_starting
-    return samples.replicas, samples.cpu_requested, samples.memory_requested / GIB, wanted, above
+    cpu = _WantedCpu(name, samples, demanded)
+    return samples.replicas, samples.cpu_requested, samples.memory_requested / GIB, cpu.cores, cpu.above(cover)

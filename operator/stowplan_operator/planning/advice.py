@@ -45,7 +45,7 @@ from stowplan_scheduler.plugins.registry import load_third_party
 
 from .predictions import prediction_of
 from .question import Listener, Question, TuningOptions
-from .tuning_input import UNFINISHED
+from .tuning_input import UNFINISHED, show_provisional
 
 REPORT_PAGE: Final = "report.html"
 
@@ -79,11 +79,16 @@ def searched(
     peak_source = str(peak) if lookback and peak.exists() else None
     trials = Trials(str(source), document, executor, progress, plugins, peak_source, plan.first)
     budget = _for_searching(options.budget, question.stop)
+    # Where a second day had to be read, the provisional advice came before that.
+    shows_provisional = listener.shows_early_figures and peak_source is None
     if question.quick:
-        result = _quick_answer(QuickSearch(trials, plan, options.rules, budget, lookback), root, listener)
+        search = QuickSearch(trials, plan, options.rules, budget, lookback)
+        if shows_provisional:
+            show_provisional(search, listener)
+        result = _quick_answer(search, root)
     else:
-        if listener.shows_early_figures:
-            _show_provisional(QuickSearch(trials, plan, options.rules, budget, lookback), listener)
+        if shows_provisional:
+            show_provisional(QuickSearch(trials, plan, options.rules, budget, lookback), listener)
         drill = partial(_losses, source, executor, progress)
         result = _whole_answer(Search(trials, plan, options.rules, budget, lookback, drill), root)
     if not result.unfinished:
@@ -91,16 +96,8 @@ def searched(
     return result
 
 
-def _show_provisional(search: QuickSearch, listener: Listener) -> None:
-    effects = search.provisional()
-    if any(effect.is_change for effect in effects.values()):
-        listener.early_advice(quick_report(search, effects))
-
-
-def _quick_answer(search: QuickSearch, root: Path, listener: Listener) -> TuningReport:
+def _quick_answer(search: QuickSearch, root: Path) -> TuningReport:
     _remove_answer(root)
-    if listener.shows_early_figures:
-        _show_provisional(search, listener)
     search.run()
     result, changes = quick_report(search, search.effects), changes_in(search.effects)
     search.trials.publish([])

@@ -12,7 +12,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final, NamedTuple
 
+from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.directory import claimed
+from stowplan_autoscaling.experiment.executor import Silent
+from stowplan_autoscaling.experiment.runner import InProcess
 from stowplan_autoscaling.fitting import write_directory
 from stowplan_autoscaling.fitting.directory import SIMULATION_FILE, claim_directory, write_files
 from stowplan_autoscaling.fitting.kept import KeptFit
@@ -23,10 +26,12 @@ from stowplan_autoscaling.loading.load import load_simulation, read_document
 from stowplan_autoscaling.loading.manifests import Files
 from stowplan_autoscaling.results.report import report_bytes
 from stowplan_autoscaling.spec.candidates import own_changes
+from stowplan_autoscaling.tuning import Trials
 from stowplan_autoscaling.tuning.document import relocated
-from stowplan_autoscaling.tuning.quick.search import check_separable
+from stowplan_autoscaling.tuning.quick.report import quick_report
+from stowplan_autoscaling.tuning.quick.search import QuickSearch, check_separable
 from stowplan_autoscaling.tuning.trials import PEAK_FOLDER, TRIALS_FOLDER
-from stowplan_autoscaling.tuning.usage import DAY, LOOKBACK_FILE
+from stowplan_autoscaling.tuning.usage import DAY, LOOKBACK_FILE, Lookback
 from stowplan_operator.prometheus import PrometheusError
 
 from .change import Proposal, ProposedChange
@@ -70,12 +75,26 @@ def read_for_tuning(
     unchanged = ProposedChange(Proposal(), plugins)
     steps = Steps(inputs, results, unchanged, lock, seeds=_SEEDS, third_party=plugins, report=report)
     sources = steps.sources
-    day = _read_cluster(steps, options, Path(results), report)
+    day = _read_cluster(steps, options, Path(results), listener, report)
     write_files(Path(results), {UNFINISHED: key})
     if not options.describes_cluster:
         return TuningInput(_written_document(results))
     latest = _latest_window(day, sources, lock.enter_context(TemporaryDirectory(prefix="stowplan-")), report)
     return TuningInput(_written_document(results), latest.source, Present.of(latest))
+
+
+def show_provisional(search: QuickSearch, listener: Listener) -> None:
+    """Give the listener the advice from the recorded usage alone, if there is any."""
+    effects = search.provisional()
+    if any(effect.is_change for effect in effects.values()):
+        listener.early_advice(quick_report(search, effects))
+
+
+def _search_of_day(day: Prepared, options: TuningOptions, lookback: Lookback) -> QuickSearch:
+    plan = plan_of(day.source, third_party=day.settings.third_party)
+    document = read_document(day.source, Files(day.source))
+    trials = Trials(day.source, document, InProcess(), Silent(), today=plan.first)
+    return QuickSearch(trials, plan, options.rules, options.budget, lookback)
 
 
 def _claim(results: str, lock: ExitStack) -> None:
@@ -116,7 +135,7 @@ def _written_document(results: str) -> dict[str, Any]:
     return {**document, "spec": {**document["spec"], "seed": 0, "seeds": _SEEDS}}
 
 
-def _read_cluster(steps: Steps, options: TuningOptions, root: Path, report: Report) -> Prepared:
+def _read_cluster(steps: Steps, options: TuningOptions, root: Path, listener: Listener, report: Report) -> Prepared:
     """Write the typical day, the lookback and the most demanding day, and return the first."""
     sources = steps.sources
     report("reading history", 0, 0)
@@ -129,6 +148,8 @@ def _read_cluster(steps: Steps, options: TuningOptions, root: Path, report: Repo
     lookback = lookback_of(day.cluster.objects, sources.read_long_history(days.first, report, window), window)
     write_files(root, {LOOKBACK_FILE: report_bytes(lookback)})
     if days.peak is not None:
+        if listener.shows_early_figures:
+            show_provisional(_search_of_day(day, options, lookback), listener)
         peak = replace(sources, start=days.peak - DAY, end=days.peak)
         with _naming("most demanding", days.peak, sources.end):
             history = peak.read_history(report, day.cluster.objects)

@@ -62,7 +62,7 @@ class QuickSearch:
     def provisional(self) -> dict[str, Effect]:
         """Return the advice from the recording and the lean model alone. Nothing has checked it."""
         effects = {name: Effect.of(subject, subject.fallback) for name, subject in self._recorded.items()}
-        scaled = [subject for subject in self._recorded.values() if subject.has_grid]
+        scaled = [subject for subject in self._recorded.values() if subject.has_grid and subject.samples.pods.any()]
         grids = grids_of(scaled, Demanded(self.trials.today), self.rules, self.trials.split, self._budget.stop())
         for name, grid in (grids or {}).items():
             if ranked := grid.ranked(self.rules.search_risk, more_replicas=False):

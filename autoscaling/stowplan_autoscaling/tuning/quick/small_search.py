@@ -43,7 +43,7 @@ class SmallTrials(Trials):
         return with_late_pods(small, self.delay) if self.delay and (trial.seed % 2 or trial.on_peak) else small
 
     def _cut(self, whole: LoadedSimulation) -> LoadedSimulation:
-        small = cut_down(whole, self._reach)
+        small = replace(cut_down(whole, self._reach), is_diagnosed=False)
         return _with_growing_pools(small, whole) if has_autoscaler(whole) else small
 
     def _run_of(self, folder: str, loaded: LoadedSimulation, measures: Measures) -> Run:
