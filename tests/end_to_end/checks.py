@@ -311,4 +311,4 @@ def test_a_live_question_reads_prometheus(cluster, executor, setting, outcome):
         print(cluster.kubectl("get", "sim", NAME, "-o", "yaml"))
         assert status["lastResult"]["outcome"] == outcome
         if outcome == "Harm":
-            assert "raise its memory limit" in status["lastResult"]["findings"][0]["fix"]
+            assert "raise the memory limit" in status["lastResult"]["findings"][0]["fix"]

@@ -66,6 +66,8 @@ class Remedy:
     added: Sequence[Object] = ()
     spec: Mapping[str, Any] = field(default_factory=dict)
     text: str = ""
+    caveat: str = ""
+    """A condition that only the user can check, such as "if it can do with that"."""
     spreads_over: str = ""
     """The remedy works only if the pods end up in several domains of this topology key."""
     spare_pods: int = 0

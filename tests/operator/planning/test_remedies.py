@@ -14,6 +14,7 @@ from stowplan_operator.planning import Inputs, Proposal, drill, plan
 from support.drill_clusters import ZONE, Cluster
 from support.edits import proposed
 from support.eks_dump import autoscaler, stored, workload
+from support.priced_clusters import grouped
 from support.sweeps import EXHAUSTIVE
 
 pytestmark = pytest.mark.slow
@@ -29,6 +30,16 @@ PINNED = {"karpenter.sh/do-not-disrupt": "true"}
 def karpenter(nodes=3, **disruption):
     disruption = {"consolidationPolicy": "WhenEmptyOrUnderutilized", "consolidateAfter": "1m", **disruption}
     return Cluster(nodes, karpenter=["on-demand"], disruption=disruption)
+
+
+def expiring(after):
+    cluster = karpenter(consolidateAfter="Never").deployment("large", 3, "2500m")
+    cluster.of("NodePool")[0]["spec"]["template"]["spec"]["expireAfter"] = after
+    return cluster
+
+
+def groups(*flags):
+    return grouped([("work", 3, 2, 5)], flags=flags)
 
 
 def spread(when):
@@ -83,6 +94,14 @@ OF_PLAN = {
     "node-kept/consolidation-disabled": (karpenter(consolidateAfter="Never"), {}),
     "node-kept/consolidate-after": (karpenter(consolidateAfter="200h"), {}),
     "node-kept/disruption-budget": (karpenter(budgets=[{"nodes": "0"}]), {}),
+    "node-kept/safe-to-evict": (groups(), {"annotations": {"cluster-autoscaler.kubernetes.io/safe-to-evict": "false"}}),
+    "node-kept/local-storage": (groups(), {"volumes": [{"name": "cache", "emptyDir": {}}]}),
+    "node-kept/pool-minimum": (grouped([("work", 3, 3, 5)]), {}),
+    "node-kept/scale-down-off": (groups("--scale-down-enabled=false"), {}),
+    "node-kept/unneeded-time": (groups("--scale-down-unneeded-time=200h"), {}),
+    "node-kept/utilization-threshold": (groups("--scale-down-utilization-threshold=0.05"), {}),
+    "node-kept/min-replica-count": (groups("--min-replica-count=5"), {}),
+    "nodes-expire-early/": (expiring("10m"), {}),
     "replicas-not-spread/node": (Cluster(), {"nodes": (0, 0)}),
     "replicas-not-spread/zone": (Cluster(4), {"nodes": (0, 3)}),
     "hpa-at-max/load": (Cluster(), {"hpa": {"maxReplicas": 3}, "used": "480m"}),
@@ -100,9 +119,13 @@ def test_the_patch_for_a_finding_of_plan_removes_it(tmp_path, case, kind):
         assert "Deployment shop/web" not in markdown(answer_of(before))
     sets = [set_argument(edit) for edit in named(before.candidates[0].findings)[case].edits]
     proposed(cluster.items, sets=sets)[0].write_patches(str(results))
-    after = plan(inputs, str(results), Proposal(patches=[str(results / "patches/proposed")]), seeds=1)
+    # A node group is changed with its provider's command, and has no patch.
+    is_of_group = case == "node-kept/pool-minimum"
+    change = Proposal(sets=sets) if is_of_group else Proposal(patches=[str(results / "patches/proposed")])
+    after = plan(inputs, str(results), change, seeds=1)
     assert case not in named(after.candidates[1].findings)
     assert not after.coverage.gaps_of("proposed")
+    assert after.rulings_of("proposed", "harm") == []
 
 
 OF_DRILLS = {

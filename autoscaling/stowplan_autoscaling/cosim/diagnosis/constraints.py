@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.ecosystem.clouds import group_of
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_scheduler.explain import Rejection, explain
@@ -74,7 +75,8 @@ def binding_constraint(scheduler: Scheduler, pod: Pod, leaving: Container[str] =
         if not left:
             return describe(pod, places)
         places = left
-    constraint = _among_usable(info, places)
+    largest = max(places, key=lambda place: (place.info.allocatable.milli_cpu, place.info.allocatable.memory))
+    constraint = replace(_among_usable(info, places), pool=group_of(largest.node.metadata.labels))
     if constraint.rule == "spread" and _counts_closed_domain(pod, selected, places):
         return replace(constraint, rule="spread-taints")
     return constraint

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cosim.observers.gangs import gang_findings
 from stowplan_autoscaling.cosim.observers.node_pools import pool_name
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.results.findings import finding, merged
+from stowplan_autoscaling.results.findings import finding, merged, rank
 from stowplan_autoscaling.results.findings.wording import USAGE_UNIT
 from stowplan_autoscaling.results.report import AutoscalerReport, Finding, FindingCost, RunReport, WorkloadReport
 from stowplan_autoscaling.results.workload_findings import recorded_findings, unrepaired
@@ -109,7 +109,8 @@ class Diagnosis:
             found += recorded_findings(unrepaired(recording.incidents, self._world.simulation, report))
         found += list(self._other_failures(report, found))
         fixes = FixTrial(self._reasons.placement, what_if).fixes
-        found = [self._worded(fixes.added_to(self._involving(one))) for one in self._reasons.completed(found, report)]
+        found = sorted(self._reasons.completed(found, report), key=rank)
+        found = [self._worded(fixes.added_to(self._involving(one))) for one in found]
         recorded = {str(entry.target) for entry in self._world.spec.demand if entry.usage is not None}
         return [
             merged([replace(each, evidence={**each.evidence, "unit": USAGE_UNIT})])

@@ -5,28 +5,30 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Mapping, Sequence
 from functools import cached_property
-from itertools import islice
+from itertools import cycle, filterfalse, islice
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
 from stowplan_autoscaling.cluster.controllers.deployment.arithmetic import is_rolling, max_unavailable
 from stowplan_autoscaling.cosim.observers.pods import PENDING, READY, STARTING
+from stowplan_autoscaling.ecosystem.clouds import group_of
 from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.edits.edit import ObjectEdit, written_key
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.checks.pool_use import pod_of
 from stowplan_autoscaling.loading.owners import at, template_in
+from stowplan_autoscaling.loading.pools.group_objects import is_fixed_group
 from stowplan_autoscaling.results.findings.edits import Fixes
 from stowplan_autoscaling.results.report import Finding
-from stowplan_autoscaling.supply.pools import node_of
+from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, node_of
 
 from .launches import is_within_limits
 from .what_if import WhatIf, empty_node
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.edits.origins import Origins
-    from stowplan_autoscaling.edits.remedy import Remedy
+    from stowplan_autoscaling.edits.remedy import Remedy, Setting
     from stowplan_autoscaling.results.findings.causes.constraint import Evidence
     from stowplan_autoscaling.supply.pools import MachineType, Pool
     from stowplan_scheduler.framework.pod_info import PodInfo
@@ -37,6 +39,7 @@ if TYPE_CHECKING:
 
 _MOST_PODS: Final = 200
 """A fix that places this many pods of a workload is not tried on the others."""
+_MOST_WORKLOADS: Final = 20
 _MOST_TYPES: Final = 2
 
 
@@ -48,6 +51,7 @@ class FixTrial:
         self._assembly = placement.assembly
         self._copy = what_if
         self._samples: dict[str, Pod] = {}
+        self._results: dict[str, dict[tuple[Setting, ...], bool]] = {}
         self.fixes = Fixes(self._assembly.world.simulation, self.passes)
 
     def fix_for(self, workload: str, evidence: Evidence, pod: Pod | None = None) -> str:
@@ -60,8 +64,16 @@ class FixTrial:
     def _what_if(self) -> WhatIf:
         return self._copy or WhatIf(self._assembly.world, self._assembly.book, self._assembly.stores)
 
-    def passes(self, workload: str, remedy: Remedy, origins: Origins) -> bool:
-        """Return whether all pods of a workload get a node with a remedy, through a rollout if it starts one."""
+    def passes(self, workload: str, remedy: Remedy, origins: Origins) -> bool | None:
+        """Return whether all pods of a workload get a node with a remedy, or None after too many workloads."""
+        if workload not in self._results and len(self._results) >= _MOST_WORKLOADS:
+            return None
+        results, settings = self._results.setdefault(workload, {}), tuple(remedy.settings)
+        if settings not in results:
+            results[settings] = self._places_all(workload, remedy, origins)
+        return results[settings]
+
+    def _places_all(self, workload: str, remedy: Remedy, origins: Origins) -> bool:
         placement, server = self.placement, self._assembly.server
         lives = placement.lives(workload, READY, STARTING, PENDING)
         pods: list[Pod] = [server.get("Pod", life.key) for life in lives]
@@ -81,6 +93,10 @@ class FixTrial:
             keys = {life.key for life in lives}
             old = [(pod, node.name) for node in snapshot.infos() for pod in node.pods if pod.key in keys]
             cluster = _Cluster(self._what_if, placement.launches, pools)
+            for group in (edit for edit in edits if is_fixed_group(edit.latest)):
+                cluster.grow(
+                    group.latest["origin"]["name"], at(group.new, "spec")["min"] - at(group.old, "spec")["min"]
+                )
             for number in range(min(rollout.pods + remedy.spare_pods, _MOST_PODS)):
                 # Each pod of a StatefulSet keeps its volumes.
                 pod = _numbered(sample, number, pods[-1 - number] if number < len(pods) else sample)
@@ -95,11 +111,15 @@ class FixTrial:
     def _rollout(self, workload: str, edit: ObjectEdit | None, origins: Origins) -> _Rollout:
         key, pending = Key.parse(workload), len(self.placement.lives(workload, PENDING))
         owner = self._assembly.server.find(key.kind, key.path) if traits_of(key.kind).serves_load else None
-        if edit is None or owner is None:
+        if owner is None:
             return _Rollout(max(pending, 1))
+        if edit is None:
+            # A StatefulSet creates its next pod only when the Pending one runs.
+            running = len(self.placement.lives(workload, READY, STARTING))
+            return _Rollout(max(pending, owner.spec.replicas - running, 1))
         before, after, replicas = at(edit.old, "spec"), at(edit.new, "spec"), owner.spec.replicas
         if before.get("replicas") != after.get("replicas"):
-            return _Rollout(pending - replicas + after["replicas"])
+            return _Rollout(after["replicas"] - owner.status.updated_replicas + pending)
         if before.get("strategy") != after.get("strategy"):
             # Without old pods to remove, the strategy makes no room.
             is_stalled = owner.status.updated_replicas < owner.status.replicas
@@ -140,6 +160,17 @@ class _Cluster:
             return False
         self.used.append(node.metadata.labels)
         return True
+
+    def grow(self, group: str, count: int) -> None:
+        """Add copies of a fixed group's nodes, with the pods of their DaemonSets."""
+        what_if = self._what_if
+        models = [node for node in what_if.nodes.values() if group_of(node.metadata.labels) == group]
+        for number, model in enumerate(islice(cycle(models), count)):
+            name = f"{group}-trial-{number}"
+            metadata = replace(model.metadata, name=name, labels={**model.metadata.labels, HOSTNAME_LABEL: name})
+            what_if.snapshot.add(empty_node(replace(model, metadata=metadata)))
+            for pod in filterfalse(what_if.is_movable, what_if.info(model.metadata.name).pods):
+                what_if.snapshot.add_pod(what_if.interner.info(_numbered(pod.pod, number, pod.pod)), name)
 
     def _launch(self, pool: Pool, pod: PodInfo) -> str | None:
         snapshot, machines = self._what_if.snapshot, self._machines[pool.name]

@@ -6,6 +6,7 @@ import math
 from collections import Counter
 from collections.abc import Iterator
 from itertools import pairwise
+from statistics import median
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.demand import Service, WorkQueue
@@ -205,7 +206,10 @@ class HpaDiagnosis:
             cause = "start-up"
         low, high = int(self._report.desired.minimum), int(self._report.desired.maximum)
         evidence = {"reversals": history.reversals, "low": low, "high": high, "window": window}
-        pauses = [later.seconds - earlier.seconds for earlier, later in pairwise(history.scale_ups)]
+        # A small step up between two peaks does not end the pause.
+        usual = median(row.desired for row in history.scale_ups)
+        peaks = [row.seconds for row in history.scale_ups if row.desired >= usual]
+        pauses = [later - earlier for earlier, later in pairwise(peaks)]
         period = max((pause for pause in pauses if pause <= window + REVERSAL_WITHIN), default=0.0)
         evidence["seconds"] = min(60 * math.ceil(max(period, window + 60, _USUAL_WINDOW) / 60), _LONGEST_WINDOW)
         return finding("hpa-flapping", self._objects, FindingCost(), cause=cause, metric=metric, **evidence)

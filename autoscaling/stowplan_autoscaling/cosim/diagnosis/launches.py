@@ -36,6 +36,7 @@ class Launches:
         self._assembly = assembly
         self.pools = assembly.world.simulation.pools if assembly.supply else ()
         self._served = given_devices(assembly.world.simulation.objects).served
+        self._known: dict[str, list[MachineType]] = {}
 
     def matching(self, pod: Pod) -> list[Pool]:
         """Return the pools that can launch a node with the labels that the pod requires."""
@@ -45,10 +46,15 @@ class Launches:
 
     def types_for(self, pod: Pod, pool: Pool) -> Iterator[MachineType]:
         """Yield the types of a pool that take the pod, the largest first, without the room of their DaemonSets."""
-        for machine in sorted(pool.types, key=lambda machine: -parse_quantity(machine.capacity.get("cpu", 0))):
-            net = self._without_daemons(pool, machine)
-            if not problem_of(pod, dataclasses.replace(pool, types=(net,)), self._served):
-                yield net
+        for machine in self._types(pool):
+            if not problem_of(pod, dataclasses.replace(pool, types=(machine,)), self._served):
+                yield machine
+
+    def _types(self, pool: Pool) -> list[MachineType]:
+        if pool.name not in self._known:
+            types = sorted(pool.types, key=lambda machine: -parse_quantity(machine.capacity.get("cpu", 0)))
+            self._known[pool.name] = [self._without_daemons(pool, machine) for machine in types if machine.offers]
+        return self._known[pool.name]
 
     def misfit(self, pod: Pod, matching: Sequence[Pool]) -> Constraint | None:
         """Return what keeps a pod off any new node of its `matching` pools, or None if one would take it."""
@@ -57,7 +63,7 @@ class Launches:
             return binding_taint(pod, [pool.taints for pool in matching])
         if any(any(self.types_for(pod, pool)) for pool in tolerated):
             return None
-        types = [self._without_daemons(pool, machine) for pool in tolerated for machine in pool.types]
+        types = [machine for pool in tolerated for machine in self._types(pool)]
         found = Constraint("no-type-fits", pool=some_of([pool.name for pool in tolerated]))
         for resource, amount in pod_requests(pod, use_status=False, pod_level=True).items():
             largest = max((parse_quantity(machine.allocatable.get(resource, 0)) for machine in types), default=0)

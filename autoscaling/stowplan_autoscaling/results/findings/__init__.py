@@ -29,8 +29,6 @@ _BROKEN: Final = frozenset(
         "hpa-target-missing",
         "hpa-failing",
         "hpa-flapping",
-        "hpa-held-back",
-        "scaler-paused",
         "hpa-at-max",
         "jobs-failed",
         "recorded-oom-kills",

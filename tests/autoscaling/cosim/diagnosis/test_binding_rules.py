@@ -147,6 +147,7 @@ def test_an_hpa_names_the_rule_that_holds_its_replicas(tmp_path, rule):
     held = play(tmp_path, simulation).report.explanations[0]
     assert (held.code, held.cause) == ("replicas-held", rule)
     assert text in held.message
+    assert held.fix == ""
 
 
 @pytest.mark.parametrize(
@@ -181,6 +182,12 @@ def test_a_large_node_is_a_finding_only_if_smaller_ones_cost_much_less(tmp_path,
     assert [found.evidence["smaller"] for found in played.found("node-oversized")] == ["s"] * is_found
 
 
+def with_sidecar(simulation):
+    pod = simulation["spec"]["workloads"]["objects"][0]["spec"]["template"]["spec"]
+    pod["containers"].append({"name": "proxy", "image": "proxy:1"})
+    return simulation
+
+
 def using(memory, workload):
     return scene(workload, demand=[visits(steps(("0s", 1)), memory=memory)], memory="8Gi", duration="3m")
 
@@ -189,6 +196,7 @@ def using(memory, workload):
     ("reason", "simulation", "text"),
     [
         ("over-request", using("3Gi", web(3, requesting(memory="100Mi"))), "used up to 3Gi each and requested 100Mi"),
+        ("over-request", with_sidecar(using("3Gi", web(3, requesting(memory="100Mi")))), "requested 100Mi"),
         ("over-limit", using("1Gi", web(1, {"resources": {"limits": {"memory": "900Mi"}}})), "a limit of 900Mi"),
     ],
 )
@@ -257,3 +265,67 @@ def spreading(**rule):
 def test_a_setting_that_can_never_take_effect_is_a_finding(tmp_path, cause, inert, sound):
     assert [found.cause for found in play(tmp_path / "inert", inert).found("setting-without-effect")] == [cause]
     assert play(tmp_path / "sound", sound).found("setting-without-effect") == []
+
+
+def held_back(direction, **rules):
+    replicas, load = (8, 90) if direction == "scaleDown" else (2, 400)
+    return scaled(replicas, steps(("0s", load)), behavior={direction: rules}, duration="21m")
+
+
+def paused():
+    simulation = keda()
+    simulation["spec"]["workloads"]["objects"][1]["metadata"]["annotations"] = {"autoscaling.keda.sh/paused": "true"}
+    return simulation
+
+
+def on_flat_memory():
+    autoscaler = hpa(most=3)
+    target = {"type": "Utilization", "averageUtilization": 50}
+    autoscaler["spec"]["metrics"].append({"type": "Resource", "resource": {"name": "memory", "target": target}})
+    return scene(web(), autoscaler, demand=[visits(steps(("0s", 1)), memory="900Mi")])
+
+
+def waves(minutes, **more):
+    points = [(f"{minutes * turn + late}m", 90 if late else 300) for turn in range(5) for late in (0, 2)]
+    return scaled(2, steps(*points), duration=f"{5 * minutes}m", **more)
+
+
+PORT = {"ports": [{"containerPort": 80, "hostPort": 80}], **requesting(cpu="100m")}
+REPAIRED = {
+    "hpa-held-back/down-window": held_back("scaleDown", stabilizationWindowSeconds=3600),
+    "hpa-held-back/down-policy": held_back("scaleDown", **SLOWLY),
+    "hpa-held-back/down-disabled": held_back("scaleDown", selectPolicy="Disabled"),
+    "hpa-held-back/up-window": held_back("scaleUp", stabilizationWindowSeconds=1800),
+    "hpa-held-back/up-policy": held_back("scaleUp", **SLOWLY),
+    "hpa-held-back/up-disabled": held_back("scaleUp", selectPolicy="Disabled"),
+    "hpa-flapping/metric": waves(9),
+    "hpa-flapping/short-window": waves(9, behavior={"scaleDown": {"stabilizationWindowSeconds": 0}}),
+    "hpa-failing/missing-request": with_sidecar(scaled(2, steps(("0s", 90)))),
+    "hpa-at-max/not-falling": on_flat_memory(),
+    "scaler-paused/": paused(),
+    "setting-without-effect/cooldown": keda(cooldownPeriod=1800),
+    "setting-without-effect/target-above-limit": limited(95),
+    "setting-without-effect/spread-selector": spreading(labelSelector={"matchLabels": {"app": "wbe"}}),
+    "node-kept/host-port": pooled(web(3, PORT), pool={"initial": 3}),
+    "oom-killed/": with_sidecar(using("1Gi", web(1, limited_to("900Mi")))),
+}
+
+
+@pytest.mark.parametrize("case", REPAIRED)
+def test_the_edit_of_a_finding_leaves_no_finding(tmp_path, case):
+    """A longer window for flapping must not be reported as a window that is too long."""
+    findings = play(tmp_path / "before", REPAIRED[case]).report.finding_details
+    found = {f"{found.code}/{found.cause}": found for found in findings}[case]
+    assert play(tmp_path / "after", with_edits(REPAIRED[case], found)).codes == []
+
+
+@pytest.mark.parametrize(
+    ("weight", "text"), [({}, "general suits them too, and lost by its name"), ({"weight": 5}, "(0 against 5)")]
+)
+def test_karpenter_names_the_pool_that_came_second(tmp_path, weight, text):
+    simulation = pooled(web(), pool=weight, duration="2m")
+    simulation["spec"]["nodePools"] += [
+        {"name": "other", "instanceTypes": ["m4"]},
+        {"name": "gpu", "instanceTypes": ["m4"], "taints": [GPU]},
+    ]
+    assert text in play(tmp_path, simulation).report.explanations[0].message

@@ -8,6 +8,7 @@ from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.edits.field_paths import NULL
 from stowplan_autoscaling.edits.remedy import (
     Problem,
+    Remedy,
     Values,
     as_value,
     on_objects,
@@ -28,8 +29,9 @@ def _higher_maximum(problem: Problem, _: Manifest) -> Values:
     return {"max": str(problem.evidence["wanted"])}
 
 
-def _lower_minimum(problem: Problem, _: Manifest) -> Values:
-    return {"min": str(max(int(problem.evidence["wanted"]), 2))}
+def _lower_minimum(problem: Problem) -> Remedy:
+    lowered = on_objects(_KINDS, {"min": str(max(int(problem.evidence["wanted"]), 2))})(problem)
+    return Remedy(settings=lowered.settings, caveat="unless it is headroom for load that this run does not have")
 
 
 def _reachable_target(problem: Problem, _: Manifest) -> Values:
@@ -97,7 +99,7 @@ _LONGER_WINDOW: Final = Fix(
 _DROP_METRIC: Final = on_objects(
     ["HorizontalPodAutoscaler"], _without_metric, "remove {metric} from the metrics of the HPA"
 )
-LOWER_MINIMUM: Final = Fix("lower minReplicas", on_objects(_KINDS, _lower_minimum))
+LOWER_MINIMUM: Final = Fix("lower minReplicas", _lower_minimum)
 NO_REPLICAS: Final = "remove spec.replicas from the manifest"
 RESUME: Final = Fix("remove its annotation {said}", on_objects(["ScaledObject", "ScaledJob"], _resume))
 WARM_UP: Final = "set behavior.scaleUp.stabilizationWindowSeconds above the time in which pods start"

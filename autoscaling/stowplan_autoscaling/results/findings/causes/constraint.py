@@ -31,6 +31,7 @@ class Constraint(msgspec.Struct, frozen=True, omit_defaults=True):
     asked: str = ""
     room: str = ""
     pool: str = ""
+    """The pool that refuses the pod, or else the node group of the largest node that it could use."""
     bound: str = ""
     """The limit of `pool`, as a reader sees it."""
     priority: int | None = None

@@ -38,6 +38,7 @@ def _allow_eviction(problem: Problem) -> Remedy:
     """Let each budget allow one eviction. A single replica gets a second one, since its eviction would be an outage."""
     origins = problem.origins
     settings = list(on_objects(["PodDisruptionBudget"], _one_eviction)(problem).settings)
+    replicas = []
     opened = {setting.target for setting in settings}
     for name, need in origins.loaded.needs.items():
         if (
@@ -46,8 +47,8 @@ def _allow_eviction(problem: Problem) -> Remedy:
             and opened.intersection(need.budgets)
             and (workload := origins.written(name))
         ):
-            settings += at_least(workload, 2, origins)
-    return Remedy(settings=settings)
+            replicas += at_least(workload, 2, origins)
+    return Remedy(settings=[*settings, *replicas], caveat="if the application allows it" if replicas else "")
 
 
 def _allow_disruption(problem: Problem) -> Remedy:

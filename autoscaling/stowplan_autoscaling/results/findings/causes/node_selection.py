@@ -88,7 +88,7 @@ def _correction(text: str, values: Callable[[Problem, Object], Values]) -> Fix:
 
 
 _OTHER_VALUE: Final = "change the nodeSelector to {label}={meant}"
-_DROP_LABEL: Final = on_pods(_without_label, "stop requiring the label {label}")
+_DROP_LABEL: Final = on_pods(_without_label, "stop requiring the label {label}, unless a node is meant to have it")
 
 REASONS: Final = {
     "selector-value": Cause(
@@ -96,7 +96,11 @@ REASONS: Final = {
     ),
     "selector-unmet": Cause(
         "no node has the label {said} of its nodeSelector, only {present}",
-        Fix("add a node with the label {said}", on_pods(_meant_label, _OTHER_VALUE), is_tried=True),
+        Fix(
+            "add a node with the label {said}",
+            on_pods(_meant_label, f"{_OTHER_VALUE}, if those nodes suit it"),
+            is_tried=True,
+        ),
     ),
     "selector-key": Cause(
         "no node has the label {said} of its nodeSelector",

@@ -27,7 +27,7 @@ from stowplan_scheduler.names import ZONE_LABEL
 
 from .cause import Cause, Fix
 from .constraint import Constraint
-from .room import old_pod_first
+from .room import GROW_GROUP, old_pod_first
 
 _MORE_SKEW: Final = 2
 _REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
@@ -71,6 +71,16 @@ def _meant_topology(problem: Problem, pod: Object) -> Values:
     found = Constraint.of(problem.evidence)
     paths = (path for path, rule in _hard_spreads(pod) if rule.get("topologyKey") == found.label)
     return {f"{path}.topologyKey": found.meant for path in paths} if found.meant else {}
+
+
+def _own_labels(problem: Problem, workload: Manifest) -> Values:
+    selector = as_value(selector_of(workload, problem.origins))
+    rules = entries(at(workload.value, "spec", "template", "spec"), "topologySpreadConstraints")
+    return {
+        f"spec.template.spec.topologySpreadConstraints[{index}].labelSelector": selector
+        for index, rule in enumerate(rules)
+        if rule.get("topologyKey") == problem.evidence["key"]
+    }
 
 
 def _without_host_ports(_: Problem, pod: Object) -> Values:
@@ -147,12 +157,13 @@ def _without_preference(field: str) -> Fix:
 _SOFT_SPREAD: Final = on_pods(_schedule_anyway)
 _USE_SERVICE: Final = "use a Service instead of the hostPort"
 _NO_HOST_PORT: Final = on_pods(_without_host_ports, _USE_SERVICE)
+_OWN_LABELS: Final = "set the labelSelector to the labels of its own pods"
 _EVEN_ROOM: Final = "add room in the domains that have the fewest of its pods"
 
 REASONS: Final = {
     "host-port": Cause(
         "its hostPort {said} is taken on every node with room",
-        Fix("add a node for each Pending pod", old_pod_first, _NO_HOST_PORT, is_tried=True),
+        Fix("add a node for each Pending pod", old_pod_first, *GROW_GROUP, _NO_HOST_PORT, is_tried=True),
     ),
     "anti-affinity": Cause(
         "its required pod anti-affinity rules out each {said} that has a matching pod, and no other has room",
@@ -160,6 +171,7 @@ REASONS: Final = {
             "add a node in a further {said} for each Pending pod",
             old_pod_first,
             on_pods(partial(_preferred, "podAntiAffinity"), "make the anti-affinity preferred"),
+            *GROW_GROUP,
             on_templates(_fewer_replicas),
             is_tried=True,
         ),
@@ -229,7 +241,7 @@ NOT_SPREAD: Final = {
 INERT: Final = {
     "spread-selector": Cause(
         "the topology spread constraint of {object} over {key} has no effect: its labelSelector matches no pod",
-        "set the labelSelector to the labels of its own pods",
+        Fix(_OWN_LABELS, on_templates(_own_labels, _OWN_LABELS), is_tried=True),
     ),
     "topology-key": Cause(
         "the rule that spreads {object} over {key} has no effect: no node has that label",

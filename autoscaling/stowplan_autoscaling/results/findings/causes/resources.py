@@ -15,9 +15,10 @@ from stowplan_autoscaling.loading.limits import limits_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.spec.recording import Incident
-from stowplan_scheduler.quantity import parse_quantity
+from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 from .cause import Cause, Fix
+from .room import quantity
 
 _MORE_MEMORY: Final = 1.5
 
@@ -56,18 +57,27 @@ def _enough_limit(problem: Problem, holder: Manifest) -> Values:
 
 
 def _enough_request(problem: Problem, holder: Manifest) -> Values:
-    """Return the amount for a pod of one container. The run does not say which of several needs it."""
+    """Give the largest container what the pod lacks. The scheduler and the kubelet both go by the pod's sum."""
     containers = entries(at(holder.value, "spec", "template", "spec"), "containers")
-    return {"memory": str(problem.evidence["enough"])} if len(containers) == 1 else {}
+    if len(containers) == 1:
+        return {"memory": str(problem.evidence["enough"])}
+    requests = {
+        container["name"]: parse_quantity(at(container, "resources", "requests").get("memory") or 0)
+        for container in containers
+    }
+    name = max(requests, key=requests.__getitem__)
+    amount = requests[name] + parse_quantity(problem.evidence["enough"]) - sum(requests.values())
+    is_valid = requests[name] < amount <= limits_of(holder, "memory").get(name, inf) * NANOS
+    return {f"memory@{name}": quantity("memory", amount)} if is_valid else {}
 
 
 OOM: Final = Cause("its containers were OOM-killed", "raise its memory limit and request")
 RAISE_REQUEST: Final = "raise the memory requests on that node to what the pods use"
 MORE_MEMORY: Final = Fix(
-    "find out how much memory it needs, and whether it leaks: the history ends at its memory limit",
+    "raise the memory limit, unless the program leaks; the history cannot show how much more it needs",
     on_templates(_more_memory),
 )
-MORE_CPU: Final = Fix("raise its CPU limit", on_templates(_no_cpu_limit))
+MORE_CPU: Final = Fix("give its pods more CPU, in the request and in any CPU limit", on_templates(_no_cpu_limit))
 
 REASONS: Final = {
     "over-limit": Cause(

@@ -23,7 +23,8 @@ from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.checks.pool_use import pod_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of
-from stowplan_autoscaling.loading.pools.group_objects import GROUP
+from stowplan_autoscaling.loading.pools.autoscaler_groups import pool_name_of
+from stowplan_autoscaling.loading.pools.group_objects import GROUP, is_fixed_group
 from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, ON_DEMAND
 from stowplan_scheduler.names import ZONE_LABEL
@@ -78,7 +79,7 @@ def _smaller_request(share: float, problem: Problem) -> Remedy:
         return {f"{path}.resources.requests.{found.resource}": quantity(found.resource, amount)} if amount > 0 else {}
 
     # The next rollout needs room for its surge pod.
-    return Remedy(settings=on_pods(lowered)(problem).settings, spare_pods=1)
+    return Remedy(settings=on_pods(lowered)(problem).settings, spare_pods=1, caveat="if it can do with that")
 
 
 def quantity(resource: str, nanos: int) -> str:
@@ -119,6 +120,18 @@ def _higher_quota(problem: Problem) -> Remedy:
     quota = Constraint.of(problem.evidence).by
     amounts = {key: amount for key, amount in problem.evidence.items() if key.startswith(_NEW_QUOTA)}
     return Remedy(settings=[Setting(quota, f"spec.{key}", str(amount)) for key, amount in amounts.items()])
+
+
+def _larger_group(nodes: int, problem: Problem) -> Remedy:
+    """Add nodes to a group that no autoscaler scales."""
+    name = f"{GROUP} {pool_name_of(Constraint.of(problem.evidence).pool)}"
+    group = problem.origins.group_objects.get(name)
+    if problem.drill or group is None or not is_fixed_group(group):
+        return Remedy()
+    size = group["spec"]["min"]
+    return Remedy(
+        settings=[Setting(name, "min", str(size + nodes))], text=f"grow {name} from {size} to {size + nodes} nodes"
+    )
 
 
 def _add_nodes(problem: Problem) -> Remedy:
@@ -219,6 +232,7 @@ def _allow_on_demand(problem: Problem) -> Remedy:
     return Remedy(settings=settings, spec={"nodePools": specs} if specs else {}, text=text)
 
 
+GROW_GROUP: Final = [partial(_larger_group, nodes) for nodes in (1, 2, 3, 4, 6, 10, 20)]
 _SMALLER: Final = [partial(_smaller_request, share) for share in _SHARES]
 _REPLICATE: Final = "replicate the data to another node and zone"
 ADD_ROOM: Final = "keep room for its pods on the nodes that they may use"
@@ -233,7 +247,12 @@ RAISE_QUOTA: Final = Fix("raise the ResourceQuota", _higher_quota)
 REASONS: Final = {
     "no-room": Cause(
         "a pod requests {asked} {resource}, and the nearest node that it could use has {room} free",
-        Fix("add nodes that have {asked} {resource} free for each Pending pod", old_pod_first, is_tried=True),
+        Fix(
+            "add nodes that have {asked} {resource} free for each Pending pod",
+            old_pod_first,
+            *GROW_GROUP,
+            is_tried=True,
+        ),
     ),
     "too-large": Cause(
         "a pod requests {asked} {resource}, and the largest node that it could use has {room}",
