@@ -9,11 +9,13 @@ from typing import Final
 
 from stowplan_autoscaling.inputs.leaves import Leaf, changed_leaves
 from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER
+from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.values import parse_duration
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
 from .edit import ObjectEdit, written_key
 
+_MOST_SHOWN: Final = 3
 _NAMES: Final = {
     r".*ontainers\[(.+)\]\.resources\.(request|limit)s\.cpu": r"the CPU \2 of container \1",
     r".*ontainers\[(.+)\]\.resources\.(request|limit)s\.(.+)": r"the \3 \2 of container \1",
@@ -33,10 +35,13 @@ def instruction(edits: Sequence[ObjectEdit], known: Collection[str]) -> str:
         steps = dict.fromkeys(_step(leaf, "--" if is_flag else "") for leaf in changed_leaves(edit.old, edit.new))
         target = "the Cluster Autoscaler" if is_flag else str(written_key(edit.latest))
         targets.setdefault(" and ".join(steps), []).append(target)
-    return "; ".join(
-        text if len(targets) == 1 and set(names) <= set(known) else f"{text} in {', '.join(names)}"
+    sentences = [
+        text if len(targets) == 1 and set(names) <= set(known) else f"{text} in {some_of(names)}"
         for text, names in targets.items()
-    )
+    ]
+    if len(sentences) > _MOST_SHOWN:
+        sentences[_MOST_SHOWN:] = ["do likewise in the others"]
+    return "; ".join(sentences)
 
 
 def _step(leaf: Leaf, prefix: str) -> str:

@@ -37,7 +37,9 @@ from stowplan_autoscaling.loading.owners import (
 )
 from stowplan_autoscaling.loading.pod_security import ENFORCE, violations
 from stowplan_autoscaling.loading.typed import typed_object
-from stowplan_autoscaling.results.findings.causes.room import ADD_ROOM, quota_evidence
+from stowplan_autoscaling.results.findings.causes.admission import quota_evidence, refusal_evidence
+from stowplan_autoscaling.results.findings.causes.constraint import Constraint, Evidence
+from stowplan_autoscaling.results.findings.causes.room import ADD_ROOM
 from stowplan_autoscaling.results.findings.edits import Fixes
 from stowplan_autoscaling.results.findings.wording import kept_by, reason_clause
 from stowplan_autoscaling.results.report import Finding
@@ -85,6 +87,13 @@ class _Failure(NamedTuple):
         """Return whether the other failure is of the same check, and no worse."""
         is_same = self.check == other.check and self.cause == other.cause
         return is_same and (other.is_crowded_out or not self.is_crowded_out)
+
+
+def _refused(workload: str, evidence: Evidence, quota: str = "") -> _Failure:
+    found = Finding(code="replicas-not-created", objects=(workload,), evidence=evidence)
+    return _Failure(
+        "admission", "cannot create all of its pods" if quota else "cannot create pods", quota=quota, found=found
+    )
 
 
 def static_findings(before: LoadedSimulation, after: LoadedSimulation) -> list[StaticFinding]:
@@ -159,8 +168,8 @@ class _Checks:
         yield from self._pod_security(workload)
         yield from self._absent_references(workload)
         if name in self._refusals:
-            fix = "set requests and limits that suit the namespace's LimitRange, and name a PriorityClass that exists"
-            yield _Failure("admission", f"cannot create pods: {self._refusals[name]}", fix)
+            classes = [manifest.name for manifest in self._loaded.of("PriorityClass")]
+            yield _refused(name, refusal_evidence(_pod_of(workload), classes, self._refusals[name]))
         else:
             yield from self._quota(workload, self._pods[name])
             yield from self._absent_claims(workload, self._pods[name])
@@ -280,7 +289,7 @@ class _Checks:
             name = f"ResourceQuota {workload.namespace}/{quota.metadata.name}"
             tracked = tracked_for_pods(quota.spec.hard or ())
             if complaint := self._admission.usages.of(pod).complaint(tracked):
-                yield _Failure("admission", f"cannot create pods: {name}: {complaint}", "set those requests and limits")
+                yield _refused(workload.described, Constraint("refused", said=f"{name}: {complaint}").evidence)
                 return
             total = Counter(own) if workload.kind not in REPLICATED else Counter[str]()
             for other in self._neighbours[workload.namespace]:
@@ -288,8 +297,7 @@ class _Checks:
                     for resource, amount in self._charge(its_pod, quota).items():
                         total[resource] += amount * self._replicas(other)
             if evidence := quota_evidence(quota, total, own, {}):
-                found = Finding(code="replicas-not-created", objects=(workload.described,), evidence=evidence)
-                yield _Failure("admission", "cannot create all of its pods", quota=name, found=found)
+                yield _refused(workload.described, evidence, quota=name)
                 return
 
     def _charge(self, pod: ClusterPod, quota: ResourceQuota) -> dict[str, int]:

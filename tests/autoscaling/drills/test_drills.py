@@ -233,7 +233,8 @@ def test_a_timeline_sets_the_replicas_and_its_later_changes_are_no_harm(rehearse
 
 def test_a_given_factor_beyond_the_headroom_fails(rehearse):
     (drill,) = rehearse(busy(most=5), "traffic", factor=3).drills
-    assert (drill.status, 1.6 <= drill.headroom <= 1.8, confirmed(drill)) == ("failed", True, ["double maxReplicas"])
+    assert (drill.status, 1.6 <= drill.headroom <= 1.8) == ("failed", True)
+    assert [text.partition(" from")[0] for text in confirmed(drill)] == ["raise maxReplicas"]
 
 
 def test_drills_hold_the_load_and_the_replicas_of_the_busiest_moment(rehearse, tmp_path):

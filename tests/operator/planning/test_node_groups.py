@@ -139,7 +139,7 @@ def test_a_pending_daemon_needs_a_higher_priority_and_not_more_nodes(tmp_path):
     cluster = Cluster().deployment("web", 3, cpu="3700m")
     cluster.add(workload("DaemonSet", "agent", None, cpu="500m"))
     text = plan(tmp_path, cluster)
-    assert "cpu, and the nearest node" in text
+    assert "Insufficient cpu" in text
     assert "their priority of 0" in text
 
 

@@ -65,7 +65,16 @@ def web(cpu="500m", **pool):
     return labelled(Cluster(**pool), {"disk": "ssd"}).deployment("web", 3, cpu)
 
 
+def with_class(cluster, name):
+    cluster.add({"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": name}, "value": 5})
+    return cluster
+
+
 STATIC = {
+    "change priorityClassName from urgnet to urgent": (
+        with_class(web(), "urgent"),
+        pod_patch(priorityClassName="urgnet"),
+    ),
     "change the nodeSelector to disk=ssd": (web(), pod_patch(nodeSelector={"disk": "sdd"})),
     "change the node affinity on disk to ssd": (web(), pod_patch(affinity=affinity("disk", "sdd"))),
     "stop requiring the label team": (web(karpenter=["on-demand"]), pod_patch(nodeSelector={"team": "a"})),

@@ -122,7 +122,7 @@ def test_an_account_that_is_newer_than_the_snapshot_exists(write):
     ("same", "old", "new", "words"),
     [
         ([runtime("1")], [WEB], [IN_KATA], ""),
-        ([runtime("8")], [WEB], [IN_KATA], "requests 9 of cpu"),
+        ([runtime("8")], [WEB], [IN_KATA], "requests 9 cpu"),
         ([runtime("1", "other")], [WEB], [IN_KATA], "RuntimeClass kata does not exist"),
         ([runtime("1", "other")], [WEB], [IN_KATA, runtime("1")], ""),
         ([WEB], [AGENT], [NOWHERE], "runs on no node"),

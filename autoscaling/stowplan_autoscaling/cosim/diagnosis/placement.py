@@ -9,16 +9,17 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.cluster.admission.pod_usage import tracked_for_pods
 from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.cosim.observers.pods import PENDING, READY, STARTING, PodLife
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.results.findings.causes.admission import quota_evidence, refusal_evidence
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint, Evidence
-from stowplan_autoscaling.results.findings.causes.room import quota_evidence
 from stowplan_autoscaling.supply.karpenter.claims import NO_TYPE
 from stowplan_autoscaling.supply.loops.karpenter_setup import BLACKLISTED
-from stowplan_scheduler.objects import Pod
+from stowplan_scheduler.objects import Pod, key_of
 from stowplan_scheduler.quantity import parse_quantity
 
 from .constraints import POD_RULES, ROOM_RULES, binding_constraint, untolerated
@@ -105,22 +106,23 @@ class Placement:
         return None
 
     def why_refused(self, workload: str) -> Evidence:
-        """Return the quota that has no room for the missing pods of a workload, if there is one."""
+        """Return the rule of admission or the quota that refuses the missing pods of a workload, if there is one."""
         key, server, admission = Key.parse(workload), self.assembly.server, self.assembly.admission
         owner = server.find(key.kind, key.path) if key.kind in REPLICATED else None
         if owner is None:
             return {}
         metadata = replace(owner.spec.template.metadata, name=key.name, namespace=key.namespace)
+        sample = ClusterPod(metadata=metadata, spec=owner.spec.template.spec)
         try:
-            usage = admission.usages.of(
-                admission.defaulted(ClusterPod(metadata=metadata, spec=owner.spec.template.spec))
-            )
-        except ApiError:
-            return {}
+            usage = admission.usages.of(admission.defaulted(sample))
+        except ApiError as error:
+            return refusal_evidence(sample, server.all("PriorityClass"), str(error))
         own = [server.get("Pod", life.key) for life in self.lives(workload, PENDING, STARTING, READY)]
         for quota in server.all("ResourceQuota").values():
             if quota.metadata.namespace != key.namespace or not all(map(usage.matches, quota.spec.requirements)):
                 continue
+            if complaint := usage.complaint(tracked_for_pods(quota.spec.hard or ())):
+                return Constraint("refused", said=f"ResourceQuota {key_of(quota.metadata)}: {complaint}").evidence
             per_pod = {resource: amount.nanos for resource, amount in usage.amounts}
             used = {resource: parse_quantity((quota.status.used or {}).get(resource, 0)) for resource in per_pod}
             total = {resource: used[resource] + owner.spec.replicas * per_pod[resource] for resource in per_pod}

@@ -9,14 +9,14 @@ from collections.abc import Mapping
 from typing import Final
 
 from . import symptoms
-from .causes import autoscalers, eviction, jobs, node_selection, nodes, pod_rules, replicas, resources, room
+from .causes import admission, autoscalers, eviction, jobs, node_selection, nodes, pod_rules, replicas, resources, room
 from .causes.cause import Code
 
-CONSTRAINTS: Final = node_selection.REASONS | pod_rules.REASONS | room.REASONS
+CONSTRAINTS: Final = node_selection.REASONS | pod_rules.REASONS | room.REASONS | admission.REASONS
 """These reasons keep a pod from being created or placed."""
 REASONS: Final = CONSTRAINTS | replicas.REASONS | autoscalers.REASONS | resources.REASONS | jobs.REASONS | nodes.REASONS
 """These controller decisions can explain any finding. The evidence `reason` selects one, and its fix comes first."""
-_SHORTAGES: Final = room.SHORTAGES | replicas.SHORTAGES
+_SHORTAGES: Final = room.SHORTAGES | admission.SHORTAGES | replicas.SHORTAGES
 
 CODES: Final[Mapping[str, Code]] = {
     # ---- workloads ---------------------------------------------------------------------------

@@ -1,4 +1,4 @@
-"""Causes for which a pod finds no room: on the nodes, within the limits of a pool, or under a quota."""
+"""Causes for which a pod finds no room: on the nodes, or within the limits of a pool."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Final
 
-from stowplan_autoscaling.cluster.objects.quota import ResourceQuota
 from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.edits.remedy import (
     Problem,
@@ -28,19 +27,16 @@ from stowplan_autoscaling.loading.pools.group_objects import GROUP, is_fixed_gro
 from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, ON_DEMAND
 from stowplan_scheduler.names import ZONE_LABEL
-from stowplan_scheduler.objects import key_of
 from stowplan_scheduler.quantity import NANOS, format_quantity, parse_quantity
 from stowplan_scheduler.resources import pod_requests
 
 from .cause import Cause, Fix
-from .constraint import Constraint, Evidence
+from .constraint import Constraint
 
 _MOST_NODES: Final = 200
 _SHARES: Final = (0.9, 0.75, 0.6, 0.45, 0.3, 0.2, 0.1)
 """A pod that is larger than every node is tried with these shares of the largest."""
 _FACTORS: Final = (2, 4, 10)
-_NEW_QUOTA: Final = "hard."
-"""Evidence whose key is this prefix and a resource has the amount that a quota needs."""
 
 
 def old_pod_first(problem: Problem) -> Remedy:
@@ -92,34 +88,6 @@ def quantity(resource: str, nanos: int) -> str:
         if text.endswith("i") and ("." in text or parse_quantity(text) != nanos)
         else text
     )
-
-
-def quota_evidence(
-    quota: ResourceQuota, total: Mapping[str, int], per_pod: Mapping[str, int], used: Mapping[str, int]
-) -> Evidence:
-    """Return why a quota refuses a workload's pods, or nothing if it has room for them.
-
-    The amounts are in nanos: the `total` of the namespace once all replicas exist, and what is `used` now. The new
-    quota has room for one more pod, which a rollout needs.
-    """
-    evidence: Evidence = {}
-    for resource, hard in (quota.spec.hard or {}).items():
-        if not per_pod.get(resource):
-            continue
-        needed = max(total[resource], used.get(resource, 0) + per_pod[resource])
-        enough = max(needed, total[resource] + per_pod[resource])
-        if enough > parse_quantity(hard):
-            evidence[_NEW_QUOTA + resource] = quantity(resource, enough)
-        if needed > parse_quantity(hard):
-            name, asked = f"ResourceQuota {key_of(quota.metadata)}", quantity(resource, needed)
-            evidence |= Constraint("quota", by=name, resource=resource, asked=asked, room=str(hard)).evidence
-    return evidence if "reason" in evidence else {}
-
-
-def _higher_quota(problem: Problem) -> Remedy:
-    quota = Constraint.of(problem.evidence).by
-    amounts = {key: amount for key, amount in problem.evidence.items() if key.startswith(_NEW_QUOTA)}
-    return Remedy(settings=[Setting(quota, f"spec.{key}", str(amount)) for key, amount in amounts.items()])
 
 
 def _larger_group(nodes: int, problem: Problem) -> Remedy:
@@ -242,7 +210,6 @@ MORE_PODS: Final = "raise maxPods (on EKS, with prefix delegation)"
 OUTRANK: Final = "give it a PriorityClass at least as high as that of the other pods"
 PLACEHOLDERS: Final = "keep spare nodes with placeholder pods"
 RAISE_LIMIT: Final = Fix("raise the {bound}", *(partial(_higher_limits, factor) for factor in _FACTORS), is_tried=True)
-RAISE_QUOTA: Final = Fix("raise the ResourceQuota", _higher_quota)
 
 REASONS: Final = {
     "no-room": Cause(
@@ -277,7 +244,6 @@ REASONS: Final = {
     "preempted": Cause("{by} had preempted its pods", OUTRANK),
     "pool-limit": Cause("the node autoscaler has reached the {bound}", RAISE_LIMIT),
     "volume-lost": Cause("no other node can attach the volume of {claims}", _REPLICATE),
-    "quota": Cause("{by} allows {room} of {resource}, and {asked} is needed", RAISE_QUOTA),
     "min-values": Cause(
         "Karpenter launches no node, because fewer instance types fit the pods than minValues asks for",
         "lower minValues",
@@ -312,7 +278,6 @@ SHORTAGES: Final = {
             _allow_on_demand,
         ),
     ),
-    "quota": Cause("a ResourceQuota refuses more pods{detail: (%)}", RAISE_QUOTA),
     "pod-ips": Cause("no pod IPs are left", "add an address range for pods"),
     "webhook-down": Cause(
         "a webhook with failurePolicy: Fail has no ready pod and refuses all new ones{detail: (%)}",
