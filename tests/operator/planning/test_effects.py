@@ -116,7 +116,7 @@ def test_a_long_fix_is_a_patch_that_plan_takes(tmp_path, monkeypatch):
     [
         (
             fixed_group(),
-            "4 nodes that no autoscaler removes (ip-10-0-0-0.ec2.internal and 3 more): the CPU requests need 2",
+            "4 nodes that no known autoscaler removes (ip-10-0-0-0.ec2.internal and 3 more): the CPU requests need 2",
         ),
         (
             grouped([("work", 3, 3, 5)], flags=None).deployment("web", 3),

@@ -327,7 +327,7 @@ def test_a_cron_job_that_fits_no_pool_is_such_a_gap_whether_it_is_due_or_not(sch
 def test_a_drill_that_runs_out_of_room_has_that_gap_too(labels, said):
     dump = cluster(labels)
     dump.running(workload("Deployment", "web", 2, cpu="3"))
-    Path("cluster.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": dump.items}))
+    assert ("losing the largest node" in plan(dump)[1]) == (not labels)
     assert said in invoke(*"drill node --snapshot cluster.json --no-prometheus --no-report -j1".split()).stdout
 
 

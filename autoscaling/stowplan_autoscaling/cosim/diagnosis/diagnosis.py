@@ -149,7 +149,11 @@ class Diagnosis:
         if requested > _GROWTH * self._requested:
             self._requested = requested
             pools = () if rules is None else world.simulation.pools
-            self._losses = list(losses(what_if, pools, self._sizes, self._real))
+            provided = {
+                name for gap in world.simulation.gaps if gap.code == "nodes-on-demand" for name in gap.workloads
+            }
+            found = losses(what_if, pools, self._sizes, self._real)
+            self._losses = [loss for loss in found if not provided.issuperset(loss.objects)]
         return what_if
 
     def _placeholders(self) -> set[str]:

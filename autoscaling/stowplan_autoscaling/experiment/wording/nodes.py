@@ -49,7 +49,7 @@ def _pool_line(size: PoolSize, nodes: Sequence[SurveyedNode]) -> str:
     needed = min(size.needed, count - len(spare)) if spare else size.needed
     need = f"{_NEEDS[size.constraint].format(size.subject)} {needed:,}" if needed else "no workload needs one"
     if size.fixed == count:
-        return f"{counted(count, 'node')} that no autoscaler removes ({pools or some_of(size.nodes, 1)}): {need}"
+        return f"{counted(count, 'node')} that no known autoscaler removes ({pools or some_of(size.nodes, 1)}): {need}"
     clauses = [need]
     if spare:
         verb = "stays" if len(spare) == 1 else "stay"
@@ -63,7 +63,7 @@ def _pool_line(size: PoolSize, nodes: Sequence[SurveyedNode]) -> str:
         rule = _main_keeper([node for node in nodes if node.state == "needed"])
         clause = f"{rest:,} more {'has' if rest == 1 else 'have'} pods that fit on no other node"
         clauses.append(f"{clause}, partly because {rule}" if rule else clause)
-    beside = f" and {size.fixed:,} that no autoscaler removes" if size.fixed else ""
+    beside = f" and {size.fixed:,} that no known autoscaler removes" if size.fixed else ""
     return f"{counted(count - size.fixed, 'node')} in {pools}{beside}: {'; '.join(clauses)}"
 
 
