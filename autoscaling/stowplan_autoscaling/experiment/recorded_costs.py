@@ -13,7 +13,6 @@ from stowplan_autoscaling.ecosystem.clouds import is_serverless
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.checks.known import labels_of_node
-from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.results.levels import rounded
 
 from .footprints import GPU_SHARE, RATES, Footprint
@@ -32,11 +31,14 @@ class Capacity(NamedTuple):
 
 
 class RecordedCosts:
-    """The figures that a run would measure if it matched the recording. `capacities` are by node, if they are known."""
+    """The figures that a run would measure if it matched the recording.
 
-    def __init__(self, cluster: RecordedCluster, capacities: Mapping[str, Capacity]) -> None:
+    `capacities` are by node, if they are known. `placed` has the pods on nodes of the workloads that lack replicas.
+    """
+
+    def __init__(self, cluster: RecordedCluster, capacities: Mapping[str, Capacity], placed: Mapping[str, int]) -> None:
         self._cluster, self._placement, self._loaded = cluster, cluster.placement, cluster.placement.loaded
-        self._capacities = capacities
+        self._capacities, self._placed = capacities, placed
         self._hours = self._loaded.spec.duration / 3600e9
         self._serverless = {node.name for node in self._loaded.of("Node") if is_serverless(labels_of_node(node))}
         self._prices = {name: offer.price for name, offer in self._loaded.node_offers.items()}
@@ -90,7 +92,7 @@ class RecordedCosts:
         billed = initial_rate(self._loaded) / listed if listed else 1.0
         for name, requested in self._cluster.requested.items():
             series = usage.of(name)
-            pods = float(series.pods.clip(max=self._most_placed(name)).mean())
+            pods = float(series.pods.clip(max=self._placed.get(name, np.inf)).mean())
             size = requested.mean / requested.mean[PODS] if requested.mean[PODS] else requested.pod
             if pods:
                 footprints[name] = Footprint(
@@ -103,15 +105,6 @@ class RecordedCosts:
                     cost=pods * self._pod_price(name, size) * billed * self._hours,
                 )
         return footprints
-
-    def _most_placed(self, workload: str) -> float:
-        """Return how many of a workload's replicas can count. Those that are Pending today pay for no node."""
-        return self._placement.hosts[workload].total() if workload in self._with_pending_pods else np.inf
-
-    @cached_property
-    def _with_pending_pods(self) -> set[str]:
-        pending = (pod for pod in self._loaded.of("Pod") if not at(pod.value, "spec").get("nodeName"))
-        return {self._placement.owners.top(pod) for pod in pending}
 
     def _pod_price(self, workload: str, size: Floats) -> float:
         """Return a pod's hourly share of the nodes that it runs on, or else of those that would suit it."""

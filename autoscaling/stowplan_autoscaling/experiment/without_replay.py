@@ -39,6 +39,7 @@ SHORT_RUN: Final = 600
 
 _LONG_AT_MAXIMUM: Final = 300
 _HPA_TOLERANCE: Final = 1.1
+_UNPLACED: Final = frozenset({"pods-pending", "no-pool-fits", "replicas-not-created", "unschedulable", "not-created"})
 _CHURN_CODES: Final = frozenset({"single-replica-moved", "pods-killed", "node-churn", "hpa-inflated"})
 _CHURN_CAUSES: Final = frozenset({"consolidation", "scale-down", "drift", "expiry", "spot-interruption"})
 """Within minutes, it is chance which pods lose their node. Such findings are left to the replay."""
@@ -81,10 +82,13 @@ def _measures(
     whole: LoadedSimulation, today: LoadedSimulation, short: RunReport, capacities: Mapping[str, Capacity]
 ) -> Measures:
     cluster = RecordedCluster(Placement(whole))
-    costs = RecordedCosts(cluster, capacities)
     findings = [
         found for found in short.finding_details if found.code not in _CHURN_CODES and found.cause not in _CHURN_CAUSES
     ]
+    # Replicas that are Pending or refused pay for no node.
+    lacking = {name for found in findings if {found.code, found.cause} & _UNPLACED for name in found.objects}
+    hosts = Placement(today).hosts
+    costs = RecordedCosts(cluster, capacities, {name: hosts[name].total() for name in lacking})
     still_there = {name for found in findings if found.code == "hpa-at-max" for name in found.objects}
     findings += [found for found in _recorded_maximums(cluster) if still_there.isdisjoint(found.objects)]
     if single := without_spare_replica(today):

@@ -18,7 +18,7 @@ from .plan import INPUT_NAMES, history_option, history_seconds, input_options
 _SETTINGS = ("cpu", "memory", "hpa", "consolidation", "families", "scheduler")
 _REPEATED = (
     "example", "file", *INPUT_NAMES, "lookback", "only", "skip", "keep", "repairs", "lower_limits", "tolerance",
-    "allowed", "margin", "max_target", "min_replicas", "include",
+    "allowed", "margin", "max_target", "min_replicas",
 )  # fmt: skip
 """A command that the answer suggests repeats these options."""
 
@@ -165,7 +165,8 @@ def tune(ctx: click.Context, /, **options: Any) -> None:
       2  the input or the arguments cannot be used
     """  # noqa: D301 - click looks for the character \b
     given = given_options(ctx)
-    pairs = [("budget", "trials"), ("jobs", "executor"), *(("file", name) for name in (*INPUT_NAMES, "lookback"))]
+    pairs = [("budget", "trials"), ("jobs", "executor"), ("quick", "include")]
+    pairs += [("file", name) for name in (*INPUT_NAMES, "lookback")]
     for one, other in pairs:
         if one in given and other in given:
             raise click.UsageError(f"{given[one]} and {given[other]} exclude each other", ctx)

@@ -1,18 +1,21 @@
 """`tune --quick` sizes from usage, runs only what scales, and leaves out what only the whole cluster could clear."""
 
 import json
+from pathlib import Path
 
 import pytest
+import yaml
 
 from stowplan_autoscaling.experiment import compare, plan_of
 from stowplan_autoscaling.fitting import Settings, fit, write_directory
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.tuning import Budget, Rules
+from stowplan_autoscaling.tuning.quick.search import QuickSearch
 from stowplan_operator.planning import Tuning, tune
 from support.recorded_cluster import hpa
 from support.simulations import write
 from support.sweeps import EXHAUSTIVE
-from support.tuning import Here, deployment, searched, simulation, usage
+from support.tuning import Here, deployment, prepared, searched, simulation, usage
 from support.varied_clusters import SHAPES, cluster_named
 
 WEB = "Deployment shop/web"
@@ -93,6 +96,30 @@ def test_a_repair_needs_room_on_fixed_nodes(replicas, fits, tmp_path):
     report = quick(tmp_path, simulation(objects, demand, cluster=SMALL_NODES))
     assert ((WEB, "memory") in edits(report.changes)) == fits
     assert ("may not fit" in reasons(report.left_out)) != fits
+
+
+@pytest.mark.parametrize(("on_peak", "fits"), [(3, True), (7, False)])
+def test_a_repair_needs_room_on_the_most_demanding_day_too(on_peak, fits, tmp_path):
+    typical, peak = (
+        simulation([deployment("web", replicas=count)], [usage("web", 0.4 * count, memory="2Gi")], cluster=SMALL_NODES)
+        for count in (2, on_peak)
+    )
+    peak["spec"]["candidates"] = [{"name": "current"}]
+    whole = prepared(tmp_path, typical, peak=peak)
+    search = QuickSearch(whole.trials, whole.plan, whole.rules, Budget(), None)
+    search.run()
+    assert search.effects[WEB].is_change == fits
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("start", "is_advised"), [("20s", True), ("6m", False)])
+def test_no_node_is_freed_beside_a_single_replica_that_is_slow_to_start(start, is_advised, tmp_path):
+    source = Path(fitted(tmp_path, "tight packing", lambda objects: [*objects, deployment("web", replicas=1)]))
+    document = yaml.safe_load(source.read_text())
+    document["spec"]["kubelet"]["startups"] = [{"target": {"namespace": "shop", "name": "web"}, "median": start}]
+    report = quick(tmp_path, write(source.parent, document))
+    assert bool(report.changes) == is_advised
+    assert ("is slow to start" in reasons(report.left_out)) != is_advised
 
 
 def test_a_simulation_with_goals_of_its_own_is_refused(tmp_path):

@@ -67,6 +67,8 @@ def test_a_standing_cause_and_the_single_replicas_are_named():
     found = findings(recorded("three nodes", objects))
     assert found["no-spare-replica"].objects == ("Deployment shop/single",)
     assert any("shop/stuck" in finding.text and "disk" in finding.text for finding in found.values())
+    shares = json.loads(Path("out/comparison.json").read_text())["candidates"][0]["allocation"]["byWorkload"]
+    assert "Deployment shop/stuck" not in {share["name"] for share in shares}
     assert not Path("out/runs").exists()
 
 

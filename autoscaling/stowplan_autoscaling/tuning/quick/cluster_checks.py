@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -42,9 +42,16 @@ class ClusterChecks:
     `slowed` are the rollouts that the remaining advice makes slower.
     """
 
-    def __init__(self, trials: Trials, cluster: RecordedCluster, effects: Mapping[str, Effect], rules: Rules) -> None:
+    def __init__(
+        self, trials: Trials, days: Sequence[RecordedCluster], effects: Mapping[str, Effect], rules: Rules
+    ) -> None:
+        """`days` has the cluster on each replayed day, the typical one first."""
         self._trials, self._rules = trials, rules
-        self._before = cluster_with(cluster, (effect.undone() for effect in effects.values()))
+        self._before = cluster_with(days[0], (effect.undone() for effect in effects.values()))
+        for day in days[1:]:
+            for name in day.requested.keys() & self._before.requested.keys():
+                typical = self._before.requested[name]
+                self._before.requested[name] = typical._replace(peak=np.maximum(typical.peak, day.requested[name].peak))
         self.effects = dict(effects)
         self.left_out: dict[str, str] = {}
         self.slowed: list[StaticFinding] = []

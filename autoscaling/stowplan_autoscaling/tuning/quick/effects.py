@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from stowplan_autoscaling.experiment.pricing.placement import size_of
+from stowplan_autoscaling.experiment.pricing.placement import PODS, size_of
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.experiment.recorded_usage import RecordedUsage
 from stowplan_autoscaling.experiment.run_tables import Held
@@ -120,11 +120,13 @@ def cluster_with(cluster: RecordedCluster, effects: Iterable[Effect]) -> Recorde
         pods = effect.samples.pods if effect.subject.workload.is_batch else effect.samples.replicas
         recorded, pod = cluster.requested[name], effect.subject.workload.pod_with(setting)
         size = np.append(size_of(pod), 1)
+        # Another day may have had a higher peak, which changes in the same proportion.
+        higher = max(recorded.peak[PODS] / max(recorded.pods.values.max(), 1.0), 1.0)
         changed.requested[name] = recorded._replace(
             pod=size,
             first=size * pods[0],
             mean=size * pods.mean(),
-            peak=size * pods.max(),
+            peak=size * np.rint(pods.max() * higher),
             pods=Held(effect.samples.seconds, pods),
             gets_pods=recorded.gets_pods or effect.is_change,
         )

@@ -46,6 +46,9 @@ class QuickSearch:
         self.rules = replace(rules, min_replicas=maxsize)
         self.inventory = Inventory(trials.today, parse_simulation(trials.document_with(())).spec, self.rules)
         self.cluster = RecordedCluster(Placement(trials.today))
+        self._days = [self.cluster]
+        if trials.peak is not None:
+            self._days.append(RecordedCluster(Placement(trials.peak.first)))
         self.effects: dict[str, Effect] = {}
         self.left_alone = dict(self.inventory.left_alone)
         self.left_out: dict[str, str] = {}
@@ -73,12 +76,12 @@ class QuickSearch:
 
     def run(self) -> None:
         """Find the advice and check it. Raises RunFailedError, InputError, and what the executor raises."""
-        effects = {name: Effect.of(subject, subject.fallback) for name, subject in self._recorded.items()}
-        effects = {name: effect for name, effect in effects.items() if name not in self.reach}
+        sized = {name: subject for name, subject in self._recorded.items() if name not in self.reach}
+        effects = {name: Effect.of(subject, subject.fallback) for name, subject in sized.items()}
         if self.reach:
             effects |= self._searched()
         self.trials.progress.step("checking all patches together", 0)
-        checks = ClusterChecks(self.trials, self.cluster, effects, self.rules)
+        checks = ClusterChecks(self.trials, self._days, effects, self.rules)
         checks.run()
         self.effects, self.slowed = checks.effects, checks.slowed
         self.left_out |= checks.left_out
@@ -97,10 +100,8 @@ class QuickSearch:
     def _recorded(self) -> dict[str, Subject]:
         """The workloads that can be sized without a run."""
         names = [name for name, workload in self.inventory.workloads.items() if self._is_recorded(workload)]
-        inventory, clusters = self.inventory.narrowed(names), [self.cluster]
-        if self.trials.peak is not None:
-            clusters.append(RecordedCluster(Placement(self.trials.peak.first)))
-        days = [recorded_day(cluster, inventory.workloads.values()) for cluster in clusters]
+        inventory = self.inventory.narrowed(names)
+        days = [recorded_day(cluster, inventory.workloads.values()) for cluster in self._days]
         subjects = subjects_of(inventory, days, None, self.trials.split, self.lookback, self.rules)
         self._note_left_alone(inventory, set(names) - self.reach)
         return subjects
