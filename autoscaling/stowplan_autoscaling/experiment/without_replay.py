@@ -2,30 +2,24 @@
 
 from __future__ import annotations
 
-import math
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 
 from stowplan_autoscaling.cosim import run
-from stowplan_autoscaling.hpa.defaults import default_hpa
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of
-from stowplan_autoscaling.loading.owners import target_of
 from stowplan_autoscaling.results import NullSink, RunReport, UnfinishedError
 from stowplan_autoscaling.results.findings import finding
-from stowplan_autoscaling.results.findings.edits import Fixes
-from stowplan_autoscaling.results.report import Finding
 
 from .assembling import report_of
 from .comparison import ComparisonReport, Scope
 from .measuring import SCHEMA, Measures
-from .pricing.placement import CPU, Placement
+from .pricing.placement import Placement
 from .pricing.recorded import RecordedCluster
 from .recorded_costs import Capacity, RecordedCosts
-from .recorded_usage import RecordedUsage
+from .recorded_hpas import recorded_hpa_findings
 from .runner import RunFailedError
 from .spare_replicas import without_spare_replica
 
@@ -37,8 +31,6 @@ if TYPE_CHECKING:
 SHORT_RUN: Final = 600
 """The seconds of today's state that are simulated. An HPA at its maximum is a finding after 300."""
 
-_LONG_AT_MAXIMUM: Final = 300
-_HPA_TOLERANCE: Final = 1.1
 _UNPLACED: Final = frozenset({"pods-pending", "no-pool-fits", "replicas-not-created", "unschedulable", "not-created"})
 _CHURN_CODES: Final = frozenset({"single-replica-moved", "pods-killed", "node-churn", "hpa-inflated"})
 _CHURN_CAUSES: Final = frozenset({"consolidation", "scale-down", "drift", "expiry", "spot-interruption"})
@@ -89,8 +81,8 @@ def _measures(
     lacking = {name for found in findings if {found.code, found.cause} & _UNPLACED for name in found.objects}
     hosts = Placement(today).hosts
     costs = RecordedCosts(cluster, capacities, {name: hosts[name].total() for name in lacking})
-    still_there = {name for found in findings if found.code == "hpa-at-max" for name in found.objects}
-    findings += [found for found in _recorded_maximums(cluster) if still_there.isdisjoint(found.objects)]
+    known = {(found.code, found.objects) for found in findings}
+    findings += [found for found in recorded_hpa_findings(cluster) if (found.code, found.objects) not in known]
     if single := without_spare_replica(today):
         findings.append(finding("no-spare-replica", single, workloads=len(single)))
     return Measures(
@@ -109,28 +101,3 @@ def _measures(
         footprints=costs.footprints(),
         explanations=short.explanations,
     )
-
-
-def _recorded_maximums(cluster: RecordedCluster) -> Iterator[Finding]:
-    """Yield a finding for each HPA whose recorded CPU usage asked for more replicas than its maximum."""
-    loaded = cluster.placement.loaded
-    if loaded.recording is None:
-        return
-    usage, fixes = RecordedUsage(cluster), Fixes(loaded)
-    for hpa in loaded.of("HorizontalPodAutoscaler"):
-        spec, workload = default_hpa(autoscaler_of(hpa)).spec, target_of(hpa)
-        on_cpu = (metric.resource for metric in spec.metrics if metric.resource and metric.resource.name == "cpu")
-        target = next((resource.target.average_utilization for resource in on_cpu), None)
-        if not target or workload not in cluster.requested or not (request := cluster.requested[workload].pod[CPU]):
-            continue
-        series = usage.of(workload)
-        percents = 100 * series.cpu[series.pods == spec.max_replicas] / (spec.max_replicas * request)
-        seconds = int((percents > _HPA_TOLERANCE * target).sum()) * loaded.spec.sampling.period / SECOND
-        if seconds >= _LONG_AT_MAXIMUM:
-            peak, replicas = float(percents.max()), spec.max_replicas
-            found = finding(
-                "hpa-at-max", [hpa.described, workload], cause="load", metric="cpu", value=round(peak), target=target,
-                unit="%", metric_unit="%", replicas=replicas, useful=replicas, seconds=seconds,
-                wanted=math.ceil(replicas * peak / target),
-            )  # fmt: skip
-            yield fixes.added_to(found)

@@ -15,8 +15,9 @@ def history_since(history: History, start: int) -> History:
     """Return the history from a Unix time on. Peaks and counts that sum up several hours may reach back further."""
     if start <= history.start:
         return history
+    signals = {signal: _since(found, start) for signal, found in history.signals.items()}
     # Where the pods were is known only at the original start, so they begin where they are today.
-    signals = {signal: _since(found, start) for signal, found in history.signals.items() if signal != Signal.FIRST_PODS}
+    signals.pop(Signal.FIRST_PODS, None)
     return replace(history, start=start, signals=signals)
 
 

@@ -17,6 +17,7 @@ from stowplan_operator.planning.question import Question, TuningOptions
 from stowplan_operator.recording import Contents, write_recording
 from stowplan_operator.snapshot.writing import SnapshotResult
 from support.commands import invoke
+from support.recorded_cluster import hpa
 from support.tuning import deployment
 from support.varied_clusters import cluster_named
 
@@ -74,12 +75,23 @@ def test_a_standing_cause_and_the_single_replicas_are_named():
 
 def test_an_hpa_that_was_short_of_replicas_earlier_in_the_history_is_named():
     cluster, _ = cluster_named("three nodes")
-    assert findings(recorded("three nodes")).keys().isdisjoint({"hpa-at-max", "no-spare-replica"})
+    assert findings(recorded("three nodes")).keys().isdisjoint({"hpa-at-max", "hpa-at-min", "no-spare-replica"})
     objects, workload = deepcopy(cluster.objects), cluster.workloads[0]
     spec = next(value["spec"] for value in objects if value["kind"] == "HorizontalPodAutoscaler")
     spec["maxReplicas"] = int(workload.replicas.max())
     spec["metrics"][0]["resource"]["target"]["averageUtilization"] = 42
     assert findings(recorded("three nodes", objects))["hpa-at-max"].evidence["wanted"] > spec["maxReplicas"]
+
+
+def test_a_minimum_that_the_recorded_load_never_needed_is_named():
+    cluster, _ = cluster_named("pod limit")
+    workload = max(cluster.workloads, key=lambda workload: workload.replicas.max())
+    scaler = hpa(workload.name, 150)
+    scaler["metadata"]["namespace"] = workload.namespace
+    scaler["spec"]["minReplicas"] = int(workload.replicas.max())
+    found = findings(recorded("pod limit", [*cluster.objects, scaler]))["hpa-at-min"]
+    assert found.evidence["wanted"] <= scaler["spec"]["minReplicas"] / 2
+    assert found.edits
 
 
 def test_a_recording_gives_the_end_of_its_window():

@@ -57,7 +57,7 @@ def cluster_answer(
         parts.poor_replay(report.backtest),
     )
     problems = Listing(
-        "Findings",
+        "Findings" if report.scope.is_replayed else "Findings, priced at the present load",
         [_finding_line(found, report) for found in findings],
         commands=[_command(found, options, patches or {}) for found in findings],
         most=_FINDINGS,
@@ -146,8 +146,8 @@ def _left_to_replay(report: ComparisonReport) -> str:
             "longer run adds where the nodes settle, and the outages on the way."
         )
     return (
-        "Costs are as recorded, and causes and their amounts are today's. A replay adds the backtest and what needs "
-        "time to show: outages, node churn, late or flapping scaling, idle minReplicas, and faults that are over. "
+        "Costs are as recorded, and causes are those of the present. A replay adds the backtest and what needs "
+        "time to show: outages, node churn, late or flapping scaling, and faults that are over. "
         "`stowplan plan` replays unless you give --no-replay."
     )
 
