@@ -1,6 +1,7 @@
 """The installed chart on real kubelets. deploy/kind/install.sh names this file; pytest does not find it by itself."""
 
 import json
+import shlex
 import subprocess
 import sys
 import threading
@@ -291,11 +292,11 @@ def test_a_service_scales_and_loses_no_pod_in_a_crash_or_an_upgrade(cluster, nod
     assert answers["409"] == 0, "a pod was bound twice"
 
 
-def wait_for_history(cluster):
-    """Wait until Prometheus has the five minutes that a live run needs. Its first scrapes come late."""
+def wait_for_history(cluster, minutes=5):
+    """Wait until Prometheus has so many minutes of history. Its first scrapes come late."""
     (pod,) = cluster.kubectl.get("pods", "-n", "stowplan-monitoring", "-l", "app=prometheus")["items"]
     started = datetime.fromisoformat(pod["status"]["containerStatuses"][0]["state"]["running"]["startedAt"])
-    time.sleep(max(0, started.timestamp() + 420 - time.time()))
+    time.sleep(max(0, started.timestamp() + 60 * (minutes + 2) - time.time()))
 
 
 @pytest.mark.timeout(900)
@@ -312,3 +313,20 @@ def test_a_live_question_reads_prometheus(cluster, executor, setting, outcome):
         assert status["lastResult"]["outcome"] == outcome
         if outcome == "Harm":
             assert "raise the memory limit" in status["lastResult"]["findings"][0]["fix"]
+
+
+@pytest.mark.timeout(2700)
+@pytest.mark.parametrize("executor", ["Child", "Job"])
+def test_a_live_question_reads_prometheus_for_a_review(cluster, executor, repository, tmp_path):
+    """Advice needs half an hour of history, so this test is the last."""
+    wait_for_history(cluster, minutes=35)
+    review = yaml.safe_load((repository / "deploy/kustomize/review/simulation.yaml").read_text())
+    with answer_to(cluster, {"run": {**review["spec"]["run"], "executor": executor}}) as status:
+        advice = status["lastResult"]["advice"]
+        assert advice["repairCount"] + advice["changeCount"] > 0
+        cluster.stowplan("report", NAME, "--output", tmp_path / "report.html", "--results", tmp_path)
+        patches = list(tmp_path.glob("patches/*_*.yaml"))
+        assert patches
+        for patch in patches:
+            words = shlex.split(patch.read_text().splitlines()[0].removeprefix("# kubectl "))
+            cluster.kubectl(*(str(patch) if word == patch.name else word for word in words), "--dry-run=server")

@@ -84,20 +84,20 @@ def test_the_review_comes_with_its_crd_and_a_wrong_price_book_stops_no_worker(ri
     """Helm refuses an object whose CRD the same release brings, so at first the review is a hook."""
     with pod_cluster(rig, None, tmp_path) as cluster:
 
-        def release(*, has_review):
+        def release(*flags, has_review):
             modes = {"live": {"enabled": True}, "review": {"enabled": has_review}}
             values = {
                 "operator": {"replicas": 1},
                 "simulations": {**modes, "prices": {"book": "type,price\na,1\nb,-1\n"}},
             }
-            options = ("--install", "--create-namespace", "--timeout=240s")
+            options = ("--install", *flags, "--create-namespace", "--timeout=240s")
             helm("upgrade", "stowplan", CHART, *options, values=values, kubeconfig=cluster.plane.kubeconfig)
             return [found["metadata"]["uid"] for found in cluster.kubectl.get("sim")["items"]]
 
-        (uid,) = release(has_review=True)
+        (uid,) = release("--wait", has_review=True)
         cluster.until(lambda: "PricesInvalid" in cluster.kubectl("get", "sim"), "the price book is refused")
         assert "line 3" in cluster.kubectl("get", "sim")
         cluster.profiles.create("pack")
         cluster.wait_bound_once(cluster.create_pods("pack", "priced", 1))
-        assert release(has_review=True) == [uid]
+        assert release("--wait=legacy", has_review=True) == [uid]
         assert release(has_review=False) == []

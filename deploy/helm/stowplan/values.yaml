@@ -76,6 +76,7 @@ simulations:
     clusterLabels: {}
   review:
     # Installs the Simulation `nightly`: costs by namespace, findings and advised requests. Needs live, with a Prometheus.
+    # Give helm --wait, so that the CRD is ready first.
     enabled: false
     # Merged over its spec.run, as in {schedule: 0 5 * * 1, executor: Job, memory: 4Gi, tune: {skip: [ci]}}.
     run: {}

@@ -197,7 +197,8 @@ class SimulationService:
         result = result_of(outcome)
         if report:
             result["report"] = report
-        if outcome.reason in TRANSIENT:
+        # Wrong prices fail at once and hold no slot, so their fix need not wait for a backoff.
+        if outcome.reason in TRANSIENT and outcome.reason != PRICES_INVALID:
             result["failures"] = run.failures + 1
         return new_answer(run.simulation, result)
 
