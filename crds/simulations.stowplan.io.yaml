@@ -4883,11 +4883,11 @@ spec:
                         description: 'Run the whole cluster, and so advise on pools and profiles too. Default: false.'
                         type: boolean
                       lookback:
-                        description: 'How much history containers are sized from. Absent: 336h, or spec.duration if that is
+                        description: 'How much history containers are sized from. Absent: 14d, or spec.duration if that is
                           set.'
                         type: string
-                        maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        maxLength: 6
+                        pattern: ^[1-9][0-9]{0,4}[mhd]$
                       only:
                         description: 'Workloads that may change, as NS or NS/NAME. Empty: all but kube-system.'
                         type: array

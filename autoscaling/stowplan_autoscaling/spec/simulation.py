@@ -175,7 +175,7 @@ class SimulationSpec(GrownPart):
             return self
         if run.live is None or run.drills or run.gate_only or self.change is not None or self.candidates:
             raise problem("run.tune: needs run.live, and excludes change, candidates, run.drills and run.gateOnly")
-        if (run.tune.lookback or self.duration) < self.duration:
+        if 0 < run.tune.lookback_seconds * 10**9 < self.duration:
             raise problem("run.tune.lookback: must not be shorter than spec.duration, which is 24h unless it is set")
         return self
 

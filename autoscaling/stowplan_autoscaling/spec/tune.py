@@ -11,9 +11,10 @@ from .candidates import AmountText, Goal
 from .errors import field_error
 from .values import PositiveDuration, problem
 
-_LONGEST_LOOKBACK: Final = 744 * 3600 * 10**9
+_SECONDS: Final = {"m": 60, "h": 3600, "d": 86_400}
 
 _Percent = Annotated[str, Field(pattern=r"^(100|[0-9]{1,2}(\.[0-9]{1,6})?)%$", max_length=10)]
+_Lookback = Annotated[str, Field(pattern=r"^[1-9][0-9]{0,4}[mhd]$", max_length=6)]
 _Selection = Annotated[tuple[Annotated[str, Field(min_length=1, max_length=320)], ...], FromList]
 _Setting = Literal["cpu", "memory", "hpa", "consolidation", "families", "scheduler"]
 
@@ -22,8 +23,8 @@ class TuneSpec(Part):
     """Asks what `stowplan tune --quick` and `stowplan plan --no-replay` ask. The advice is never applied."""
 
     whole_cluster: bool = option(False, "Run the whole cluster, and so advise on pools and profiles too.")
-    lookback: PositiveDuration | None = option(
-        None, "How much history containers are sized from. Absent: 336h, or spec.duration if that is set."
+    lookback: _Lookback | None = option(
+        None, "How much history containers are sized from. Absent: 14d, or spec.duration if that is set."
     )
     only: _Selection = parts("Workloads that may change, as NS or NS/NAME. Empty: all but kube-system.", max_length=256)
     skip: _Selection = parts("Workloads that stay as they are.", max_length=256)
@@ -45,14 +46,19 @@ class TuneSpec(Part):
         None, "Instead of trials: how long it may take. With neither, only wholeCluster searches, for 10m."
     )
 
+    @property
+    def lookback_seconds(self) -> int:
+        """Return the lookback, or 0 if it is not set."""
+        return int(self.lookback[:-1]) * _SECONDS[self.lookback[-1]] if self.lookback else 0
+
     @model_validator(mode="after")
     def _check(self) -> TuneSpec:
         if self.trials is not None and self.budget is not None:
             raise problem("budget: excludes trials")
         if self.include and not self.whole_cluster:
             raise problem("include: needs wholeCluster")
-        if (self.lookback or 0) > _LONGEST_LOOKBACK:
-            raise problem("lookback: must be at most 744h")
+        if self.lookback_seconds > 31 * _SECONDS["d"]:
+            raise problem("lookback: must be at most 31d")
         for name, amount in self.allow.items():
             try:
                 Goal(metric=f"{name}.any" if name in {"slo", "latency"} else name, tolerance=amount)

@@ -50,11 +50,10 @@ def tuning_options(request: Request) -> TuningOptions:
     )
     seconds = _SEARCH_SECONDS if tune.budget is None else tune.budget / 1e9
     deadline = time.monotonic() + seconds if trials is None else math.inf
-    lookback = tune.lookback or (spec.duration if has_duration else None)
     return TuningOptions(
         rules=rules,
         budget=Budget(left=lambda: deadline - time.monotonic(), bounds_only_search=tune.budget is None),
-        lookback=DEFAULT_LOOKBACK if lookback is None else lookback // 10**9,
+        lookback=tune.lookback_seconds or (spec.duration // 10**9 if has_duration else DEFAULT_LOOKBACK),
         picks_days=not has_duration,
         describes_cluster=True,
     )

@@ -39,12 +39,13 @@ _TERMS: Final = {
     "--budget": "spec.run.tune.budget",
     "--details": "the report",
     **{name: f"`stowplan plan {name}`" for name in ("--end", "--request-metric", "--scheduler-for", "--max-input")},
+    "`stowplan drill -f` on the simulation.yaml of the results": "`stowplan drill --patch` on the patches",
     "--factor": "`stowplan drill --factor`",
 }
 _LITERAL: Final = r'"[^"]*"|`[^`]*`|\b(?:kubectl|helm|aws|gcloud|az|eksctl|stowplan) [^;]*?(?=[;)]|[.,] |$)'
 """Users' values and whole commands stay as they are."""
 _TERM: Final = re.compile(
-    rf"{_LITERAL}|(?<![^\s(])(?:{'|'.join(map(re.escape, sorted(_TERMS, key=len, reverse=True)))})(?![\w/=-]|\.\w)"
+    rf"(?<![^\s(])(?:{'|'.join(map(re.escape, sorted(_TERMS, key=len, reverse=True)))})(?![\w/=-]|\.\w)|{_LITERAL}"
 )
 
 

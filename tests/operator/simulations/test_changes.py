@@ -319,3 +319,21 @@ def test_a_simulation_without_a_change_keeps_its_conditions_and_its_result():
     assert list(conditions_of(status)) == ["Ready", "Accepted", "Succeeded", "Finished"]
     assert (status["result"]["message"], status["lastResult"]["outcome"]) == ("Headline.", "Harm")
     assert "outcome" not in status["result"]
+
+
+@pytest.mark.slow
+def test_a_doubt_stays_with_its_saving(run):
+    outcome = run(example(change={"set": ["hpa/web:target=80"], "wholeCluster": True}, duration="30m"))
+    assert outcome.summary["saving"].endswith(" USD (uncertain)")
+    status = run_status(simulation(), result_of(outcome), 0)
+    registry = CollectorRegistry()
+    SimulationMetrics(registry, SimpleNamespace(of=lambda kind: [simulation(status)] if kind == "Simulation" else []))
+    labels = {"simulation": "cheaper", "candidate": "proposed", "doubt": "too few seeds to be sure"}
+    assert registry.get_sample_value("stowplan_simulation_saving_per_month", labels) > 0
+
+
+def test_a_hidden_value_is_not_called_unset_nor_a_secret_applied(run):
+    secret = "{apiVersion: v1, kind: Secret, metadata: {name: key, namespace: shop}, stringData: {a: b}}"
+    web, key = run(example(change={"patches": HEAP, "manifests": secret})).summary["candidates"][0]["changes"]
+    assert "set to (hidden)" in web
+    assert key.startswith("Secret shop/key: added or replaced")

@@ -65,6 +65,7 @@ def test_a_review_can_set_every_rule_of_tune():
     assert [rule.name for rule in fields(Rules) if getattr(rules, rule.name) == getattr(Rules(), rule.name)] == []
     assert (rules.tolerance, rules.margin, rules.max_target) == (0.02, 0.2, 0.7)
     assert options_of({}).rules == Rules(trials=0)
+    assert options_of({"lookback": "7d"}).lookback == 7 * 86_400
     assert (options_of({}).lookback, options_of({}, duration="2h").lookback) == (14 * 86_400, 7200)
 
 
