@@ -13,9 +13,8 @@ from stowplan_autoscaling.experiment.wording import money
 from stowplan_autoscaling.loading.load import parse_simulation
 from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
 from stowplan_autoscaling.tuning.result import ChangeReport
-from stowplan_operator.planning.question import Answer, TuningAnswer, TuningOptions
+from stowplan_operator.planning.question import DEFAULT_LOOKBACK, Answer, TuningAnswer, TuningOptions
 from stowplan_operator.planning.simulation_sources import document_of
-from stowplan_operator.planning.sources import DEFAULT_LOOKBACK
 from stowplan_operator.resources.run_status import LONGEST_TEXT, MAX_ITEMS
 
 from .judging import outcome_of
