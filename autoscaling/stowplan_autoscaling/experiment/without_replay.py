@@ -55,7 +55,11 @@ def describe_cluster(
         return report
     # No run is stored, since its figures would pass for those of the history.
     candidate = msgspec.structs.replace(report.candidates[0], runs=())
-    return msgspec.structs.replace(report, candidates=(candidate,), scope=Scope(is_replayed=False))
+    metrics = tuple(metric for metric in report.metrics if metric.name in candidate.metrics)
+    goals = tuple(goal for goal in report.goals if goal.metric in candidate.metrics)
+    return msgspec.structs.replace(
+        report, candidates=(candidate,), metrics=metrics, goals=goals, scope=Scope(is_replayed=False)
+    )
 
 
 def _short_run(today: LoadedSimulation, whole: LoadedSimulation) -> LoadedSimulation:

@@ -122,6 +122,15 @@ def test_no_node_is_freed_beside_a_single_replica_that_is_slow_to_start(start, i
     assert ("is slow to start" in reasons(report.left_out)) != is_advised
 
 
+@pytest.mark.parametrize(("used", "is_advised"), [("200Mi", True), ("1800Mi", False)])
+def test_a_neighbour_above_its_request_counts_before_it_has_a_node(used, is_advised, tmp_path):
+    objects = [deployment("web", replicas=6, memory="2Gi"), deployment("cache", memory="128Mi")]
+    demand = [usage("web", 0.3, memory="1200Mi"), usage("cache", 0.1, memory=used)]
+    report = quick(tmp_path, simulation(objects, demand, cluster=SMALL_NODES), skip=["shop/cache"])
+    assert bool(report.changes) == is_advised
+    assert ("shop/cache uses more memory" in reasons(report.left_out)) != is_advised
+
+
 def test_a_simulation_with_goals_of_its_own_is_refused(tmp_path):
     document = simulation([deployment("web")], [usage("web", 0.1)], goals=[{"metric": "cost"}])
     with pytest.raises(InputError, match=r"spec\.goals: needs runs of the whole cluster"):
@@ -155,13 +164,12 @@ def test_a_bound_on_downtime_keeps_the_requests_where_a_single_replica_would_be_
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("shape", [shape.name for shape in (SHAPES if EXHAUSTIVE else SHAPES[::5])])
+@pytest.mark.parametrize("shape", [shape.name for shape in (SHAPES if EXHAUSTIVE else SHAPES[5::5])])
 def test_whole_runs_find_no_harm_in_the_advice_and_save_at_least_its_estimate(shape, tmp_path):
     report = quick(tmp_path, fitted(tmp_path, shape))
     assert report.status == "tuned"
     whole = compare(plan_of(str(tmp_path / "out/simulation.yaml"), seeds=2), str(tmp_path / "whole"), Here())
     before, after = (candidate.metrics["costPerMonth"].median for candidate in whole.candidates)
-    print(f"{shape}: {len(report.changes)} kept, {len(report.left_out)} not; {report.saving} of {before - after:.0f}")
     assert [ruling.text for ruling in whole.rulings if ruling.blocks] == []
     if report.saving is not None:
         # The nodes take a part of the 40 minutes to go, and the estimate is a rate.

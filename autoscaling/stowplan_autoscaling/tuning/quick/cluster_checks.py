@@ -24,7 +24,9 @@ from stowplan_autoscaling.tuning.validation import SMALLER
 
 from .drains import harm_of_drains
 from .effects import Effect, changes_in, cluster_with
+from .later_pods import may_share_nodes, overcommitting_workloads
 
+_OVERCOMMIT: Final = "{} uses more {} than it requests, so fuller nodes may run out"
 _REPAIR: Final = "repair of {}"
 
 
@@ -98,15 +100,16 @@ class ClusterChecks:
             if (harm := harm_of_drains(after.placement, hold, self._rules))
             for node in hold.nodes
         }
-        neighbours = Neighbours(after)
+        neighbours, later = Neighbours(after), list(overcommitting_workloads(after))
         moved = sum(float(after.requested[name].peak[MEMORY]) for name in changed)
         for name in savings:
             # The pods of all patched workloads are placed again, so a node may get those of the others too.
             requested = after.requested[name]
             pods = max(moved / max(requested.pod[MEMORY], 1.0), requested.peak[PODS])
             if found := neighbours.overcommit(name, pods):
-                reason = f"{found.workload} uses more {found.resource} than it requests, so fuller nodes may run out"
-                yield _Objection(name, reason)
+                yield _Objection(name, _OVERCOMMIT.format(found.workload, found.resource))
+            elif near := [other for other in later if may_share_nodes(after.placement, other, name)]:
+                yield _Objection(name, _OVERCOMMIT.format(near[0], "memory"))
             elif harms := [drained[node] for node in after.placement.nodes_for(name) if node in drained]:
                 yield _Objection(name, f"nodes would be drained, and {harms[0]}")
 
