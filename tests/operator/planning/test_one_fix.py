@@ -3,13 +3,15 @@
 import re
 
 import pytest
+from msgspec.structs import replace
 
 from stowplan_autoscaling.cosim import Run
 from stowplan_autoscaling.experiment.rollout_check import Releases
 from stowplan_autoscaling.experiment.static_checks import static_findings
+from stowplan_autoscaling.experiment.wording.narrowing import narrowed
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import NullSink
-from stowplan_autoscaling.results.findings import chains, is_harmful
+from stowplan_autoscaling.results.findings import chains, finding, is_harmful
 from stowplan_autoscaling.results.findings.codes import CODES, REASONS
 from stowplan_autoscaling.results.findings.edits import set_argument
 from stowplan_operator.planning import Inputs, Proposal, plan
@@ -155,6 +157,26 @@ def test_the_printed_fix_gets_all_pods_running_without_harm(tmp_path, fix):
     after = plan(inputs, results, Proposal(sets=[set_argument(edit) for edit in found.edits]), seeds=1)
     assert [found.text for found in after.candidates[1].findings if found.cost.waiting_seconds] == []
     assert after.rulings_of("proposed", "harm") == []
+
+
+def test_recorded_oom_kills_stand_for_their_replay_but_not_for_those_of_another_workload():
+    recorded = finding("recorded-oom-kills", [WEB], kills=3, where=WEB)
+    replayed, other = (finding("oom-killed", [name], kills=1) for name in (WEB, "Deployment shop/api"))
+    assert chains([replayed, other, recorded]) == [other, recorded]
+
+
+def test_a_budget_over_a_single_replica_is_opened_together_with_a_second_replica(tmp_path):
+    cluster = Cluster().deployment("web", 1).budget("web", maxUnavailable=1)
+    (check,) = static_findings(*sides(tmp_path, cluster, {"maxUnavailable": 0}, "PodDisruptionBudget"))
+    assert check.fix.endswith("raise replicas from 1 to 2 in Deployment shop/web, if the application allows it")
+
+
+@pytest.mark.slow
+def test_only_keeps_the_budget_that_guards_a_workload(tmp_path):
+    web(karpenter=["on-demand"]).budget("guard", "web", maxUnavailable=0).deployment("other", 3).write(tmp_path)
+    report = plan(Inputs(snapshot=str(tmp_path / "cluster.json"), no_prometheus=True), str(tmp_path / "out"), seeds=1)
+    for name, causes in (("shop/web", {"pdb", "when-empty"}), ("shop/other", {"when-empty"})):
+        assert {found.cause for found in narrowed(replace(report, only=(name,))).candidates[0].findings} == causes
 
 
 def test_no_fix_leaves_a_choice():

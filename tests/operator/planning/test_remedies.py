@@ -14,7 +14,7 @@ from stowplan_operator.planning import Inputs, Proposal, drill, plan
 from support.drill_clusters import ZONE, Cluster
 from support.edits import proposed
 from support.eks_dump import autoscaler, stored, workload
-from support.priced_clusters import grouped
+from support.priced_clusters import EKS, grouped
 from support.sweeps import EXHAUSTIVE
 
 pytestmark = pytest.mark.slow
@@ -35,6 +35,19 @@ def karpenter(nodes=3, **disruption):
 def expiring(after):
     cluster = karpenter(consolidateAfter="Never").deployment("large", 3, "2500m")
     cluster.of("NodePool")[0]["spec"]["template"]["spec"]["expireAfter"] = after
+    return cluster
+
+
+def buying(instance_type):
+    cluster = karpenter(1).deployment("large", 1, "1900m")
+    cluster.of("Deployment")[0]["spec"]["replicas"] = 11
+    cluster.of("NodePool")[0]["spec"]["template"]["spec"]["requirements"][0]["values"].append(instance_type)
+    return cluster
+
+
+def after_a_scale_up(delay):
+    cluster = grouped([("work", 3, 2, 5), ("batch", 1, 1, 5)], flags=[f"--scale-down-delay-after-add={delay}"])
+    cluster.add(workload("Deployment", "large", 2, cpu="3", nodeSelector={EKS: "batch"}))
     return cluster
 
 
@@ -101,6 +114,8 @@ OF_PLAN = {
     "node-kept/unneeded-time": (groups("--scale-down-unneeded-time=200h"), {}),
     "node-kept/utilization-threshold": (groups("--scale-down-utilization-threshold=0.05"), {}),
     "node-kept/min-replica-count": (groups("--min-replica-count=5"), {}),
+    "node-kept/scale-down-delay": (after_a_scale_up("200h"), {}),
+    "node-oversized/": (buying("r5.8xlarge"), {"nodes": (0,)}),
     "nodes-expire-early/": (expiring("10m"), {}),
     "replicas-not-spread/node": (Cluster(), {"nodes": (0, 0)}),
     "replicas-not-spread/zone": (Cluster(4), {"nodes": (0, 3)}),

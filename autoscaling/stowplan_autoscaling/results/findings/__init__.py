@@ -128,6 +128,11 @@ def _follows(found: Finding, first: Finding) -> bool:
         # What a loss would do to a workload can wait until its pods run.
         return first.code in {"pods-pending", "no-pool-fits"} or first.cause == "unschedulable"
     reason = found.evidence.get("reason")
+    if first.code == "recorded-oom-kills":
+        # The run replays these kills. It has news only if it finds that more memory is needed.
+        return found.code == "oom-killed" and (
+            not reason or (bool(found.edits) and set(found.edits) <= set(first.edits))
+        )
     fields, first_fields = ({(edit.object, edit.key) for edit in one.edits} for one in (found, first))
     return bool((reason and reason == first.evidence.get("reason")) or (fields and fields <= first_fields))
 

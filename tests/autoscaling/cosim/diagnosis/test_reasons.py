@@ -224,7 +224,7 @@ CASES = {
     "hpa-inflated/": (inflating, "where 2 would do"),
     "no-ready-pod/min-values": (min_values, "lower minValues"),
     "no-ready-pod/min-values, by policy": (
-        lambda fixed: min_values(fixed, supply={"karpenter": {"minValuesPolicy": "lower minValues"}}),
+        lambda fixed: min_values(fixed, supply={"karpenter": {"minValuesPolicy": "BestEffort"}}),
         "lower minValues",
     ),
     "pods-pending/pool-limit": (lambda fixed: limited(fixed, "karpenter"), "limit of cpu 4"),
