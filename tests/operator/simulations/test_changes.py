@@ -333,7 +333,9 @@ def test_a_doubt_stays_with_its_saving(run):
 
 
 def test_a_hidden_value_is_not_called_unset_nor_a_secret_applied(run):
-    secret = "{apiVersion: v1, kind: Secret, metadata: {name: key, namespace: shop}, stringData: {a: b}}"
-    web, key = run(example(change={"patches": HEAP, "manifests": secret})).summary["candidates"][0]["changes"]
+    secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: key, namespace: shop}\nstringData: {a: b}"
+    outcome = run(example(change={"patches": HEAP, "manifests": secret}))
+    assert outcome.reason == "Completed", outcome.message
+    web, key = outcome.summary["candidates"][0]["changes"]
     assert "set to (hidden)" in web
     assert key.startswith("Secret shop/key: added or replaced")
