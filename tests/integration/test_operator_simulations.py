@@ -177,10 +177,11 @@ def test_a_failed_drill_is_shown_and_stays_with_its_report_when_the_next_run_fai
     spec = yaml.safe_load((repository / "examples/drills/simulation.yaml").read_text())["spec"]
     last = run(site, "drills", {**spec, "run": {"drills": ["zone"]}})["lastResult"]
     site.operator.until(lambda: "DrillFailed" in warnings_about(site.api, "drills"), "there is a Warning")
+    assert "Failed 1 failed," in " ".join(site.bench.kubectl("get", "sim", "drills", "-o=wide").split())
     sure(site.api.patch(simulation("drills"), {"spec": {"run": {"timeout": "1ms"}}}))
     assert settled(site.api, site.operator, "drills")["lastResult"] == last
     row = site.bench.kubectl("get", "sim", "drills", "--no-headers").split()
-    assert row[2:8] == ["False", "LimitExceeded", "Failed", str(last["findingCount"]), "1", "failed,"]
+    assert (row[1], row[3:6]) == ("LimitExceeded", ["it", "ran", "over"])
     said = fetch_report(site.bench.plane.kubeconfig, "drills", "-o", tmp_path / "report.html").output
     assert "for generation 1 (the newest is 2). Since then: LimitExceeded" in said
     assert (tmp_path / "report.html").read_bytes() == get(site, last["report"]).content

@@ -334,7 +334,10 @@ def test_a_doubt_stays_with_its_saving(run):
 
 def test_a_hidden_value_is_not_called_unset_nor_a_secret_applied(run):
     secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: key, namespace: shop}\nstringData: {a: b}"
-    outcome = run(example(change={"patches": HEAP, "manifests": secret}))
+    spec = example(change={"patches": HEAP, "manifests": secret})
+    container = spec["workloads"]["objects"][0]["spec"]["template"]["spec"]["containers"][0]
+    container["env"] = [{"name": "JAVA_OPTS"}]
+    outcome = run(spec)
     assert outcome.reason == "Completed", outcome.message
     web, key = outcome.summary["candidates"][0]["changes"]
     assert "set to (hidden)" in web
