@@ -16,6 +16,7 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import parse_simulation
 
 from .changes import Change, changes_of
+from .checks import Harm
 from .cluster import Knob, has_autoscaler, knobs_of, opportunities_of
 from .figures import Demanded, Figures, read_samples
 from .finalists import Grid, Subject, grids_of
@@ -449,8 +450,15 @@ class Search:
             if self.confirmed is not None and self.confirmed.advice == advice:
                 self.confirmed = None
             advice, seeds = self.judge.without(advice, harms), wanted_seeds
+            if self._clears_the_rest(result, harms):
+                self.confirmed = result._replace(advice=advice)
+                return
         assert self.today is not None
         self.confirmed = without_cluster or Confirmed(advice, [self.today], [])
+
+    def _clears_the_rest(self, found: Confirmed, harms: Sequence[Harm]) -> bool:
+        """Return whether runs also confirm the advice without its failed part. On shared nodes, they never do."""
+        return False
 
     def _drill(self) -> Sequence[Loss]:
         """Drill the confirmed advice, unless that was done, and return the losses that it is known to make worse."""

@@ -72,6 +72,17 @@ def test_only_workloads_that_scale_run_and_no_minimum_is_lowered(tmp_path):
     assert not any("shop/api" in table for table in tables)
 
 
+@pytest.mark.slow
+def test_a_setting_that_fails_on_held_out_load_is_dropped_as_in_the_whole_search_but_without_more_runs(tmp_path):
+    objects = [deployment("web", replicas=6), hpa("web", 40), deployment("api", replicas=6), hpa("api", 40)]
+    document = simulation(objects, [usage("web", {0: 1.1, 24: 1.1, 24.1: 3.2, 30: 3.2}), usage("api", 1.1)], seeds=2)
+    here, whole = Here(), searched(tmp_path / "whole", document, trials=0)
+    report = quick(tmp_path, document, here)
+    assert [note.subject for note in report.dropped] == [f"CPU and replica settings of {WEB}"]
+    assert edits(report.changes) == edits(whole.changes(whole.confirmed.advice))
+    assert here.runs == 4
+
+
 def test_without_time_for_the_small_run_only_its_workloads_are_left_out(tmp_path):
     objects = [deployment("web"), hpa("web", 40), deployment("api")]
     document = simulation(objects, [usage("web", 0.3), usage("api", 0.1)])

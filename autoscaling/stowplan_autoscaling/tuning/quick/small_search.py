@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 
 from stowplan_autoscaling.experiment.measuring import Measures
 from stowplan_autoscaling.experiment.small_run.cutting import cut_down, node_start, with_late_pods
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.spec.node_pools import NEVER
+from stowplan_autoscaling.tuning.checks import Harm
 from stowplan_autoscaling.tuning.cluster import Knob, has_autoscaler
 from stowplan_autoscaling.tuning.finalists import Grid
 from stowplan_autoscaling.tuning.search import Search
 from stowplan_autoscaling.tuning.trials import Run, Trial, Trials
-from stowplan_autoscaling.tuning.validation import Advice
+from stowplan_autoscaling.tuning.validation import Advice, Confirmed
 
 
 class SmallTrials(Trials):
@@ -58,6 +59,20 @@ class SmallSearch(Search):
     @property
     def _saves_nodes(self) -> bool:
         return False
+
+    def _clears_the_rest(self, found: Confirmed, harms: Sequence[Harm]) -> bool:
+        """Return whether each harm is a workload's own, and its usage alone decides the advice that remains.
+
+        Among hundreds of HPAs some always fail. A search for better advice needs the figures of new runs, though.
+        """
+        return self.rules.trials == 0 and all(self._keeps_only_sizes(harm.workload, found.advice) for harm in harms)
+
+    def _keeps_only_sizes(self, name: str, advice: Advice) -> bool:
+        if name not in advice.settings or not (subject := self.subjects[name]).is_searched(advice.settings[name]):
+            return False
+        is_recorded = all(entry.usage is not None for entry in subject.workload.demand)
+        may_get_lower_limits = subject.workload.is_guaranteed and self.rules.lower_limits
+        return is_recorded and not may_get_lower_limits and not subject.sizing.faults
 
     def _knobs(self, *, are_advised: bool) -> list[Knob]:
         return []
