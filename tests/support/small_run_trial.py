@@ -105,14 +105,14 @@ class Truth:
         self._is_dearer = self.low > 0.01 * before.mean()
 
     def failed_gates(self):
-        """Return the gates that it fails beyond its noise, by name. Of the cost limits, that is the widest."""
+        """Return the gates that it fails beyond its noise, by name. Its cost limit is the widest such."""
         conditions = ["pods-missing", "not-evaluated"]
         if self.is_harm:
             conditions += ["harm", "worse", "trade-off"]
         elif self._is_dearer:
             conditions.append("worse")
         gates = {name: Gate([name]) for name in tripped(statuses_of(self.report), conditions)}
-        return gates | _cost_gates([limit for limit in COST_LIMITS if limit < self.low][-1:])
+        return gates | _cost_gates([int(self.low - _SAME_COST)] if self.low > _SAME_COST else [])
 
     def passed_gates(self):
         """Return the gates that it passes beyond its noise, by name. Of the cost limits, that is the tightest."""
@@ -139,17 +139,11 @@ def written_case(case, folder):
     return f"{cluster.shape.name}; {edit}", source
 
 
-def ask(case, folder):
+def ask(case, folder, *, only_shortcuts=False):
     description, source = written_case(case, folder)
     root, result = str(Path(source).parent), Result(description)
     plan = larger = plan_of(source)
     whole = compare(plan, root, InProcess())
-    truth = Truth(whole, root)
-    if not truth.is_agreed:
-        while len(larger.seeds) < _SEEDS:
-            larger = larger.with_another_seed()
-        truth = Truth(compare(larger, root, InProcess()), root)
-    result.figures.append(f"{'harm' if truth.is_harm else 'no harm'}, nodes {truth.low:+.0f} to {truth.high:+.0f}")
 
     def small(gate):
         """Return what `plan --quick` answers under a gate, or None if it goes on to the whole cluster."""
@@ -163,10 +157,18 @@ def ask(case, folder):
                 result.reason = str(error)
             return None
 
+    # No gate lets a small run decide more than this one does.
+    answer = small(Gate(["harm"]))
+    is_shortcut = whole.candidates[1].priced_by == "requests" or (answer and "cost" in answer.candidates[1].metrics)
+    truth = Truth(whole, root)
+    if not truth.is_agreed and (is_shortcut or not only_shortcuts):
+        while len(larger.seeds) < _SEEDS:
+            larger = larger.with_another_seed()
+        truth = Truth(compare(larger, root, InProcess()), root)
+    result.figures.append(f"{'harm' if truth.is_harm else 'no harm'}, nodes {truth.low:+.0f} to {truth.high:+.0f}")
     # Two whole runs are checked for their price. About harm, `plan` would add the seeds that it needs.
     _check(result, truth, "whole", whole, lambda gate: whole if gate.limit else None)
-    # No gate lets a small run decide more than this one does.
-    if answer := small(Gate(["harm"])):
+    if answer:
         _check(result, truth, "small", answer, lambda gate: answer if "harm" in gate.fail_on else small(gate))
     return result
 
@@ -190,12 +192,13 @@ def main():
     parser.add_argument("--cases", type=int, default=CASES)
     parser.add_argument("--first", type=int, default=0)
     parser.add_argument("--keep", metavar="FOLDER")
+    parser.add_argument("--only-shortcuts", action="store_true", help="add no seeds where only nodes gave a price")
     options = parser.parse_args()
     relax_collector()
     results = []
     with tempfile.TemporaryDirectory() as folder:
         for case in range(options.first, options.first + options.cases):
-            results.append(result := ask(case, options.keep or folder))
+            results.append(result := ask(case, options.keep or folder, only_shortcuts=options.only_shortcuts))
             flaws = [f"FAULT: {text}" for text in result.faults] + [f"BLOCK: {text}" for text in result.needless_blocks]
             print(case, result.description, *result.figures, result.reason or "decided", *flaws, sep="; ", flush=True)
     decided, faulty = sum(not result.reason for result in results), sum(bool(result.faults) for result in results)
