@@ -134,7 +134,7 @@ def test_the_whole_cluster_runs_where_it_matters_and_the_answer_says_why(plan, o
             ["--set=deploy/team-2/app-007:replicas=18", "--max-cost-increase=100"],
             "the gate allows",
         ),
-        ("steady small pods", ["--set=deploy/team-2/app-007:replicas=18", "--max-cost-increase=400"], ""),
+        ("steady small pods", ["--set=deploy/team-2/app-007:replicas=18", "--max-cost-increase=700"], ""),
         ("tight packing", ["--set=deploy/app-001:load=1.1x"], ""),
         ("group at its minimum", ["--set=deploy/app-010:cpu=+10%"], ""),
     ],

@@ -137,6 +137,9 @@ class RequestPrice:
             steps = (np.ceil(levels + added) - np.ceil(levels)).mean(axis=1)
             least += node * min(float(steps.min()), added)
             most += node * max(float(steps.max()), added)
+            if added > 0:
+                # The gaps between pods may cost one more node, until the load next adds or removes one.
+                most += node / (1 + float(np.abs(np.diff(needed)).sum()))
         return least, most
 
     def _autoscaled(self, hold: PoolHold) -> list[Pool]:

@@ -34,7 +34,8 @@ _NOISE_SHARE: Final = 0.05
 _SAME_NODES: Final = 0.02
 """Seeds have the same nodes if their costs differ by at most this share of one, which boot times explain."""
 _CLOSE_NODES: Final = 0.15
-"""Seeds within this share of a node, and within half of a price by requests, measure it better than the formula."""
+_FEW_REMOVALS: Final = 10
+"""A baseline leaves little to chance if its seeds are within that share of a node, and remove fewer nodes than this."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,8 +126,10 @@ def _price_of_whole_runs(price: RequestPrice, seeds: Sequence[tuple[Measures, Me
     if price.growth and len(seeds) > 1 and spread <= _SAME_NODES * node:
         return _Price(explains_nodes=True)
     errors = after - before - price.monthly
-    are_close = len(seeds) > 1 and spread < min(_CLOSE_NODES * node, abs(price.monthly.mean()) / 2)
-    if are_close and (errors.min() > spread / 2 or errors.max() < -spread / 2) and not any(price.objections()):
+    removals = max(old.values.get("nodesEnded", 0.0) for old, _ in seeds)
+    is_calm = len(seeds) > 1 and np.ptp(before) <= _CLOSE_NODES * node and removals < _FEW_REMOVALS
+    is_missed = errors.min() > np.ptp(before) or errors.max() < -np.ptp(before)
+    if price.growth and is_calm and is_missed and not any(price.objections()):
         return _Price(gated_rise=rounded(rise), explains_nodes=True)
     noise = max(_NOISE_SHARE * before[0], _NOISE_NODES * node)
     # Where no node comes or goes without the change, one that its requests add is no chance.
