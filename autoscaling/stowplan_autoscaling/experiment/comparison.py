@@ -175,7 +175,7 @@ class CandidateReport(ReportPart, frozen=True, kw_only=True):
     priced_by: Literal["nodes", "requests"] = "nodes"
     """With "requests", `cost` and `costPerMonth` are the baseline's, plus the price of the added requests."""
     gated_rise: float | None = None
-    """The monthly rise that a cost gate reads where the seeds disagree about the nodes, even if that is noise."""
+    """The monthly rise that a cost gate reads in place of the difference, even if that is noise."""
     explanations: tuple[Finding, ...] = ()
     """The rules that held the replicas and chose the nodes, in the first seed."""
 

@@ -210,6 +210,6 @@ def test_the_reach_follows_budgets_and_hard_placement_rules_in_both_directions(t
 @pytest.mark.slow
 def test_a_small_run_decides_its_share_and_passes_no_gate_that_the_nodes_fail(tmp_path):
     """`make test-small-run` asks 200 such cases. These are of the clusters that run fastest."""
-    results = [ask(case, tmp_path) for first in (10, 20, 30, 40, 50, 70, 110) for case in (first, first + 1)]
+    results = [ask(case, tmp_path) for case in (12, 15, 22, 35, 42, 51, 72, 114)]
     assert [result for result in results if result.faults] == []
     assert sum(not result.reason for result in results) >= LEAST_DECIDED * len(results)

@@ -54,7 +54,7 @@ class RequestPrice:
     ) -> None:  # fmt: skip
         self._before, self._after, self._seeds = before, after, seeds
         self._scaled_by_hand = _edited_at(changes, "spec.replicas")
-        self._rolled_out = _edited_at(changes, "spec.template")
+        self.rolled_out = _edited_at(changes, "spec.template")
         growth = {name: np.array([self._growth(name, *runs) for runs in seeds]) for name in changes.workloads}
         self.growth = {name: table for name, table in growth.items() if table.any() or self._has_other_pods(name)}
         """The cores, bytes, GPUs and pods that each resized workload gains, with a row for each seed."""
@@ -170,7 +170,7 @@ class RequestPrice:
             return growth
         resized: Floats = self._after.requested[name].pod - self._before.requested[name].pod
         is_fixed = Key.parse(name).kind in REPLICATED and not before.ready and not after.ready
-        if is_fixed and name in self._rolled_out:
+        if is_fixed and name in self.rolled_out:
             # The means of the run include the rollout, which is paid once.
             return resized * before.pods
         return np.where((resized != 0) | (np.abs(growth) > _JITTER * _amounts(before)), growth, 0.0)

@@ -122,11 +122,12 @@ def _price_of_whole_runs(price: RequestPrice, seeds: Sequence[tuple[Measures, Me
     before, after = np.array([[run.values[_MONTHLY] for run in runs] for runs in seeds]).T
     first = seeds[0][0].values
     node, rise = before[0] / max(first.get("nodes.mean", 0.0), 1.0), float(np.median(after - before))
+    removals = max(old.values.get("nodesEnded", 0.0) for old, _ in seeds)
     spread = max(np.ptp(before), np.ptp(after))
     if price.growth and len(seeds) > 1 and spread <= _SAME_NODES * node:
-        return _Price(explains_nodes=True)
+        # Any rollout delays consolidation alike in all seeds, so the verdict may still put it down to that.
+        return _Price(gated_rise=rounded(rise)) if removals and price.rolled_out else _Price(explains_nodes=True)
     errors = after - before - price.monthly
-    removals = max(old.values.get("nodesEnded", 0.0) for old, _ in seeds)
     is_calm = len(seeds) > 1 and np.ptp(before) <= _CLOSE_NODES * node and removals < _FEW_REMOVALS
     is_missed = errors.min() > np.ptp(before) or errors.max() < -np.ptp(before)
     if price.growth and is_calm and is_missed and not any(price.objections()):
@@ -138,12 +139,12 @@ def _price_of_whole_runs(price: RequestPrice, seeds: Sequence[tuple[Measures, Me
     is_contradicted = (errors > upward_noise).all() or (errors < -noise).all()
     if not is_contradicted and not any(price.objections()):
         return _Price(price.monthly)
-    gated = None
-    if len(seeds) > 1 and price.is_held_by_requests:
-        gated = rounded(max(rise, float(np.median(price.monthly))))
-    elif len(seeds) > 1 and price.moves(1):
-        gated = rounded(rise)
-    return _Price(gated_rise=gated, explains_nodes=price.moves(rise))
+    if len(seeds) == 1:
+        return _Price(explains_nodes=price.moves(rise))
+    if price.is_held_by_requests:
+        # The verdict may still put these nodes down to repacking. A cost gate may not.
+        return _Price(gated_rise=rounded(max(rise, float(np.median(price.monthly)))))
+    return _Price(gated_rise=rounded(rise) if price.moves(1) else None, explains_nodes=price.moves(rise))
 
 
 def _moves_other_pods(changes: Changes) -> bool:
