@@ -98,7 +98,7 @@ nav:
   - Finding codes: docs/reference/findings.md
   - Gap codes: docs/reference/gaps.md
   - Comparison metrics: docs/reference/measures.md
-  - Prometheus metrics: docs/metrics.md
+  - Metrics: docs/metrics.md
   - Python API: docs/python-api.md
   - Python names: docs/reference/python.md
 - Upgrading:

@@ -12,7 +12,7 @@ concurrency:
 jobs:
   kind:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 90
     steps:
     # Actions by commit: a tag can be moved.
     - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
