@@ -10,32 +10,30 @@ import msgspec
 from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.managed_schedulers import provider_of
 from stowplan_autoscaling.spec.gaps import Notices, new_gap
+from stowplan_autoscaling.spec.recording import BearsOn
 
 from .kinds import Role, kind_of
 
-_NEEDED: Final = frozenset(
+_DECISIVE: Final = frozenset(
     {
-        "nodes",
-        "pods",
-        "deployments",
-        "statefulsets",
         "daemonsets",
+        "deployments",
         "horizontalpodautoscalers",
-        "scaledobjects",
+        "limitranges",
         "nodepools",
+        "nodes",
+        "persistentvolumeclaims",
+        "persistentvolumes",
+        "poddisruptionbudgets",
+        "pods",
+        "priorityclasses",
+        "resourcequotas",
+        "rollouts",
+        "scaledobjects",
+        "statefulsets",
+        "verticalpodautoscalers",
     }
 )
-"""Resources without which no change of capacity can be judged."""
-_DECISIVE: Final = _NEEDED | {
-    "limitranges",
-    "persistentvolumeclaims",
-    "persistentvolumes",
-    "poddisruptionbudgets",
-    "priorityclasses",
-    "resourcequotas",
-    "rollouts",
-    "verticalpodautoscalers",
-}
 """Resources whose absence can hide harm."""
 
 
@@ -73,14 +71,14 @@ class ClusterSettings:
             reason = (
                 f"the snapshot lacks {listed}, because RBAC forbade listing them: the run does not see these objects"
             )
-            if any(each.partition(".")[0] in _NEEDED for each in forbidden.split(",")):
-                notices.gap(new_gap("kind-forbidden", reason))
-            else:
-                notices.warn(reason)
+            notices.gap(new_gap("kind-forbidden", reason, bears_on=_bearing(*forbidden.split(","))))
         for resource, answer in unlisted_in(self.data(config_maps.SNAPSHOT)).items():
             reason = f"the snapshot lacks {resource}, because the API server failed to list them ({answer})"
-            is_decisive = resource.partition(".")[0] in _DECISIVE
-            notices.gap(new_gap("kind-unlisted", reason, bears_on="Any" if is_decisive else "Nothing"))
+            notices.gap(new_gap("kind-unlisted", reason, bears_on=_bearing(resource)))
+
+
+def _bearing(*missing: str) -> BearsOn:
+    return "Any" if any(resource.partition(".")[0] in _DECISIVE for resource in missing) else "Nothing"
 
 
 def unlisted_in(data: Mapping[str, str]) -> dict[str, str]:

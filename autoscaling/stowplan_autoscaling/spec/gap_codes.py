@@ -178,7 +178,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         "A store behind Thanos, Mimir or vmselect did not answer", remedy="run again when all stores answer"
     ),
     "kind-forbidden": GapCode(
-        "RBAC forbade listing a kind that the run needs", remedy="ask for the list permission on them"
+        "RBAC forbade [listing a kind](../snapshot.md#what-it-reads)", remedy="ask for the list permission on them"
     ),
     "kind-unlisted": GapCode(
         "The API server [failed to list a kind](../snapshot.md#what-it-reads), as it does without the kind's "

@@ -164,12 +164,15 @@ def test_a_directory_holds_one_change_at_a_time(write, tmp_path):
             other.submit(plan, *arguments).result()
 
 
-@pytest.mark.parametrize(("resource", "is_gap"), [("horizontalpodautoscalers.autoscaling", True), ("csinodes", False)])
-def test_a_snapshot_that_could_not_see_the_autoscalers_has_a_gap(write, resource, is_gap):
+@pytest.mark.parametrize(
+    ("resource", "bears_on"),
+    [("horizontalpodautoscalers.autoscaling", "Any"), ("csinodes,resourcequotas", "Any"), ("csinodes", "Nothing")],
+)
+def test_a_forbidden_kind_is_a_gap_that_blocks_if_it_could_hide_harm(write, resource, bears_on):
     note = {**CONFIG, "metadata": {"name": SNAPSHOT}, "data": {FORBIDDEN: resource}}
     with prepared(*write([workload(), note], [], [workload(cpu="2")])) as written:
         gaps = plan_of(written.source).first.gaps
-    assert ("kind-forbidden" in [each.code for each in gaps]) == is_gap
+    assert [gap.bears_on for gap in gaps if gap.code == "kind-forbidden"] == [bears_on]
 
 
 def test_a_misspelt_condition_passes_nothing():
