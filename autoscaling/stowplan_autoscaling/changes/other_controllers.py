@@ -42,13 +42,16 @@ def copy_gaps(change: Changes, baseline: LoadedSimulation) -> Iterator[Gap]:
 
 
 def _is_copy(other: Manifest, workload: Manifest, *, is_idle: bool) -> bool:
-    """Return whether `other` has the workload's images, and either its name or, if that is idle, its size."""
-    images = image_names(template_of(workload))
-    if other.namespace != workload.namespace or not set(images) <= set(image_names(template_of(other))):
+    """Return whether `other` has the workload's images, and either its name or, if that is idle, its size.
+
+    After a failed canary the images may differ, so an idle workload's name and that of a container are enough.
+    """
+    if other.namespace != workload.namespace:
         return False
+    has_images = set(image_names(template_of(workload))) <= set(image_names(template_of(other)))
     if workload.name == other.name.rpartition("-")[0]:
-        return True
-    return is_idle and all(size in _sizes(other) for size in _sizes(workload))
+        return has_images or (is_idle and not _names(workload).isdisjoint(_names(other)))
+    return has_images and is_idle and all(size in _sizes(other) for size in _sizes(workload))
 
 
 def _sizes(workload: Manifest) -> list[tuple[Any, dict[str, int]]]:

@@ -175,6 +175,14 @@ def test_the_copy_and_a_workload_that_only_shares_its_image_get_a_verdict(dump, 
     assert plan(dump, "--set", edit)[0] == verdict
 
 
+@pytest.mark.parametrize(("container", "verdict"), [("app", "not-evaluated"), ("other", "pass")])
+def test_a_copy_is_found_after_a_canary_with_another_image_has_failed(container, verdict):
+    dump = flagger()
+    target = next(item for item in dump.items if item["kind"] == "Deployment")
+    target["spec"]["template"]["spec"]["containers"][0] |= {"name": container, "image": "example.org/next:2"}
+    assert plan(dump, "--set", "deploy/web:cpu=3")[0] == verdict
+
+
 def paused(strategy, stable, preview):
     dump, rollout = cluster(), workload("Rollout", "web", stable)
     dump.running(rollout)
@@ -329,6 +337,15 @@ def test_a_drill_that_runs_out_of_room_has_that_gap_too(labels, said):
     dump.running(workload("Deployment", "web", 2, cpu="3"))
     assert ("losing the largest node" in plan(dump)[1]) == (not labels)
     assert said in invoke(*"drill node --snapshot cluster.json --no-prometheus --no-report -j1".split()).stdout
+
+
+@pytest.mark.parametrize(("labels", "verdict"), [(AUTO_PROVISIONED, "not-evaluated"), ({}, "harm")])
+def test_nodes_are_no_limit_of_growth_where_the_provider_creates_them(labels, verdict):
+    dump = cluster(labels)
+    dump.running(workload("Deployment", "web", 4, cpu="1500m"))
+    dump.add(autoscaler("web", 4, "900m"))
+    found, text = plan(dump, "--set", "deploy/web:load=3x")
+    assert (found, "the nearest node" in text) == (verdict, not labels), text
 
 
 def test_that_gap_excuses_no_other_harm():

@@ -33,6 +33,7 @@ def first_limits(report: ComparisonReport, harmful: Mapping[str, Sequence[Findin
     """Return the limit that each candidate with another load meets first, or None for one that meets none.
 
     `harmful` has each candidate's findings that explain harm. A limit that harms nobody does not stop the growth.
+    Nor does one that a workload meets only because the run lacks the nodes that its provider would create.
     """
     baseline = next(candidate for candidate in report.candidates if candidate.is_baseline)
     today = {identity(finding): _extent(finding) for finding in baseline.findings if finding.code in _LIMITS}
@@ -40,10 +41,14 @@ def first_limits(report: ComparisonReport, harmful: Mapping[str, Sequence[Findin
     for candidate in report.candidates:
         if candidate.is_baseline or not candidate.runs or not _loads(report, candidate):
             continue
+        gaps = report.coverage.gaps_of(candidate.name) if report.coverage else []
+        unplaced = {name for gap in gaps if gap.code == "node-not-simulated" for name in gap.workloads}
         met = [
             finding
             for finding in sorted(candidate.findings, key=rank)
-            if finding.code in _LIMITS and _extent(finding) > today.get(identity(finding), ())
+            if finding.code in _LIMITS
+            and _extent(finding) > today.get(identity(finding), ())
+            and (unplaced.isdisjoint(finding.objects) or finding in harmful[candidate.name])
         ]
         causes = [finding for finding in met if finding.cause not in _SYMPTOMS] or met
         harming = [finding for finding in causes if finding in harmful[candidate.name]]
