@@ -48,8 +48,11 @@ def added(folder):
     return after - before
 
 
-def added_in_table(folder):
-    return sum(row["after"]["monthly"] - row["before"]["monthly"] for row in candidates(folder)[1]["workloads"])
+def assert_table_has_todays_cost(folder):
+    current, proposed = candidates(folder)
+    shares = {share["name"]: share["monthly"] for share in current["allocation"]["byWorkload"]}
+    (row,) = proposed["workloads"]
+    assert row["before"]["monthly"] == pytest.approx(shares[row["workload"]], rel=0.01)
 
 
 def test_two_more_replicas_fail_the_cost_gate_although_no_node_is_added(tmp_path):
@@ -58,7 +61,8 @@ def test_two_more_replicas_fail_the_cost_gate_although_no_node_is_added(tmp_path
     assert candidates(tmp_path)[1]["pricedBy"] == "requests"
     assert "Costs 36 USD a month (2.5%) more" in text
     assert "priced by its requests" in text
-    assert added_in_table(tmp_path) == pytest.approx(added(tmp_path))
+    assert "With them: 36 USD more." in text
+    assert_table_has_todays_cost(tmp_path)
 
 
 def test_a_rise_within_the_tolerance_is_named_but_is_not_worse(tmp_path):
@@ -78,9 +82,12 @@ def test_nodes_that_are_certain_overrule_the_requests(tmp_path, replicas, seeds,
     ("edit", "nodes"), [("gateway:replicas=13", 1), ("gateway:replicas=11", -1), ("small:replicas=5", 0)]
 )
 def test_a_pool_with_one_gateway_on_each_node_is_priced_by_its_nodes(tmp_path, edit, nodes):
-    plan(tmp_path, with_gateways(12), f"--set=deploy/{edit}", "--max-cost-increase=10", code=3 if nodes > 0 else 0)
+    text = plan(
+        tmp_path, with_gateways(12), f"--set=deploy/{edit}", "--max-cost-increase=10", code=3 if nodes > 0 else 0
+    )
     assert added(tmp_path) == pytest.approx(nodes * NODE)
-    assert added_in_table(tmp_path) == pytest.approx(nodes * NODE)
+    assert {1: "them: 146 USD more.", -1: "them: 146 USD less.", 0: "them: same cost."}[nodes] in text
+    assert_table_has_todays_cost(tmp_path)
 
 
 @pytest.mark.parametrize(("when", "basis"), [("DoNotSchedule", "nodes"), ("ScheduleAnyway", "requests")])

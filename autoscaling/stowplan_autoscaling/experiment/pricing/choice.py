@@ -18,7 +18,6 @@ from .by_requests import RequestPrice
 from .placement import Placement
 from .pool_use import runs_on_every_node
 from .recorded import RecordedCluster
-from .workload_rows import rows_that_add_up
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.changes.effects import Changes
@@ -51,7 +50,7 @@ class Prices:
     """The prices of the candidates that change only the number or the size of some pods."""
 
     def __init__(self, plan: Plan, changed: Mapping[str, Changes], found: Mapping[Cell, Measures]) -> None:
-        self._plan, self._changed, self._found = plan, changed, found
+        self._plan, self._found = plan, found
         self._baseline = {cell.seed: run for cell, run in found.items() if cell.candidate == plan.baseline}
         self._prices: dict[str, _Price] = {}
         # A hand-written Simulation has no chance placement from a real cluster, and is often about single nodes.
@@ -96,20 +95,17 @@ class Prices:
         return runs
 
     def stated_in(self, report: ComparisonReport) -> ComparisonReport:
-        """Return the report with how each candidate was priced, and with rows of workloads that add up to that."""
-        rises = {found.candidate: found for found in report.differences if found.metric == _MONTHLY}
+        """Return the report with how each candidate was priced."""
+        with_cost = {found.candidate for found in report.differences if found.metric == _MONTHLY}
 
         def stated(candidate: CandidateReport) -> CandidateReport:
-            price, rise, rows = self._prices.get(candidate.name), rises.get(candidate.name), candidate.workloads
-            if price is None or rise is None:
+            price = self._prices.get(candidate.name)
+            if price is None or candidate.name not in with_cost:
                 return candidate
             return replace(
                 candidate,
                 priced_by="nodes" if price.by_requests is None else "requests",
                 gated_rise=price.gated_rise,
-                workloads=rows_that_add_up(
-                    rows, self._changed[candidate.name].workloads, 0.0 if rise.is_noise else rise.median
-                ),
             )
 
         return replace(report, candidates=tuple(map(stated, report.candidates)))

@@ -11,7 +11,7 @@ from stowplan_autoscaling.experiment.comparison import CandidateReport, Comparis
 from stowplan_autoscaling.experiment.workload_metrics import member_names
 from stowplan_autoscaling.spec.errors import some_of
 
-from . import parts, percent, share_of
+from . import money, parts, percent, share_of
 from .queues import QUEUE_COLUMNS, queue_cells, queue_table, workers_among
 
 _GIB: Final = 2**30
@@ -41,6 +41,7 @@ def workload_blocks(report: ComparisonReport, candidate: CandidateReport) -> lis
     doubts = [text for doubt, text in _DOUBTS.items() if any(effect.doubt == doubt for effect in effects)]
     return [
         Table("", columns, shown, keeps_columns=True),
+        Paragraph(_rest_of_cost_note(report, candidate, effects), "note"),
         Paragraph(f"? is a change within {' or '.join(doubts)}." if doubts else "", "note"),
         Paragraph(_misfit_note(effects, names), "note"),
         queue_table(report, candidate, workloads[:_ROWS]),
@@ -117,6 +118,23 @@ def _size_of_change(effect: WorkloadEffect) -> tuple[float, float, float]:
 def _is_resized(effect: WorkloadEffect) -> bool:
     sizes = zip(_totals([effect.before]), _totals([effect.after]), strict=True)
     return any(abs(new - old) > _NOTABLE * old for old, new in sizes)
+
+
+def _rest_of_cost_note(report: ComparisonReport, candidate: CandidateReport, effects: Sequence[WorkloadEffect]) -> str:
+    """Return a note that leads from the table's costs to the headline's price, or "" if they agree."""
+    costs = {found.candidate: found for found in report.differences if found.metric == parts.MONTHLY}
+    cost = costs.get(candidate.name)
+    if cost is None or not report.currency or not any(map(_is_resized, effects)):
+        return ""
+    if round(sum(effect.after.monthly - effect.before.monthly for effect in effects)) == round(cost.median):
+        return ""
+    if parts.is_negligible(cost) or not cost.median:
+        total = "same cost"
+    elif cost.is_noise:
+        total = "within noise"
+    else:
+        total = f"{money(abs(cost.median), report.currency)} {'more' if cost.median > 0 else 'less'}"
+    return f"The table leaves out unallocated room and other pods. With them: {total}."
 
 
 def _is_misfit(effect: WorkloadEffect) -> bool:
