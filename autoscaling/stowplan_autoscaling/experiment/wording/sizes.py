@@ -133,7 +133,8 @@ def _rest_of_cost_note(report: ComparisonReport, candidate: CandidateReport, eff
     elif cost.is_noise:
         total = "within noise"
     else:
-        total = f"{money(abs(cost.median), report.currency)} {'more' if cost.median > 0 else 'less'}"
+        shown = parts.supported(cost.median, parts.cost_by_seed(report, candidate.name))
+        total = f"{money(abs(shown), report.currency)} {'more' if cost.median > 0 else 'less'}"
     return f"The table leaves out unallocated room and other pods. With them: {total}."
 
 
