@@ -125,6 +125,18 @@ def test_noise_excuses_no_rise_in_a_pool_that_is_not_fluid(tmp_path, limit, obje
     assert "from -146 USD to 146 USD" in cost_range(report, "proposed").replace("\N{MINUS SIGN}", "-")
 
 
+def test_two_lucky_seeds_do_not_turn_more_replicas_into_a_saving(tmp_path):
+    plan(tmp_path, full_group(), "--set=deploy/small:replicas=6", "--seeds=2")
+    asked = plan_of(str(tmp_path / "out/simulation.yaml"))
+    runs = {cell: read_measures(str(tmp_path / "out" / cell.folder)) for cell in asked.cells}
+    for cell, run in runs.items():
+        if cell.candidate == "current":
+            run.values["costPerMonth"] += 0.05 * (1 + cell.seed) * NODE
+    report = report_of(asked, runs)
+    assert report.candidates[1].priced_by == "requests"
+    assert cost_objections(report, 30, is_percent=False)
+
+
 def test_a_saving_within_the_tolerance_is_a_saving(tmp_path):
     text = plan(tmp_path, karpenter().hpa("small", 4, "310m", 4), "--set=deploy/small:cpu=450m")
     assert -0.01 * monthly(tmp_path)[0] < added(tmp_path) < 0

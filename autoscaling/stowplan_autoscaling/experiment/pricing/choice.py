@@ -126,7 +126,9 @@ def _price_of_whole_runs(price: RequestPrice, seeds: Sequence[tuple[Measures, Me
     errors = after - before - price.monthly
     is_calm = len(seeds) > 1 and np.ptp(before) <= _CLOSE_NODES * node and removals < _FEW_REMOVALS
     is_missed = errors.min() > np.ptp(before) or errors.max() < -np.ptp(before)
-    if price.growth and is_calm and is_missed and not any(price.objections()):
+    # Requests that only grow save nothing, so such seeds are close by chance.
+    is_luck = rise < 0 and not price.moves(-1)
+    if price.growth and is_calm and is_missed and not is_luck and not any(price.objections()):
         return _Price(gated_rise=rounded(rise), explains_nodes=True)
     noise = max(_NOISE_SHARE * before[0], _NOISE_NODES * node)
     # Where no node comes or goes without the change, one that its requests add is no chance.
