@@ -35,6 +35,8 @@ LEAST_DECIDED = 0.3
 COST_LIMITS = (10, 25, 50, 100, 200, 400, 1000)
 _SEEDS = 8
 _STANDARD_ERRORS = 3
+_LEAST_SAVED = 0.6
+"""A saving is ruled out if the truth's range does not reach this share of it."""
 _SAME_COST = 3.0
 """USD a month, or a hundredth of a node."""
 
@@ -177,7 +179,7 @@ def _check(result, truth, scope, report, answer_under):
     """Add the faults and the needless blocks of one scope to a result."""
     for cost in (found for found in report.differences if found.metric == "costPerMonth"):
         result.figures.append(f"{scope} {cost.median:+.0f} by {report.candidates[1].priced_by}")
-        if cost.outcome == "better" and cost.median < -_SAME_COST and truth.low >= 0:
+        if cost.outcome == "better" and cost.median < -_SAME_COST and truth.low > _LEAST_SAVED * cost.median:
             result.faults.append(f"{scope} claims a saving")
     for name, gate in truth.failed_gates().items():
         if (answer := answer_under(gate)) and not gate.fails(answer):

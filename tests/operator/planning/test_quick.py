@@ -135,6 +135,12 @@ def test_the_whole_cluster_runs_where_it_matters_and_the_answer_says_why(plan, o
             "the gate allows",
         ),
         ("steady small pods", ["--set=deploy/team-2/app-007:replicas=18", "--max-cost-increase=700"], ""),
+        ("small pods", ["--set=deploy/app-010:cpu=-15%"], "too small for another pod"),
+        (
+            "steady small pods",
+            ["--set=deploy/app-010:memory=+10%", "--set=deploy/app-010:memoryLimit=+10%", "--max-cost-increase=5"],
+            "the gate allows",
+        ),
         ("tight packing", ["--set=deploy/app-001:load=1.1x"], ""),
         ("group at its minimum", ["--set=deploy/app-010:cpu=+10%"], ""),
     ],

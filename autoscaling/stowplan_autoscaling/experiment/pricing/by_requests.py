@@ -34,6 +34,8 @@ _JITTER: Final = 0.01
 """Surge pods and an HPA's jitter move a workload's requests by up to this share."""
 _OTHER_RATIO: Final = 1.15
 """An instance type is another choice if its ratio of memory to CPU differs from today's by this factor."""
+_FEW_PODS: Final = 0.1
+"""Room that at most this share of a pool's pods fit is likely to stay empty."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,10 +139,21 @@ class RequestPrice:
             steps = (np.ceil(levels + added) - np.ceil(levels)).mean(axis=1)
             least += node * min(float(steps.min()), added)
             most += node * max(float(steps.max()), added)
-            if added > 0:
+            if added > 0 or (added == 0 and self.moves(1)):
                 # The gaps between pods may cost one more node, until the load next adds or removes one.
                 most += node / (1 + float(np.abs(np.diff(needed)).sum()))
         return least, most
+
+    def leaving_gaps(self) -> Iterator[str]:
+        """Yield the workloads whose pods shrink, in what holds their pool, by too little to let another pod in."""
+        for pool in self.pools:
+            sizes = np.array([pods.size for pods in pool.after.workloads.values()]).reshape(-1, 2)
+            numbers = np.array([pods.number.mean() for pods in pool.after.workloads.values()])
+            for name in filter(self._is_on_both_sides, pool.shares):
+                freed = (self._before.requested[name].pod - self._after.requested[name].pod)[COMPUTE]
+                is_gap = (freed > 0) & (numbers @ (sizes <= freed) <= _FEW_PODS * numbers.sum())
+                if is_gap[_holding(pool.after)].any():
+                    yield name
 
     def _autoscaled(self, hold: PoolHold) -> list[Pool]:
         loaded = self._before.placement.loaded
@@ -177,7 +190,7 @@ class RequestPrice:
 
     def _monthly(self, pool: PoolChange) -> Floats:
         """Return what the change adds to a month of one pool, by seed."""
-        is_holding = np.array([pool.after.held_by("cpu").mean(), pool.after.held_by("memory").mean()]) >= 0.5
+        is_holding = _holding(pool.after)
         held = share_held_by_requests(pool.after)
         if not is_holding.any():
             return np.zeros(len(self._seeds))
@@ -218,6 +231,11 @@ class RequestPrice:
             ):
                 return True
         return False
+
+
+def _holding(hold: PoolHold) -> NDArray[np.bool_]:
+    """Return whether CPU, and whether memory, holds a pool for at least half of the window."""
+    return np.array([hold.held_by("cpu").mean(), hold.held_by("memory").mean()]) >= 0.5
 
 
 def _edited_at(changes: Changes, path: str) -> set[str]:

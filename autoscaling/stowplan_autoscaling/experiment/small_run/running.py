@@ -222,6 +222,9 @@ def _objections_to_price(price: RequestPrice, run_rules: rules.RunRules) -> Iter
     _, most = price.in_whole_nodes()
     if (rise := price.monthly.mean()) < 0 and most > _LEAST_SURE * rise:
         yield "few nodes come and go in the window, so the freed room may save none"
+    if rise < 0:
+        for name in price.leaving_gaps():
+            yield f"the room that each pod of {name} frees may be too small for another pod"
 
 
 def _objections(report: ComparisonReport) -> set[tuple[str, str]]:
