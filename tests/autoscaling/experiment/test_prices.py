@@ -137,6 +137,19 @@ def test_two_lucky_seeds_do_not_turn_more_replicas_into_a_saving(tmp_path):
     assert cost_objections(report, 30, is_percent=False)
 
 
+def test_room_that_no_pod_fits_is_no_saving_unless_a_seed_shows_it(tmp_path):
+    plan(tmp_path, karpenter().hpa("small", 4, "310m", 4), "--set=deploy/small:cpu=450m", "--seeds=2")
+    asked = plan_of(str(tmp_path / "out/simulation.yaml"))
+    runs = {cell: read_measures(str(tmp_path / "out" / cell.folder)) for cell in asked.cells}
+    for cell, run in runs.items():
+        run.values["costPerMonth"] = (9 + cell.seed) * NODE
+    assert report_of(asked, runs).candidates[1].priced_by == "nodes"
+    for cell, run in runs.items():
+        if cell.candidate == "proposed":
+            run.values["costPerMonth"] = 9 * NODE
+    assert report_of(asked, runs).candidates[1].priced_by == "requests"
+
+
 def test_a_saving_within_the_tolerance_is_a_saving(tmp_path):
     text = plan(tmp_path, karpenter().hpa("small", 4, "310m", 4), "--set=deploy/small:cpu=450m")
     assert -0.01 * monthly(tmp_path)[0] < added(tmp_path) < 0
