@@ -123,7 +123,7 @@ def _doubts(recovery: Recovery) -> Iterator[Gap]:
         if upgrades.drain_limit and not upgrades.is_limit_fixed:
             minutes = upgrades.drain_limit // MINUTE
             reason = f"a drain takes over {minutes} min, after which {name} by default stops the upgrade"
-            yield new_gap("drain-timeout", reason, remedy="raise the node pool's drain timeout, or shorten the drain")
+            yield new_gap("drain-timeout", reason, remedy="raise the node pool's drain timeout")
     if recovery.may_return and not _has_timed_out(recovery):
         strict = " or ".join(service.name for service in services() if service.upgrades.needs_empty_node)
         reason = f"{strict} may give up, because pods of {some_of(recovery.may_return, 1)} can return to a drained node"

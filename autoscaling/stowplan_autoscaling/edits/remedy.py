@@ -72,6 +72,8 @@ class Remedy:
     """The remedy works only if the pods end up in several domains of this topology key."""
     spare_pods: int = 0
     """The remedy works only if it leaves room for this many more pods."""
+    totals: Mapping[str, int] = field(default_factory=dict)
+    """The limits for the whole cluster that the settings give the Cluster Autoscaler, by flag."""
 
     def edits(self, origins: Origins) -> list[ObjectEdit]:
         """Return the old and new objects. Settings of what is no object are left out. Raises FieldError."""

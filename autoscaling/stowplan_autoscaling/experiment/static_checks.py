@@ -169,7 +169,8 @@ class _Checks:
         yield from self._absent_references(workload)
         if name in self._refusals:
             classes = [manifest.name for manifest in self._loaded.of("PriorityClass")]
-            yield _refused(name, refusal_evidence(_pod_of(workload), classes, self._refusals[name]))
+            ranges = map(typed_object, self._loaded.of("LimitRange"))
+            yield _refused(name, refusal_evidence(_pod_of(workload), classes, ranges, self._refusals[name]))
         else:
             yield from self._quota(workload, self._pods[name])
             yield from self._absent_claims(workload, self._pods[name])

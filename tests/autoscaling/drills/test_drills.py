@@ -390,3 +390,11 @@ def test_a_further_fix_of_an_upgrade_covers_the_workloads_at_the_same_risk(tmp_p
     drill = judged("upgrade", "", Recovery(end="recovered", harms=(harm,)), gaps=())
     (fix,) = fixes_of(with_equal_risks(drill, loaded.needs), loaded)
     assert [budget["metadata"]["name"] for budget in fix.change["objects"]] == ["web", "lucky"]
+
+
+def test_another_rule_of_admission_is_not_taken_for_a_quota(rehearse):
+    cluster = Cluster().deployment("web", 3)
+    cluster.add(stored("LimitRange", "bounds", {"limits": [{"type": "Container", "max": {"cpu": "200m"}}]}))
+    drill = rehearse(cluster, "node").drills[0]
+    assert causes(drill) == [("drill-not-recovered", "not-created")]
+    assert "from 200m to 500m in LimitRange shop/bounds" in confirmed(drill)[0]

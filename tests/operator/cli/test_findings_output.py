@@ -27,7 +27,7 @@ def test_findings_are_printed_last_and_the_costliest_first(tmp_path):
     big = deployment("big", resources={"requests": {"cpu": "99"}})
     simulation = pooled(web(), pdb(maxUnavailable=0), big, pool={"initial": 3}, duration="3m")
     text = " ".join(stowplan("simulate", "-f", write(tmp_path, simulation)).stdout.split())
-    places = [text.index(each) for each in ("1. Deployment shop/big had no ready pod", "2. no node pool", "3. 2 nodes")]
+    places = [text.index(each) for each in ("1. Deployment shop/big had no ready pod", "2. 2 nodes")]
     assert places == sorted(places)
     assert "costs 292 USD a month [node-kept/pdb] Fix: raise maxUnavailable from 0 to 1" in text
 

@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.ecosystem.clouds import group_of
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.supply.pools import WINDOWS_ONLY
 from stowplan_scheduler.explain import Rejection, explain
 from stowplan_scheduler.objects import Affinity, Taint, claim_keys, controller_of
 from stowplan_scheduler.plugins.inter_pod_affinity.filtering import AFFINITY, EXISTING_ANTI_AFFINITY
@@ -99,6 +100,10 @@ def untolerated(pod: Pod, taints: Sequence[Taint]) -> list[Taint]:
 def binding_taint(pod: Pod, nodes: Sequence[Sequence[Taint]]) -> Constraint:
     """Name the taint whose toleration opens most nodes, and that of the control plane only if there is no other."""
     missing = [untolerated(pod, taints) for taints in nodes]
+    # Only simulated nodes have this taint, and no toleration lets a Linux pod run on Windows.
+    missing = [own for own in missing if all(taint.key != WINDOWS_ONLY for taint in own)]
+    if not missing:
+        return Constraint("windows-only")
     fewest = min(map(len, missing))
     counts = Counter((taint.key, taint.value, taint.effect) for own in missing if len(own) == fewest for taint in own)
     key, value, effect = min(counts, key=lambda taint: (taint[0] in _OF_CONTROL_PLANE, -counts[taint], taint))

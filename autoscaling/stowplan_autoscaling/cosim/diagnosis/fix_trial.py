@@ -92,7 +92,7 @@ class FixTrial:
                 snapshot.remove(name)
             keys = {life.key for life in lives}
             old = [(pod, node.name) for node in snapshot.infos() for pod in node.pods if pod.key in keys]
-            cluster = _Cluster(self._what_if, placement.launches, pools)
+            cluster = _Cluster(self._what_if, placement.launches, pools, {**placement.launches.totals, **remedy.totals})
             for group in (edit for edit in edits if is_fixed_group(edit.latest)):
                 cluster.grow(
                     group.latest["origin"]["name"], at(group.new, "spec")["min"] - at(group.old, "spec")["min"]
@@ -143,10 +143,12 @@ class _Rollout:
 class _Cluster:
     """The copy of the cluster in one trial. `used` has the labels of the node of each pod that was placed."""
 
-    def __init__(self, what_if: WhatIf, launches: Launches, pools: Sequence[Pool]) -> None:
+    def __init__(self, what_if: WhatIf, launches: Launches, pools: Sequence[Pool], totals: Mapping[str, int]) -> None:
         self._what_if = what_if
         self._launches = launches
         self._pools = pools
+        self._totals = totals
+        self._added: list[MachineType] = []
         self._machines = {pool.name: launches.machines(pool) for pool in pools}
         self._types: dict[str, list[MachineType]] = {}
         self.used: list[Mapping[str, str]] = []
@@ -176,7 +178,12 @@ class _Cluster:
         snapshot, machines = self._what_if.snapshot, self._machines[pool.name]
         if pool.name not in self._types:
             self._types[pool.name] = list(self._launches.types_for(pod.pod, pool))
-        allowed = (machine for machine in self._types[pool.name] if is_within_limits(pool, [*machines, machine]))
+        allowed = (
+            machine
+            for machine in self._types[pool.name]
+            if is_within_limits(pool, [*machines, machine])
+            and not self._launches.exceeded_total([*self._added, machine], self._totals)
+        )
         name = f"{pool.name}-trial-{len(machines)}"
         # Karpenter gives a node those values of the pool's open labels that the pod selects.
         pool = dataclasses.replace(pool, open_labels={**pool.open_labels, **(pod.pod.spec.node_selector or {})})
@@ -187,6 +194,7 @@ class _Cluster:
                 if snapshot.schedule(pod, name).is_success:
                     snapshot.commit()
                     machines.append(machine)
+                    self._added.append(machine)
                     return name
                 snapshot.revert()
         return None

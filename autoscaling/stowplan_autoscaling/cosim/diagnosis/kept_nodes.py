@@ -60,6 +60,8 @@ class _Charge:
     details: dict[str, str] = field(default_factory=dict)
     nodes: Sequence[str] = ()
     involved: set[str] = field(default_factory=set)
+    shared: int = 0
+    """This many of `nodes` have another cause too."""
 
 
 class KeptNodes:
@@ -91,8 +93,11 @@ class KeptNodes:
                     # A budget names the workload that it guards, and a rule of a node or a pool holds for all.
                     owners = set(map(what_if.owner, what_if.movable[name]))
                     charge.involved |= owners & {each.object, each.detail} or owners
+        counts = Counter(name for names in nodes.values() for name in names)
         for cause, names in nodes.items():
-            self._charges[cause].nodes = max(sorted(names), self._charges[cause].nodes, key=len)
+            charge = self._charges[cause]
+            if len(names) >= len(charge.nodes):
+                charge.nodes, charge.shared = sorted(names), sum(counts[name] > 1 for name in names)
 
     def findings(self, prices: FindingCost, real: Collection[str]) -> Iterator[Finding]:
         """Yield one finding per cause. `prices` gives the currency, and only `real` nodes are named."""
@@ -101,7 +106,16 @@ class KeptNodes:
             cost = replace(prices, monthly=sum(charge.hourly.values()) / self._checks * HOURS_A_MONTH)
             detail = some_of(list(dict.fromkeys(charge.details[name] for name in objects)))
             names = some_of(charge.nodes) if all(name in real for name in charge.nodes) else ""
-            kept = finding("node-kept", objects, cost, cause=cause, nodes=len(charge.nodes), names=names, detail=detail)
+            kept = finding(
+                "node-kept",
+                objects,
+                cost,
+                cause=cause,
+                nodes=len(charge.nodes),
+                names=names,
+                detail=detail,
+                shared=charge.shared,
+            )
             yield replace(kept, involved=tuple(sorted(charge.involved.difference(objects))))
 
 

@@ -10,14 +10,16 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.cosim.autoscalers.node_autoscaler_settings import autoscaling_options
 from stowplan_autoscaling.loading.checks.pool_use import problem_of
 from stowplan_autoscaling.loading.devices import given_devices
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint
 from stowplan_autoscaling.results.findings.causes.room import quantity
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.supply.cluster_autoscaler.options import GIB
 from stowplan_autoscaling.supply.loops.daemon_pods import daemon_pod
 from stowplan_scheduler.objects import Affinity, Node, Pod, Toleration
-from stowplan_scheduler.quantity import parse_quantity
+from stowplan_scheduler.quantity import NANOS, parse_quantity
 from stowplan_scheduler.resources import pod_requests
 from stowplan_scheduler.selectors import required_node_affinity_matches
 
@@ -80,11 +82,40 @@ class Launches:
             if any(is_within_limits(pool, [*self.machines(pool), machine]) for machine in self.types_for(pod, pool)):
                 return None
         for pool in suitable:
+            machine = next(self.types_for(pod, pool))
+            if flag := self.exceeded_total([machine], self.totals):
+                most = str(self.totals[flag])
+                return Constraint("pool-limit", by=flag, room=most, bound=f"limit of {most} in --{flag}")
             if pool.spec.limits or pool.spec.max is not None:
                 limits = " and ".join(f"{resource} {amount}" for resource, amount in pool.spec.limits.items())
                 bound = f"limit of {limits}" if limits else f"maximum size of {pool.spec.max}"
                 return Constraint("pool-limit", pool=pool.name, bound=f"{bound} of NodePool {pool.name}")
         return None
+
+    @cached_property
+    def totals(self) -> dict[str, int]:
+        """Return the Cluster Autoscaler's limits for the whole cluster, by flag and in the flag's unit."""
+        spec = self._assembly.world.spec.supply.cluster_autoscaler
+        if spec is None:
+            return {}
+        options = autoscaling_options(spec)
+        return {
+            "max-nodes-total": options.max_nodes_total,
+            "cores-total": options.max_cores_total,
+            "memory-total": options.max_memory_total // GIB,
+        }
+
+    def exceeded_total(self, added: Sequence[MachineType], totals: Mapping[str, int]) -> str:
+        """Return the flag among `totals` that forbids adding these instances, or an empty text."""
+        if not totals:
+            return ""
+        sizes = [
+            *(node.status.capacity for node in self._assembly.server.all("Node").values()),
+            *(machine.capacity for machine in added),
+        ]
+        cores, memory = (sum(parse_quantity(size.get(name, 0)) for size in sizes) / NANOS for name in ("cpu", "memory"))
+        used = {"max-nodes-total": len(sizes), "cores-total": cores, "memory-total": memory / GIB}
+        return next((flag for flag, most in totals.items() if 0 < most < used[flag]), "")
 
     def machines(self, pool: Pool) -> list[MachineType]:
         """Return the type of each instance that counts towards a pool's limits."""

@@ -26,7 +26,14 @@ from .launches import pinning
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.assembly import Assembly
 
-POOL_LIMIT: Final = ("limits for nodepool", "limits have been exhausted", "max node group size", "is reached")
+_OVER_QUOTA: Final = "exceeded quota"
+POOL_LIMIT: Final = (
+    "limits for nodepool",
+    "limits have been exhausted",
+    "max node group size",
+    "is reached",
+    _OVER_QUOTA,
+)
 """Karpenter and the Cluster Autoscaler use these phrases to say that a pool may not grow."""
 _BY_RULE: Final = {
     "volume": "volume",
@@ -75,7 +82,7 @@ def shortage_of(assembly: Assembly, name: str, lives: Sequence[PodLife]) -> tupl
         return ("pod-ips", "") if "no IP addresses" in warning else ("pod-start-up", "")
     workload = assembly.book.workloads[name]
     if workload.active < (workload.replicas or 0) and (refusal := clues.refusal_of(name)):
-        return "quota", refusal
+        return "quota" if _OVER_QUOTA in refusal else "not-created", refusal
     return _why_overloaded(assembly, name, workload.replicas or 0)
 
 

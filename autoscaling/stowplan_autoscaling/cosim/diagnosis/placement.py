@@ -116,7 +116,7 @@ class Placement:
         try:
             usage = admission.usages.of(admission.defaulted(sample))
         except ApiError as error:
-            return refusal_evidence(sample, server.all("PriorityClass"), str(error))
+            return refusal_evidence(sample, server.all("PriorityClass"), server.all("LimitRange").values(), str(error))
         own = [server.get("Pod", life.key) for life in self.lives(workload, PENDING, STARTING, READY)]
         for quota in server.all("ResourceQuota").values():
             if quota.metadata.namespace != key.namespace or not all(map(usage.matches, quota.spec.requirements)):

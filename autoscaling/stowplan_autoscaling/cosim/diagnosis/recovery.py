@@ -7,7 +7,7 @@ A run without faults ends when the cluster has settled, and reports where the po
 from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, Literal
@@ -23,11 +23,13 @@ from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.operators import OPERATORS
 from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.loading.queue_workers import accepted_waits
+from stowplan_autoscaling.results.findings.causes.constraint import Evidence
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.report import DrainBlocker, NodeShare, Recovery, RecoveryPoint, WorkloadHarm
 from stowplan_autoscaling.supply.pools import SPOT
 
 from .obstacles import Obstacle, drain_obstacles, owner_name, pod_rule_of, preemption_of, shortage_of, waits_for_node
+from .placement import Placement
 from .settling import ScaleDowns
 
 if TYPE_CHECKING:
@@ -445,9 +447,14 @@ class RecoveryWatch:
                     need=self._needs.get(name, ONE_POD),
                     cause=cause[0],
                     detail=cause[1],
-                    reason=pod_rule_of(assembly, each.lives) if cause[0] in {"constraints", "no-node"} else {},
+                    reason=self._reason(name, cause[0], each.lives),
                     undrained=self._world.recorder.clues.undrained.get(name, ""),
                 )
+
+    def _reason(self, name: str, cause: str, lives: Sequence[PodLife]) -> Evidence:
+        if cause == "not-created":
+            return Placement(self._assembly).why_refused(name)
+        return pod_rule_of(self._assembly, lives) if cause in {"constraints", "no-node"} else {}
 
     def _job_harms(self) -> Iterator[WorkloadHarm]:
         if self._rush is not None:

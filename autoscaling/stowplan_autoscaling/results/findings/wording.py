@@ -52,9 +52,12 @@ def render(found: Finding, seeds: Sequence[Finding]) -> tuple[str, str]:
     if found.cost.unserved:
         unit, fate = (USAGE_UNIT, "of CPU not served") if is_usage else ("request", "failed")
         message += f"; {_range([each.cost.unserved for each in seeds], unit)} {fate}"
+    if shared := found.evidence.get("shared"):
+        message += f"; another cause keeps {_range(fields['shared'], 'node')} even after this fix"
     if found.cost.monthly:
         amount = _range([each.cost.monthly for each in seeds], "money")
-        message += f"; the spare capacity costs {amount} {found.cost.currency} a month"
+        capacity = "this cause's share of the spare capacity" if shared else "the spare capacity"
+        message += f"; {capacity} costs {amount} {found.cost.currency} a month"
         if found.cost.is_estimate:
             message += " (estimate)"
     if found.edits:

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from difflib import get_close_matches
 from typing import Final
 
-from stowplan_autoscaling.cluster.objects.quota import ResourceQuota
+from stowplan_autoscaling.cluster.admission.limit_range import apply_defaults, complaint
+from stowplan_autoscaling.cluster.objects.quota import CONTAINER, LimitRange, ResourceQuota
 from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.edits.remedy import Problem, Remedy, Setting, Values, on_pods
-from stowplan_scheduler.objects import Pod, key_of
+from stowplan_scheduler.objects import Pod, PodSpec, key_of
 from stowplan_scheduler.quantity import parse_quantity
 
 from .cause import Cause, Fix
@@ -18,6 +19,8 @@ from .room import quantity
 
 _NEW_QUOTA: Final = "hard."
 """Evidence whose key is this prefix and a resource has the amount that a quota needs."""
+_NEW_MAXIMUM: Final = "limits["
+"""Evidence whose key is such a path in a LimitRange has the maximum that the pods need."""
 
 
 def quota_evidence(
@@ -42,19 +45,40 @@ def quota_evidence(
     return evidence if "reason" in evidence else {}
 
 
-def _higher_quota(problem: Problem) -> Remedy:
-    quota = Constraint.of(problem.evidence).by
-    amounts = {key: amount for key, amount in problem.evidence.items() if key.startswith(_NEW_QUOTA)}
-    return Remedy(settings=[Setting(quota, f"spec.{key}", str(amount)) for key, amount in amounts.items()])
+def _higher_bounds(problem: Problem) -> Remedy:
+    rule = Constraint.of(problem.evidence).by
+    amounts = {key: amount for key, amount in problem.evidence.items() if key.startswith((_NEW_QUOTA, _NEW_MAXIMUM))}
+    return Remedy(settings=[Setting(rule, f"spec.{key}", str(amount)) for key, amount in amounts.items()])
 
 
-def refusal_evidence(pod: Pod, priority_classes: Collection[str], message: str) -> Evidence:
+def refusal_evidence(
+    pod: Pod, priority_classes: Collection[str], limit_ranges: Iterable[LimitRange], message: str
+) -> Evidence:
     """Return why admission refuses a pod with this message, before any quota is asked."""
     name = pod.spec.priority_class_name
     if name and name not in priority_classes and not name.startswith("system-"):
         typos = get_close_matches(name, priority_classes, n=1)
         return Constraint("priority-class", said=name, meant=next(iter(typos), "")).evidence
-    return Constraint("refused", said=message.rpartition("is forbidden: ")[2]).evidence
+    own = [bounds for bounds in limit_ranges if bounds.metadata.namespace == pod.metadata.namespace]
+    spec, _ = apply_defaults(pod.spec, own)
+    said = message.rpartition("is forbidden: ")[2]
+    for bounds in own:
+        if complaint(spec, bounds):
+            found = Constraint("limit-range", by=f"LimitRange {key_of(bounds.metadata)}", said=said)
+            return found.evidence | _needed_maxima(spec, bounds)
+    return Constraint("refused", said=said).evidence
+
+
+def _needed_maxima(spec: PodSpec, bounds: LimitRange) -> Evidence:
+    """Return the largest limit of a container for each maximum that it exceeds."""
+    needed: Evidence = {}
+    limits = [container.resources.limits or {} for container in (*spec.containers, *spec.init_containers)]
+    for index, item in enumerate(bounds.spec.limits):
+        for resource, most in item.max.items():
+            largest = max((amounts.get(resource, 0) for amounts in limits), key=parse_quantity)
+            if item.type == CONTAINER and parse_quantity(largest) > parse_quantity(most):
+                needed[f"{_NEW_MAXIMUM}{index}].max.{resource}"] = str(largest)
+    return needed
 
 
 def _meant_class(problem: Problem, _: Object) -> Values:
@@ -62,14 +86,18 @@ def _meant_class(problem: Problem, _: Object) -> Values:
     return {"priorityClassName": meant} if meant else {}
 
 
-_RAISE_QUOTA: Final = Fix("raise the ResourceQuota", _higher_quota)
+_RAISE_QUOTA: Final = Fix("raise the ResourceQuota", _higher_bounds)
 
 REASONS: Final = {
     "quota": Cause("{by} allows {room} of {resource}, and {asked} is needed", _RAISE_QUOTA),
     "priority-class": Cause(
         "the PriorityClass {said} does not exist", Fix("add the PriorityClass {said}", on_pods(_meant_class))
     ),
+    "limit-range": Cause("{by} refuses them ({said})", Fix("keep its requests and limits within {by}", _higher_bounds)),
     "refused": Cause("the API server refuses them ({said})", "make the pods meet that rule"),
 }
 
-SHORTAGES: Final = {"quota": Cause("a ResourceQuota refuses more pods{detail: (%)}", _RAISE_QUOTA)}
+SHORTAGES: Final = {
+    "quota": Cause("a ResourceQuota refuses more pods{detail: (%)}", _RAISE_QUOTA),
+    "not-created": Cause("no pod can be created{detail: (%)}", "make its pods meet the rule that refuses them"),
+}

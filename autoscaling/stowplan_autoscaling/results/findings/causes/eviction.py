@@ -15,13 +15,16 @@ from stowplan_autoscaling.edits.remedy import (
 )
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
+from stowplan_autoscaling.supply.cluster_autoscaler.pods import SAFE_TO_EVICT
+from stowplan_autoscaling.supply.karpenter.labels import DO_NOT_DISRUPT
 
 from .cause import Cause, Fix
 from .nodes import flag
 from .replicas import GIVE_CONTROLLER, TOLERATE_LESS, at_least
 
-_DO_NOT_DISRUPT: Final = "metadata.annotations.karpenter.sh/do-not-disrupt"
-_SAFE_TO_EVICT: Final = "spec.template.metadata.annotations.cluster-autoscaler.kubernetes.io/safe-to-evict"
+_DO_NOT_DISRUPT: Final = f"metadata.annotations.{DO_NOT_DISRUPT}"
+_SAFE_TO_EVICT: Final = f"spec.template.metadata.annotations.{SAFE_TO_EVICT}"
+_MAY_LOSE_WORK: Final = "if running work may be lost"
 _MAY_LOSE_DATA: Final = (
     'if the data may be lost, annotate the pods with cluster-autoscaler.kubernetes.io/safe-to-evict: "true"'
 )
@@ -74,7 +77,7 @@ def _allow_drift(_: Problem, pool: Manifest) -> Values:
 _BUDGET: Final = Cause(
     "{objects} allows no eviction{detail: of %}", Fix("let the budget allow one eviction", _allow_eviction)
 )
-_UNPROTECT: Final = Fix("remove the annotation karpenter.sh/do-not-disrupt", _allow_disruption)
+_UNPROTECT: Final = Fix(f"remove the annotation karpenter.sh/do-not-disrupt, {_MAY_LOSE_WORK}", _allow_disruption)
 
 KEPT: Final = {
     "pdb": _BUDGET,
@@ -85,7 +88,7 @@ KEPT: Final = {
     "do-not-disrupt": Cause("of the annotation karpenter.sh/do-not-disrupt on {objects}", _UNPROTECT),
     "safe-to-evict": Cause(
         "the annotation cluster-autoscaler.kubernetes.io/safe-to-evict forbids evicting {objects}",
-        Fix("remove the annotation", on_templates({_SAFE_TO_EVICT: NULL})),
+        Fix(f"remove the annotation, {_MAY_LOSE_WORK}", on_templates({_SAFE_TO_EVICT: NULL})),
     ),
     "scale-down-disabled": Cause(
         "of the annotation cluster-autoscaler.kubernetes.io/scale-down-disabled on {objects}", "remove the annotation"

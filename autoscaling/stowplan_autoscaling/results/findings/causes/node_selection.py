@@ -131,6 +131,7 @@ REASONS: Final = {
         "it does not tolerate the taint {said} of the nodes that it could use",
         _correction("tolerate {said}", _tolerate),
     ),
+    "windows-only": Cause("the nodes that it could use run Windows, which it does not select", "add Linux nodes"),
     "node-condition": Cause(
         "the nodes that it could use have the taint {said}", "repair the condition that this taint stands for"
     ),

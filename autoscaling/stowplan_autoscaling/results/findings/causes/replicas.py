@@ -156,7 +156,9 @@ DRILL_OUTAGES: Final = {
         "create the SQS queue, and set settings.interruptionQueue in Karpenter's chart",
     ),
     "evicted-by-force": Cause("GKE evicted the pods by force", "let the drain of a node end within 1 h"),
-    "no-spot-handler": Cause("nothing drains a spot node at its notice", "run AWS Node Termination Handler"),
+    "no-spot-handler": Cause(
+        "nothing drains a spot node at its notice", "run a termination handler, such as AWS Node Termination Handler"
+    ),
     "tolerates-cordon": Cause("the pods tolerate the cordon, and were removed with their node", TOLERATE_LESS),
 }
 

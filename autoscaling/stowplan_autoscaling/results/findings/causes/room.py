@@ -23,7 +23,7 @@ from stowplan_autoscaling.loading.checks.pool_use import pod_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of
 from stowplan_autoscaling.loading.pools.autoscaler_groups import pool_name_of
-from stowplan_autoscaling.loading.pools.group_objects import GROUP, is_fixed_group
+from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, AUTOSCALER_NAME, GROUP, is_fixed_group
 from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, ON_DEMAND
 from stowplan_scheduler.names import ZONE_LABEL
@@ -173,6 +173,17 @@ def _higher_limits(factor: int, problem: Problem) -> Remedy:
     return Remedy(settings=settings)
 
 
+def _higher_total(factor: int, problem: Problem) -> Remedy:
+    """Multiply the Cluster Autoscaler's limit for the whole cluster, if that binds. Its minimum stays."""
+    found, today = Constraint.of(problem.evidence), problem.origins.loaded.spec.supply.cluster_autoscaler
+    if not found.by or today is None or not problem.origins.node_groups:
+        return Remedy()
+    most = factor * int(found.room)
+    least, colon, _ = str(today.flags.get(found.by, "")).rpartition(":")
+    setting = Setting(f"{AUTOSCALER} {AUTOSCALER_NAME}", found.by, f"{least}{colon}{most}")
+    return Remedy(settings=[setting], totals={found.by: most})
+
+
 def _multiplied(limits: Mapping[str, str], factor: int) -> dict[str, str]:
     """Return a multiple of each limit, in its own unit if it is a whole number of them."""
     multiples = {}
@@ -206,10 +217,14 @@ _REPLICATE: Final = "replicate the data to another node and zone"
 ADD_ROOM: Final = "keep room for its pods on the nodes that they may use"
 ADD_POOL: Final = "add a node pool that meets the pod's requests and constraints"
 MORE_OFFERS: Final = "allow more instance types, zones and capacity types"
-MORE_PODS: Final = "raise maxPods (on EKS, with prefix delegation)"
+MORE_PODS: Final = "raise maxPods, with an IP address for each further pod"
 OUTRANK: Final = "give it a PriorityClass at least as high as that of the other pods"
 PLACEHOLDERS: Final = "keep spare nodes with placeholder pods"
-RAISE_LIMIT: Final = Fix("raise the {bound}", *(partial(_higher_limits, factor) for factor in _FACTORS), is_tried=True)
+RAISE_LIMIT: Final = Fix(
+    "raise the {bound}",
+    *(partial(higher, factor) for higher in (_higher_total, _higher_limits) for factor in _FACTORS),
+    is_tried=True,
+)
 
 REASONS: Final = {
     "no-room": Cause(
