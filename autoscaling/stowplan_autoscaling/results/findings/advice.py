@@ -138,6 +138,6 @@ def _for_downtime(cause: str, need: Need) -> str:
         return "spread the members over nodes and zones; one that changes its zone needs a new volume"
     if need.budgets and cause in _BY_EVICTION and cause != "single-replica":
         if need.replicas <= 1:
-            return "run at least 2 replicas, so that its PodDisruptionBudget can keep one"
+            return "" if need.is_plain else "run at least 2 replicas, so that its PodDisruptionBudget can keep one"
         return f"have {some_of(need.budgets)} keep {need.ready} available, and check the readiness probe"
     return ""
