@@ -67,6 +67,11 @@ def has_autoscaler(loaded: LoadedSimulation) -> bool:
     return bool(loaded.pools) and loaded.spec.supply.none is None
 
 
+def unknown_autoscaler(loaded: LoadedSimulation) -> str:
+    """Return a clause about a provider that creates nodes and is not simulated, or ""."""
+    return next((gap.reason for gap in loaded.gaps if gap.code == "nodes-on-demand"), "")
+
+
 def knobs_of(loaded: LoadedSimulation, inventory: Inventory, keep: Collection[str]) -> list[Knob]:
     """Return the knobs in the order in which they are tried. The pools with the most nodes come first."""
     if not has_autoscaler(loaded):

@@ -16,7 +16,7 @@ from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
 
 from .changes import CURRENT, TUNED, Change, batches_of
-from .cluster import has_autoscaler
+from .cluster import has_autoscaler, unknown_autoscaler
 from .containers import containers_of
 from .figures import GIB, Figures, Use, total
 from .queues import queue_effect
@@ -140,7 +140,7 @@ def _cost_difference(comparison: ComparisonReport) -> Difference | None:
 def _doubt_about_cost(search: Search, comparison: ComparisonReport) -> str:
     if comparison.coverage and (gaps := comparison.coverage.gaps_of(TUNED)):
         return gaps[0].reason
-    return search.doubt if has_autoscaler(search.trials.today) else ""
+    return search.doubt if has_autoscaler(search.trials.today) else unknown_autoscaler(search.trials.today)
 
 
 def _trade_offs(search: Search) -> Iterator[Note]:

@@ -15,7 +15,7 @@ from stowplan_operator.planning import Tuning, tune
 from support.recorded_cluster import hpa
 from support.simulations import write
 from support.sweeps import EXHAUSTIVE
-from support.tuning import Here, deployment, prepared, searched, simulation, usage
+from support.tuning import Here, deployment, prepared, reported, searched, simulation, usage
 from support.varied_clusters import SHAPES, cluster_named
 
 WEB = "Deployment shop/web"
@@ -133,6 +133,80 @@ def test_no_node_is_freed_beside_a_single_replica_that_is_slow_to_start(start, i
     assert ("is slow to start" in reasons(report.left_out)) != is_advised
 
 
+REPORT = {"namespace": "shop", "name": "report"}
+LONG_TASK = {"target": REPORT | {"kind": "CronJob"}, "runTime": {"median": "20m"}}
+
+
+def cron_job(retries, annotations):
+    pod = deployment("report")["spec"]["template"]
+    pod["metadata"]["annotations"], pod["spec"]["restartPolicy"] = annotations, "Never"
+    spec = {"schedule": "5 * * * *", "jobTemplate": {"spec": {"backoffLimit": retries, "template": pod}}}
+    return {"apiVersion": "batch/v1", "kind": "CronJob", "metadata": dict(REPORT), "spec": spec}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("retries", "is_advised"), [(0, False), (2, True)])
+def test_no_node_is_freed_beside_a_job_that_is_not_retried(retries, is_advised, tmp_path):
+    source = Path(fitted(tmp_path, "tight packing", lambda objects: [*objects, cron_job(retries, {})]))
+    document = yaml.safe_load(source.read_text())
+    document["spec"].setdefault("workloads", {})["tasks"] = [LONG_TASK]
+    report = quick(tmp_path, write(source.parent, document), skip=["shop/report"])
+    assert bool(report.changes) == is_advised
+    assert ("CronJob shop/report is not retried" in reasons(report.left_out)) != is_advised
+
+
+@pytest.mark.parametrize(
+    ("retries", "annotations", "policy", "is_advised"),
+    [
+        (0, {}, "WhenEmptyOrUnderutilized", False),
+        (2, {}, "WhenEmptyOrUnderutilized", True),
+        (0, {"karpenter.sh/do-not-disrupt": "true"}, "WhenEmptyOrUnderutilized", True),
+        (0, {}, "WhenEmpty", True),
+    ],
+)
+def test_a_pool_that_begins_without_nodes_drains_such_a_job_too(retries, annotations, policy, is_advised, tmp_path):
+    document = simulation(
+        [deployment("web"), cron_job(retries, annotations)],
+        [usage("web", 0.1)],
+        cluster={},
+        instanceTypes=[{"name": "small", "capacity": {"cpu": "4", "memory": "8Gi"}, "price": "1"}],
+        nodePools=[{"name": "apps", "instanceTypes": ["small"], "disruption": {"consolidationPolicy": policy}}],
+        supply={"karpenter": {}},
+    )
+    document["spec"]["workloads"]["tasks"] = [LONG_TASK]
+    report = quick(tmp_path, document, skip=["shop/report"])
+    assert bool(report.changes) == is_advised
+    assert ("CronJob shop/report is not retried" in reasons(report.left_out)) != is_advised
+
+
+KAFKA = {"apiVersion": "kafka.strimzi.io/v1beta2", "kind": "Kafka", "name": "main", "uid": "u"}
+
+
+@pytest.mark.parametrize(
+    ("metadata", "owner"),
+    [
+        ({"ownerReferences": [KAFKA | {"controller": True}]}, "Kafka main"),
+        ({"ownerReferences": [KAFKA | {"controller": False}]}, "Kafka main"),
+        ({"labels": {"addonmanager.kubernetes.io/mode": "Reconcile"}}, "add-on manager"),
+    ],
+)
+def test_a_workload_whose_owner_would_undo_a_patch_gets_none(metadata, owner, tmp_path):
+    owned = deployment("api")
+    owned["metadata"] |= metadata
+    report = quick(tmp_path, simulation([deployment("web"), owned], [usage("web", 0.1), usage("api", 0.1)]))
+    assert {change.subject for change in report.changes} == {WEB}
+    assert owner in reasons(report.left_alone)
+
+
+@pytest.mark.slow
+def test_the_cost_is_not_said_to_stay_where_the_provider_creates_the_nodes(tmp_path):
+    gap = {"code": "nodes-on-demand", "reason": "CAST AI creates nodes", "bearsOn": "Nothing"}
+    document = simulation([deployment("web")], [usage("web", 0.1)], recording={"gaps": [gap]})
+    whole, _ = reported(searched(tmp_path / "whole", document, trials=0), tmp_path / "whole")
+    for report in (quick(tmp_path, document), whole):
+        assert ("The cost stays" in report.summary, "CAST AI" in report.summary) == (False, True)
+
+
 @pytest.mark.parametrize(("used", "is_advised"), [("200Mi", True), ("1800Mi", False)])
 def test_a_neighbour_above_its_request_counts_before_it_has_a_node(used, is_advised, tmp_path):
     objects = [deployment("web", replicas=6, memory="2Gi"), deployment("cache", memory="128Mi")]
@@ -164,6 +238,7 @@ def test_lower_requests_save_only_where_they_hold_the_pool(shape, saves, tmp_pat
     assert report.status == "tuned"
     assert (report.saving is not None) == saves
     assert ("Saves an estimated" in report.summary) == saves
+    assert ("may be much higher" in report.summary) == saves
 
 
 def test_a_bound_on_downtime_keeps_the_requests_where_a_single_replica_would_be_drained(tmp_path):

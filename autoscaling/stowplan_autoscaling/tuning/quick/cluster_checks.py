@@ -8,7 +8,6 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from stowplan_autoscaling.experiment.footprints import Footprint
-from stowplan_autoscaling.experiment.pricing.holds import pool_holds
 from stowplan_autoscaling.experiment.pricing.placement import MEMORY, PODS
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.experiment.rollout_check import Releases, rollout_findings
@@ -22,7 +21,7 @@ from stowplan_autoscaling.tuning.rules import Rules
 from stowplan_autoscaling.tuning.trials import Trial, Trials
 from stowplan_autoscaling.tuning.validation import SMALLER
 
-from .drains import harm_of_drains
+from .drains import harmful_drains
 from .effects import Effect, changes_in, cluster_with
 from .later_pods import may_share_nodes, overcommitting_workloads
 
@@ -94,12 +93,7 @@ class ClusterChecks:
     def _tighter_packing(self, changed: Mapping[str, Effect], after: RecordedCluster) -> Iterator[_Objection]:
         """Object to savings where fuller nodes may run out of what pods really use, or where drains do harm."""
         savings = [name for name, effect in changed.items() if effect.is_saving]
-        drained = {
-            node: harm
-            for hold in pool_holds(after)
-            if (harm := harm_of_drains(after.placement, hold, self._rules))
-            for node in hold.nodes
-        }
+        drained = harmful_drains(after, self._rules)
         neighbours, later = Neighbours(after), list(overcommitting_workloads(after))
         moved = sum(float(after.requested[name].peak[MEMORY]) for name in changed)
         for name in savings:
@@ -110,8 +104,8 @@ class ClusterChecks:
                 yield _Objection(name, _OVERCOMMIT.format(found.workload, found.resource))
             elif near := [other for other in later if may_share_nodes(after.placement, other, name)]:
                 yield _Objection(name, _OVERCOMMIT.format(near[0], "memory"))
-            elif harms := [drained[node] for node in after.placement.nodes_for(name) if node in drained]:
-                yield _Objection(name, f"nodes would be drained, and {harms[0]}")
+            elif name in drained:
+                yield _Objection(name, f"nodes would be drained, and {drained[name]}")
 
     def _lack_of_room(self, changed: Mapping[str, Effect], after: RecordedCluster) -> Iterator[_Objection]:
         """Object to growth on nodes whose number has a bound, unless all workloads fit there at their peaks."""

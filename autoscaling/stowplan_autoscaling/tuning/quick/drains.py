@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from stowplan_autoscaling.cosim.one_off_pods import usual_retries
-from stowplan_autoscaling.experiment.pricing.holds import PoolHold
+from stowplan_autoscaling.experiment.pricing.holds import PoolHold, pool_holds
 from stowplan_autoscaling.experiment.pricing.kept_nodes import least_nodes
-from stowplan_autoscaling.experiment.pricing.placement import Placement
+from stowplan_autoscaling.experiment.pricing.placement import PODS, Placement
+from stowplan_autoscaling.experiment.pricing.pool_use import is_autoscaled
+from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.experiment.small_run.cutting import node_start
 from stowplan_autoscaling.experiment.spare_replicas import without_spare_replica
 from stowplan_autoscaling.kernel import SECOND
@@ -18,6 +21,7 @@ from stowplan_autoscaling.spec.measures import family_of
 from stowplan_autoscaling.spec.node_pools import NEVER
 from stowplan_autoscaling.supply.cluster_autoscaler.pods import SAFE_TO_EVICT
 from stowplan_autoscaling.supply.karpenter.labels import DO_NOT_DISRUPT, TRUE
+from stowplan_autoscaling.supply.pools import Pool
 from stowplan_autoscaling.tuning.rules import Rules
 
 from .estimate import autoscaled_nodes
@@ -28,24 +32,58 @@ _SHORT_RUN: Final = 30 * SECOND
 
 def evicted_workloads(placement: Placement, hold: PoolHold) -> list[str]:
     """Return the workloads of a pool whose pods its autoscaler would evict to remove a node."""
-    loaded, nodes = placement.loaded, autoscaled_nodes(placement, hold)
-    consolidates = any(_may_be_drained(placement, node) for node in nodes)
+    nodes = autoscaled_nodes(placement, hold)
+    consolidates = any(_drains(placement, placement.pool_of[node]) for node in nodes)
     if not consolidates or (len(nodes) <= least_nodes(placement, nodes) and hold.held_by("minimum").all()):
         return []
-    key, value = (SAFE_TO_EVICT, "false") if loaded.spec.supply.cluster_autoscaler else (DO_NOT_DISRUPT, TRUE)
-    return [name for name in hold.workloads if placement.pod(name).metadata.annotations.get(key) != value]
+    return _evictable(placement, hold.workloads)
 
 
-def _may_be_drained(placement: Placement, node: str) -> bool:
+def harmful_drains(cluster: RecordedCluster, rules: Rules) -> dict[str, str]:
+    """Return the harm of draining the nodes that a workload's lower requests would free, by workload."""
+    placement = cluster.placement
+    harms: dict[str, str] = {}
+    for hold in pool_holds(cluster):
+        if harm := _harm_of_evicting(placement, evicted_workloads(placement, hold), rules):
+            nodes = set(hold.nodes)
+            harms |= {name: harm for name in placement.workloads if not nodes.isdisjoint(placement.nodes_for(name))}
+    for names in _users_of_empty_pools(cluster):
+        if harm := _harm_of_evicting(placement, _evictable(placement, names), rules):
+            harms |= dict.fromkeys(names, harm)
+    return harms
+
+
+def _users_of_empty_pools(cluster: RecordedCluster) -> Iterator[list[str]]:
+    """Yield the workloads whose later pods may run in it, for each pool that begins without nodes and drains some."""
+    placement = cluster.placement
+    empty = [pool for pool in placement.loaded.pools if not pool.given and is_autoscaled(pool, placement.loaded)]
+    users: dict[str, list[str]] = {pool.name: [] for pool in empty if _drains(placement, pool)}
+    if not users:
+        return
+    for name, requested in cluster.requested.items():
+        if placement.hosts[name].total() < max(requested.peak[PODS], 1):
+            for pool in placement.pools(name):
+                if pool.name in users:
+                    users[pool.name].append(name)
+    yield from users.values()
+
+
+def _evictable(placement: Placement, names: Iterable[str]) -> list[str]:
+    has_groups = placement.loaded.spec.supply.cluster_autoscaler is not None
+    key, value = (SAFE_TO_EVICT, "false") if has_groups else (DO_NOT_DISRUPT, TRUE)
+    return [name for name in names if placement.pod(name).metadata.annotations.get(key) != value]
+
+
+def _drains(placement: Placement, pool: Pool) -> bool:
     if (autoscaler := placement.loaded.spec.supply.cluster_autoscaler) is not None:
         return autoscaler.scale_down_enabled
-    disruption = placement.pool_of[node].spec.disruption
+    disruption = pool.spec.disruption
     return disruption.consolidate_after != NEVER and disruption.consolidation_policy != "WhenEmpty"
 
 
-def harm_of_drains(placement: Placement, hold: PoolHold, rules: Rules) -> str:
-    """Return a clause about a workload of a pool for which an eviction is more than a brief restart, or ""."""
-    loaded, evicted = placement.loaded, evicted_workloads(placement, hold)
+def _harm_of_evicting(placement: Placement, evicted: Iterable[str], rules: Rules) -> str:
+    """Return a clause about a workload for which an eviction is more than a brief restart, or ""."""
+    loaded = placement.loaded
     single, not_retried = set(without_spare_replica(loaded)), _not_retried(placement)
     starts = {str(startup.target): startup.median for startup in loaded.spec.kubelet.startups}
     bounds_downtime = "downtime" in map(family_of, rules.allowed)

@@ -24,7 +24,7 @@ from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import NODES, applies
 from stowplan_autoscaling.tuning import sentences
 from stowplan_autoscaling.tuning.changes import CURRENT, TUNED, batches_of
-from stowplan_autoscaling.tuning.cluster import has_autoscaler
+from stowplan_autoscaling.tuning.cluster import has_autoscaler, unknown_autoscaler
 from stowplan_autoscaling.tuning.containers import containers_of
 from stowplan_autoscaling.tuning.figures import Demanded, Use, total, use_between
 from stowplan_autoscaling.tuning.job_groups import JobGroups
@@ -126,7 +126,7 @@ class _Reporter:
 
     def _doubt_about_cost(self) -> str:
         if not has_autoscaler(self._loaded):
-            return ""
+            return unknown_autoscaler(self._loaded)
         if not self._before.placement.pool_of:
             return "the pools begin without nodes"
         return next((gap.reason for gap in common_gaps(self._loaded) if applies(gap, NODES)), "")
@@ -211,6 +211,8 @@ class _Reporter:
         if repaired:
             yield sentences.repairs(repaired, report)
         yield self._cost_sentence(report, is_total=bool(repaired))
+        if self._saving > 0:
+            yield "That counts whole nodes of today's types: the saving may be much higher, or somewhat lower."
         if self._saving > 0 and (single := self._moved_without_spare()):
             yield (
                 f"Side effect: removing nodes briefly stops {counted(len(single), 'workload')} without a spare "
