@@ -26,6 +26,7 @@ MAY = {
     "prometheus/client.py": "the Prometheus that the user of stowplan plan names, or the API server's proxy",
     "prometheus/discovery.py": "the API server's proxy",
     "prometheus/endpoint.py": "the same two: it makes their sessions",
+    "prometheus/request_lines.py": "the same two, through those sessions",
     "handlers/simulations/jobs.py": "receives the results of Jobs, asks nobody",
     "handlers/simulations/reports.py": "serves reports, asks nobody",
     "handlers/simulations/service.py": "the routes of these two",
