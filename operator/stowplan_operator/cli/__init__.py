@@ -62,8 +62,8 @@ def cli() -> None:
 
     \b
     Start with one of these:
-      stowplan plan --example    a worked example with a report; needs no cluster
-      stowplan plan              your cluster as it is: its cost and findings
+      stowplan plan --example      a worked example; needs no cluster
+      stowplan plan --no-replay    your cluster as it is: its cost and findings
     """  # noqa: D301 - click looks for the character \b
 
 
