@@ -4831,7 +4831,8 @@ spec:
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   memory:
-                    description: 'Memory limit, at least 256Mi. Absent: 1Gi, or the operator''s maximum if that is less.'
+                    description: 'Memory limit, at least 256Mi. Absent: 1Gi, or 4Gi for tune in a Job, up to the operator''s
+                      maximum.'
                     anyOf:
                     - type: integer
                     - type: string

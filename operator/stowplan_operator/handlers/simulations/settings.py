@@ -15,6 +15,7 @@ from stowplan_operator.simulations.messages import INVALID, LIMIT_EXCEEDED, NOT_
 
 MIN_MEMORY: Final = 256 << 20
 _DEFAULT_MEMORY: Final = 1 << 30
+_REVIEW_JOB_MEMORY: Final = 4 << 30
 _LABEL_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 
 
@@ -73,7 +74,8 @@ def allowance_of(run: Mapping[str, Any], settings: SimulationSettings) -> Allowa
         most = f"{settings.max_seconds:g}s"
         raise RunError(LIMIT_EXCEEDED, f"spec.run.timeout: must be at most {most} (--simulation-max-time)")
     ceiling, flag = (settings.job_max_memory, "job-max-memory") if is_job else (settings.max_memory, "max-memory")
-    memory = min(_DEFAULT_MEMORY, ceiling) if spec.memory is None else spec.memory
+    default = _REVIEW_JOB_MEMORY if is_job and spec.tune is not None else _DEFAULT_MEMORY
+    memory = min(default, ceiling) if spec.memory is None else spec.memory
     if memory > ceiling:
         raise RunError(LIMIT_EXCEEDED, f"spec.run.memory: must be at most {ceiling >> 20}Mi (--simulation-{flag})")
     if memory < MIN_MEMORY:
