@@ -73,3 +73,12 @@ def grant(api, name, rights, account):
     subjects = [{"kind": "ServiceAccount", "name": account, "namespace": NAMESPACE}]
     reference = {"apiGroup": RBAC, "kind": kind, "name": name}
     sure(api.create({**head, "kind": f"{kind}Binding", "roleRef": reference, "subjects": subjects}))
+
+
+def job_of(site):
+    """The Job of the one run, and its Secret."""
+    site.operator.until(lambda: bool(site.api.all("batch/v1", "Job", NAMESPACE)), "there is a Job")
+    (job,) = site.api.all("batch/v1", "Job", NAMESPACE)
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": job["metadata"]}
+    site.operator.until(lambda: site.api.read(secret).is_success, "there is a Secret")
+    return job, sure(site.api.read(secret))

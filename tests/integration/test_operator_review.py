@@ -3,8 +3,13 @@
 The tests are steps on one cluster, in order.
 """
 
+import base64
 import json
+import os
+import re
 import shlex
+import subprocess
+import sys
 
 import pytest
 import yaml
@@ -14,8 +19,9 @@ from gitops.helm import rendered
 from gitops.monitoring import dashboard_queries, query
 from integration.control_plane import HOST
 from integration.recorded_shop import recorded_shop
-from integration.simulation_bench import conditions, fetch_report, settled, simulation, status_of
+from integration.simulation_bench import conditions, fetch_report, job_of, settled, simulation, status_of
 from stowplan_operator.cli import cli
+from stowplan_operator.handlers.simulations.child import MODULE, ONE_THREAD
 from stowplan_operator.handlers.simulations.runs import time_of, timestamp
 from support.prometheus import serving
 
@@ -30,9 +36,10 @@ def site(rig, repository, tmp_path_factory):
     folder = tmp_path_factory.mktemp("review")
     book = folder / "prices.csv"
     book.write_text(f"{BOOK}size-8,-1,EUR\n")
-    with recorded_shop(
-        rig, repository, folder, 3600, f"--simulation-prices={book}", "--simulation-retry-period=2s"
-    ) as made:
+    options = [f"--simulation-prices={book}", "--simulation-retry-period=2s"]
+    options += ["--simulation-jobs", "--worker-image=stowplan:test", f"--pod-ip={HOST}"]
+    with recorded_shop(rig, repository, folder, 3600, *options) as made:
+        made.bench.kubectl("apply", f"--filename={repository}/deploy/kustomize/components/simulation-jobs/rbac.yaml")
         made.book, made.folder = book, folder
         made.bench.kubectl("set", "env", "-n=shop", "deployment/checkout", "PASSWORD=hunter2")
         yield made
@@ -109,6 +116,27 @@ def test_every_panel_has_data_after_a_restart(site):
         assert [text for text in dashboard_queries(of_review=True) if not query(url, text)] == []
         ((_, request),) = query(url, 'stowplan_review_container_request{workload="search",resource="memory"}')
         assert request == 256 << 20
+
+
+def test_a_job_gets_the_prices_and_a_workload_without_advice_has_its_requests(site):
+    """There is no kubelet: the test runs the container's command."""
+    tune = {"only": ["shop/search"], "keep": ["cpu", "memory"]}
+    review = simulation("as-job", {"duration": "30m", "run": {"live": {}, "executor": "Job", "tune": tune}})
+    site.bench.kubectl("apply", "--filename=-", stdin=yaml.safe_dump(review))
+    _, secret = job_of(site)
+    request = site.folder / "request"
+    request.write_bytes(base64.b64decode(secret["data"]["request"]))
+    environment = {**os.environ, **ONE_THREAD, "KUBECONFIG": str(site.bench.kubeconfig)}
+    subprocess.run([sys.executable, "-m", MODULE, f"--request={request}"], env=environment, check=True)
+    assert "2,190 EUR" in settled(site.api, site.operator, "as-job")["summary"]["message"]
+
+    def cores():
+        return re.findall(
+            r'container_(\w+){resource="cpu",simulation="as-job".* (.+)', site.operator.get("/metrics").text
+        )
+
+    site.operator.until(cores, "the series are loaded")
+    assert cores() == [("request", "1.0")]
 
 
 def apply(site, folder):

@@ -29,6 +29,7 @@ from integration.simulation_bench import (
     example,
     fetch_report,
     grant,
+    job_of,
     settled,
     simulation,
     status_of,
@@ -224,15 +225,6 @@ def test_a_report_of_several_parts_is_replaced_at_the_same_path(site):
 def test_a_finished_simulation_is_deleted_after_its_ttl(site):
     sure(site.api.create(simulation("brief", {**TINY, "ttlSecondsAfterFinished": 1, "run": {"timeout": "1ms"}})))
     site.operator.until(lambda: not site.api.read(simulation("brief")).is_success, "it is deleted")
-
-
-def job_of(site):
-    """The Job of the one run, and its Secret."""
-    site.operator.until(lambda: bool(site.api.all("batch/v1", "Job", NAMESPACE)), "there is a Job")
-    (job,) = site.api.all("batch/v1", "Job", NAMESPACE)
-    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": job["metadata"]}
-    site.operator.until(lambda: site.api.read(secret).is_success, "there is a Secret")
-    return job, sure(site.api.read(secret))
 
 
 def wait_without_jobs(site):

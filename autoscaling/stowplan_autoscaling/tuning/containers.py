@@ -13,9 +13,10 @@ from stowplan_autoscaling.results.lines import text_cell
 
 from .changes import change_of
 from .finalists import Subject
-from .result import ContainerAdvice, ResourceAdvice, TuningReport
+from .result import ContainerAdvice, PresentRequests, ResourceAdvice, TuningReport
 from .settings import Amount, Setting
 from .usage import ContainerUse
+from .workloads import Inventory
 
 _FIELDS: Final = ("request", "advised_request", "limit", "advised_limit", "usage")
 
@@ -41,6 +42,20 @@ def containers_of(subject: Subject, setting: Setting, replica_ratio: float, shar
             hpa_edits=hpa_edits,
             share=round(share * amount / (sum(freed) or 1.0), 4),
         )
+
+
+def present_requests(inventory: Inventory) -> tuple[PresentRequests, ...]:
+    """Return the requests of the containers that may be tuned."""
+    return tuple(
+        PresentRequests(
+            workload=workload.manifest.described,
+            container=size.container,
+            cpu=size.cpu.request,
+            memory=size.memory.request,
+        )
+        for workload in inventory.workloads.values()
+        for size in workload.today.sizes
+    )
 
 
 def _resource(today: Amount, advised: Amount, usage: float) -> ResourceAdvice:

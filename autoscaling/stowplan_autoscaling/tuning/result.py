@@ -58,6 +58,15 @@ class ResourceAdvice(ReportPart, frozen=True, kw_only=True):
     usage: int
 
 
+class PresentRequests(ReportPart, frozen=True, kw_only=True):
+    """What a container requests today, in millicores and bytes."""
+
+    workload: str
+    container: str
+    cpu: int
+    memory: int
+
+
 class ContainerAdvice(ReportPart, frozen=True, kw_only=True):
     """A container of a changed workload, with its `share` of the saving. `hpa_edits` are those of the workload."""
 
@@ -136,6 +145,8 @@ class TuningReport(ReportPart, frozen=True, kw_only=True):
     unchecked: tuple[str, ...] = ()
     """The checks of the advice that did not finish, or that a quick search does not make."""
     containers: tuple[ContainerAdvice, ...] = ()
+    requests: tuple[PresentRequests, ...] = ()
+    """The containers of all workloads that may be tuned, also of those that get no advice."""
     saving: float | None = None
     """What all changes together save per month, if the runs showed a saving."""
     rollouts: tuple[str, ...] = ()

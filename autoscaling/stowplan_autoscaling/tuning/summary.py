@@ -17,7 +17,7 @@ from stowplan_autoscaling.spec.measures import family_of
 
 from .changes import CURRENT, TUNED, Change, batches_of
 from .cluster import has_autoscaler, unknown_autoscaler
-from .containers import containers_of
+from .containers import containers_of, present_requests
 from .figures import GIB, Figures, Use, total
 from .queues import queue_effect
 from .releases import release_notes
@@ -65,6 +65,7 @@ def result_of(search: Search, comparison: ComparisonReport | None) -> TuningRepo
         unfinished=tuple(search.unfinished),
         backtest=comparison.backtest if comparison else None,
         history=history,
+        requests=present_requests(search.inventory),
         risk_resolution=search.lookback.resolution if search.lookback else 0.0,
         notice=short_history(history, search.rules),
         by_hand=tuple(_by_hand(search)),

@@ -70,7 +70,7 @@ def review_outcome(answer: TuningAnswer) -> Outcome:
         raise RunError(LIMIT_EXCEEDED, "no advice was confirmed in time: raise spec.run.tune.budget, or remove it")
     outcome = outcome_of(Answer(report=answer.cluster, results=answer.results), has_change=False)
     allocation = answer.cluster.candidates[0].allocation
-    series = series_of(allocation.by_namespace if allocation else (), tuning.containers)
+    series = series_of(allocation.by_namespace if allocation else (), tuning.containers, tuning.requests)
     cuts = [
         f"the metrics leave out {count:,} of the {table}; the report and the patches have more"
         for table, count in series.omitted.items()

@@ -10,7 +10,8 @@ import yaml
 
 from stowplan_autoscaling.results.allocation import UNALLOCATED, Share
 from stowplan_autoscaling.tuning import Rules
-from stowplan_autoscaling.tuning.result import ContainerAdvice, ResourceAdvice
+from stowplan_autoscaling.tuning.result import ContainerAdvice, PresentRequests, ResourceAdvice
+from stowplan_operator.handlers.simulations.settings import SimulationSettings, allowance_of
 from stowplan_operator.simulations.messages import Request, Trial
 from stowplan_operator.simulations.patches import unpack_patches
 from stowplan_operator.simulations.review import tuning_options
@@ -94,10 +95,21 @@ def test_the_bound_keeps_the_total_cost_and_the_repairs():
 
     shares = [Share(name=f"team-{number}", monthly=1) for number in range(MAX_NAMESPACES + 3)]
     containers = [container(str(number), 50, 0.1) for number in range(MAX_CONTAINERS)]
-    series = series_of([*shares, Share(name=UNALLOCATED, monthly=len(shares))], [*containers, container("low", 200, 0)])
-    assert series.omitted == {"namespaces": 3, "containers": 1}
+    shares.append(Share(name=UNALLOCATED, monthly=len(shares)))
+    requests = [PresentRequests(workload=f"Deployment a/{name}", container="0", cpu=100, memory=1) for name in "bc"]
+    series = series_of(shares, [*containers, container("low", 200, 0)], requests)
+    assert series.omitted == {"namespaces": 3, "containers": 2}
     assert msgspec.structs.astuple(series.namespaces[-1]) == ("(others)", 3, 6)
     assert (series.containers[0].container, series.containers[0].advised["cpu"]) == ("low", 0.2)
+
+
+@pytest.mark.parametrize(
+    ("fields", "ceiling", "gibibytes"),
+    [({}, 8, 4), ({}, 2, 2), ({"memory": "3Gi"}, 8, 3), ({"tune": None}, 8, 1), ({"executor": "Child"}, 8, 1)],
+)
+def test_a_review_in_a_job_has_the_memory_for_a_large_cluster(fields, ceiling, gibibytes):
+    settings = SimulationSettings(live=True, jobs=True, max_memory=8 << 30, job_max_memory=ceiling << 30)
+    assert allowance_of({"live": {}, "tune": {}, "executor": "Job", **fields}, settings).memory == gibibytes << 30
 
 
 def test_stored_patches_stay_in_their_folder():

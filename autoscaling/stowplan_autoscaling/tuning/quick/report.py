@@ -25,7 +25,7 @@ from stowplan_autoscaling.spec.gaps import NODES, applies
 from stowplan_autoscaling.tuning import sentences
 from stowplan_autoscaling.tuning.changes import CURRENT, TUNED, batches_of
 from stowplan_autoscaling.tuning.cluster import has_autoscaler, unknown_autoscaler
-from stowplan_autoscaling.tuning.containers import containers_of
+from stowplan_autoscaling.tuning.containers import containers_of, present_requests
 from stowplan_autoscaling.tuning.figures import Demanded, Use, total, use_between
 from stowplan_autoscaling.tuning.job_groups import JobGroups
 from stowplan_autoscaling.tuning.releases import release_notes
@@ -101,6 +101,7 @@ class _Reporter:
             caveats=tuple(self._caveats()),
             backtest=search.backtest,
             history=history,
+            requests=present_requests(search.inventory),
             risk_resolution=search.lookback.resolution if search.lookback else 0.0,
             notice=short_history(history, search.rules),
             by_hand=tuple(self._by_hand(jobs)),
