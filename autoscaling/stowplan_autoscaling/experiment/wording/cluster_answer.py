@@ -32,8 +32,8 @@ _FOR_SYMPTOMS: Final = 2
 _MINOR: Final = 0.01
 """An amount below this share of the cluster's cost is worth less than any other finding."""
 _NO_SAVING: Final = "The cost of spare capacity is not a saving: plan the fix to see what it saves."
-_PASSING: Final = frozenset({"single-replica-moved"})
-"""Most clusters with a node autoscaler have this finding, so it makes no headline."""
+_PASSING: Final = frozenset({"single-replica-moved", "hpa-flapping"})
+"""Most clusters with an autoscaler have these findings and work, so they make no headline."""
 _LINES: Final = 50
 _MONTH: Final = 730 * 3600
 _MOSTLY_IDLE: Final = 0.5
