@@ -13,7 +13,7 @@ from stowplan_autoscaling.loading.checks.autoscalers import scaled_object_of
 from stowplan_autoscaling.loading.converting import referenced
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import target_of
-from stowplan_autoscaling.loading.pools.group_objects import editable_groups, group_objects
+from stowplan_autoscaling.loading.pools.group_objects import editable_groups, edited_group_objects
 
 from .edit import Object, written_key
 
@@ -64,7 +64,7 @@ class Origins:
     @cached_property
     def group_objects(self) -> dict[str, Object]:
         """Map the name of each node group, and of the autoscaler, to the object that --set edits."""
-        return {str(written_key(value)): value for value in group_objects(self.loaded.written)}
+        return {str(written_key(value)): value for value in edited_group_objects(self.loaded)}
 
     @cached_property
     def _scalers(self) -> dict[str, Manifest]:

@@ -132,3 +132,19 @@ def test_a_finding_counts_the_nodes_that_its_fix_alone_does_not_free(tmp_path, i
     report = Run(load_simulation(cluster.write(tmp_path, duration="12m")), None, None, NullSink()).go()
     (kept,) = [found for found in report.finding_details if found.cause == "when-empty"]
     assert ("another cause keeps 2 nodes even after this fix; this cause's share" in kept.message) == is_guarded
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("cluster", "change", "fix"),
+    [
+        (grouped([("work", 5, 5, 9)]).deployment("web", 2), "nodepool/work:min=3", "minimum size from 3 to "),
+        (capped("--cores-total=4:12"), "autoscaler/default:cores-total=4:16", "--cores-total from 4:16 to "),
+        (with_host_port(), "nodepool/main:min=4", "main from 4 to 5 nodes"),
+    ],
+)
+def test_the_fix_for_a_changed_node_group_starts_from_the_changed_value(tmp_path, cluster, change, fix):
+    cluster.write(tmp_path)
+    inputs = Inputs(snapshot=str(tmp_path / "cluster.json"), no_prometheus=True)
+    report = plan(inputs, str(tmp_path / "out"), Proposal(sets=[change]), seeds=1)
+    assert fix in report.candidates[1].findings[0].fix

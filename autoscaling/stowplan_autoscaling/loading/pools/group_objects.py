@@ -182,6 +182,16 @@ def changed_groups(before: LoadedSimulation, after: LoadedSimulation) -> Iterato
             yield key, leaf
 
 
+def edited_group_objects(loaded: LoadedSimulation) -> Iterator[Object]:
+    """Yield the objects of `group_objects` with the values of spec.groupEdits."""
+    for value in group_objects(loaded.written):
+        # The edit of a GKE node pool is stored for each of its zones.
+        names = value["origin"].get("zones") or [value["metadata"]["name"]]
+        spec = value["spec"] | _edited_values(Key(value["kind"], "", names[0]), loaded.spec.group_edits)
+        origin = value["origin"] | {"nodes": spec["max"]} if is_fixed_group(value) else value["origin"]
+        yield value | {"spec": spec, "origin": origin}
+
+
 def _edited_values(key: Key, edits: GroupEdits | None) -> Object:
     if edits is None:
         return {}
