@@ -74,7 +74,10 @@ def change_of(options):
 def assert_same_answer(run, snapshot, options, folder):
     common = ["--no-prometheus", "--seeds=1", "-j1", "-q", "--no-report", "--fail-on=harm,not-evaluated"]
     done = CliRunner().invoke(cli, ["plan", f"--snapshot={snapshot}", *options, *common, f"--results={folder}/plan"])
-    outcome = run({"duration": "1h", "seeds": 1, "change": change_of(options)}, snapshot)
+    # Without a history, `plan` runs a changed CronJob until it is due.
+    fitted = folder / "plan/simulation.yaml"
+    duration = yaml.safe_load(fitted.read_text())["spec"]["duration"] if fitted.exists() else "1h"
+    outcome = run({"duration": duration, "seeds": 1, "change": change_of(options)}, snapshot)
     if done.exit_code == 2:
         assert outcome.reason == "Invalid"
         assert outcome.message.rpartition(": ")[2] == done.stderr.strip().rpartition(": ")[2]
@@ -121,7 +124,7 @@ def test_a_gate_and_a_change_give_a_profile_the_headline_of_plan(run, tmp_path):
         ({"set": ["deploy/web:cpu=20"]}, "Harm", ["harm"], "fit"),
         ({"set": ["deploy/web:cpu=20"], "failOn": []}, "Harm", [], "fit"),
         ({"patches": HEAP}, "NotEvaluated", ["not-evaluated"], "field-not-simulated"),
-        ({"set": ["hpa/web:min=12"], "maxCostIncrease": "5%"}, "NoHarm", ["max-cost-increase"], None),
+        ({"set": ["hpa/web:min=12"], "maxCostIncrease": "5%"}, "NoHarm", ["max-cost-increase"], "side-effect"),
     ],
 )
 def test_a_change_of_an_inline_cluster_is_judged(run, change, outcome, failed_on, code):
