@@ -131,7 +131,7 @@ def test_a_finding_counts_the_nodes_that_its_fix_alone_does_not_free(tmp_path, i
     cluster = Cluster(karpenter=["on-demand"]).deployment("web", 3).budget("web", maxUnavailable=0 if is_guarded else 1)
     report = Run(load_simulation(cluster.write(tmp_path, duration="12m")), None, None, NullSink()).go()
     (kept,) = [found for found in report.finding_details if found.cause == "when-empty"]
-    assert ("another cause keeps 2 nodes even after this fix; this cause's share" in kept.message) == is_guarded
+    assert ("2 nodes would still stay for another reason; this cause costs" in kept.message) == is_guarded
 
 
 @pytest.mark.slow

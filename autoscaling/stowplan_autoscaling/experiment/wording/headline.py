@@ -50,20 +50,24 @@ def _without_effect(report: ComparisonReport, others: list[CandidateReport]) -> 
 
 def outcomes_headline(report: ComparisonReport) -> Paragraph:
     """Say which alternatives do harm, which do none, and which have no verdict."""
-    harmless, harmful, unknown = [], [], []
+    harmless, harmful, unevaluated, unknown = [], [], [], []
     for candidate in report.candidates:
         if candidate.is_baseline:
             continue
         if _is_harmful(report, candidate.name):
             harmful.append(candidate.name)
+        elif _status(report, candidate.name) == "not evaluated":
+            unevaluated.append(candidate.name)
         elif is_open(report, candidate.name):
             unknown.append(candidate.name)
         else:
             harmless.append(candidate.name)
-    outcomes = {"No harm found": harmless, "Harm": harmful, "No verdict": unknown}
+    outcomes = {"No harm found": harmless, "Harm": harmful, "Not evaluated": unevaluated, "No verdict": unknown}
     text = " ".join(f"{outcome} at {some_of(names, 8)}." for outcome, names in outcomes.items() if names)
     if harmful:
         return Paragraph(text, "headline", badge=Cell("harm", "bad"))
+    if unevaluated:
+        return Paragraph(text, "headline", badge=Cell("not evaluated", "doubtful"))
     return Paragraph(text, "headline", badge=Cell("no verdict", "doubtful") if unknown else Cell("no harm", "good"))
 
 

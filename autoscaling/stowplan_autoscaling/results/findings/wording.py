@@ -53,11 +53,11 @@ def render(found: Finding, seeds: Sequence[Finding]) -> tuple[str, str]:
         unit, fate = (USAGE_UNIT, "of CPU not served") if is_usage else ("request", "failed")
         message += f"; {_range([each.cost.unserved for each in seeds], unit)} {fate}"
     if shared := found.evidence.get("shared"):
-        message += f"; another cause keeps {_range(fields['shared'], 'node')} even after this fix"
+        message += f"; {_range(fields['shared'], 'node')} would still stay for another reason"
     if found.cost.monthly:
         amount = _range([each.cost.monthly for each in seeds], "money")
-        capacity = "this cause's share of the spare capacity" if shared else "the spare capacity"
-        message += f"; {capacity} costs {amount} {found.cost.currency} a month"
+        subject = "this cause" if shared else "the spare capacity"
+        message += f"; {subject} costs {amount} {found.cost.currency} a month"
         if found.cost.is_estimate:
             message += " (estimate)"
     if found.edits:
