@@ -45,16 +45,11 @@ def containers_of(subject: Subject, setting: Setting, replica_ratio: float, shar
 
 
 def present_requests(inventory: Inventory) -> tuple[PresentRequests, ...]:
-    """Return the requests of the containers that may be tuned."""
+    """Return the requests of the containers of all selected workloads."""
     return tuple(
-        PresentRequests(
-            workload=workload.manifest.described,
-            container=size.container,
-            cpu=size.cpu.request,
-            memory=size.memory.request,
-        )
-        for workload in inventory.workloads.values()
-        for size in workload.today.sizes
+        PresentRequests(workload=workload, container=size.container, cpu=size.cpu.request, memory=size.memory.request)
+        for workload, sizes in inventory.sizes.items()
+        for size in sizes
     )
 
 

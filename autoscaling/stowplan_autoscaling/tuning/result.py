@@ -146,7 +146,7 @@ class TuningReport(ReportPart, frozen=True, kw_only=True):
     """The checks of the advice that did not finish, or that a quick search does not make."""
     containers: tuple[ContainerAdvice, ...] = ()
     requests: tuple[PresentRequests, ...] = ()
-    """The containers of all workloads that may be tuned, also of those that get no advice."""
+    """The containers of all selected workloads, also of those that get no advice."""
     saving: float | None = None
     """What all changes together save per month, if the runs showed a saving."""
     rollouts: tuple[str, ...] = ()

@@ -146,6 +146,8 @@ class Inventory:
         self.objects = manifests.objects
         self.workloads: dict[str, Workload] = {}
         self.left_alone: dict[str, str] = {}
+        self.sizes: dict[str, tuple[Size, ...]] = {}
+        """The containers of each selected workload, also of one that is left alone."""
         self._loaded = loaded
         self._rules = rules
         self._max_waits = accepted_waits(loaded)
@@ -167,6 +169,8 @@ class Inventory:
             own = converted.get(name) or self._owners.objects.get(name)
             if not self.is_selected(running):
                 continue
+            containers = running_containers(self._admitted(running)).values()
+            self.sizes[(own or running).described] = tuple(map(Size.of, containers))
             if own is None or not template_of(own):
                 self.left_alone[name] = "its pod template is in another object"
             elif reason := excluded.get(name) or excluded.get(own.described) or self._obstacle(name, own):
