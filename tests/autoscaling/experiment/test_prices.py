@@ -148,6 +148,10 @@ def test_room_that_no_pod_fits_is_no_saving_unless_a_seed_shows_it(tmp_path):
         if cell.candidate == "proposed":
             run.values["costPerMonth"] = 9 * NODE
     assert report_of(asked, runs).candidates[1].priced_by == "requests"
+    for cell, run in runs.items():
+        if cell.candidate == "proposed":
+            run.values["costPerMonth"] = (9.3 + cell.seed) * NODE
+    assert cost_objections(report_of(asked, runs), 0.1 * NODE, is_percent=False)
 
 
 def test_a_saving_within_the_tolerance_is_a_saving(tmp_path):

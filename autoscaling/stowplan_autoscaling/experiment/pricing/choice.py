@@ -131,7 +131,7 @@ def _price_of_whole_runs(price: RequestPrice, seeds: Sequence[tuple[Measures, Me
     if price.growth and is_calm and is_missed and not is_luck and not any(price.objections()):
         return _Price(gated_rise=rounded(rise), explains_nodes=True)
     if len(seeds) > 1 and (price.monthly < 0).all() and (errors > 0).all() and any(price.leaving_gaps()):
-        return _Price()
+        return _Price(gated_rise=rounded(rise))
     noise = max(_NOISE_SHARE * before[0], _NOISE_NODES * node)
     # Where no node comes or goes without the change, one that its requests add is no chance.
     is_still = not any(old.values.get("nodesStarted") or old.values.get("nodesEnded") for old, _ in seeds)
