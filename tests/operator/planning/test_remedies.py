@@ -6,9 +6,12 @@ from random import Random
 import pytest
 
 from stowplan_autoscaling.answers.markdown import markdown
+from stowplan_autoscaling.cosim import Run
 from stowplan_autoscaling.drills import Settings, wording
 from stowplan_autoscaling.drills.answer import answer_of as drill_answer
 from stowplan_autoscaling.experiment.wording.answer import answer_of
+from stowplan_autoscaling.resources import load_simulation
+from stowplan_autoscaling.results import NullSink
 from stowplan_autoscaling.results.findings.edits import set_argument
 from stowplan_operator.planning import Inputs, Proposal, drill, plan
 from support.drill_clusters import ZONE, Cluster
@@ -233,3 +236,10 @@ def test_a_rollout_with_a_workload_ref_is_fixed_in_both_of_its_objects(tmp_path)
     assert template.startswith("Deployment shop/web: topologySpreadConstraints")
     after = drill(inputs, str(results), Proposal(patches=[str(results / "patches")]), settings=settings)
     assert {result.status for result in after.drills} == {"passed"}
+
+
+def test_an_idle_minimum_is_found_although_the_first_sync_lacks_some_metrics(tmp_path):
+    cluster = with_web(Cluster(9), "Deployment", range(9), hpa={"minReplicas": 9}, used="100m")
+    for seed in range(8):
+        loaded = load_simulation(cluster.write(tmp_path, duration="31m", seed=seed))
+        assert "hpa-at-min/" in named(Run(loaded, None, None, NullSink()).go().finding_details)

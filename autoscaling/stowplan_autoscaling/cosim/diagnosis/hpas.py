@@ -65,9 +65,10 @@ class HpaDiagnosis:
         if not all(map(self._without_start_up, limited)):
             yield self._at_max(limited[0])
         least, last = self._hpa.spec.min_replicas or 0, history.last
-        is_idle = report.stopped_by.get(AT_MIN, 0) > report.syncs / 2 and history.most_proposed <= least / 2
+        # The first syncs lack the metrics of some pods, which the HPA then counts as fully used.
+        wanted = max((row.proposed or 1 for row, _ in history.states() if row.seconds > _METRIC_AGE), default=least)
+        is_idle = report.stopped_by.get(AT_MIN, 0) > report.syncs / 2 and wanted <= least / 2
         if is_idle and least >= 4 and seconds >= 1800 and last is not None:
-            wanted = max(history.most_proposed, 1)
             yield finding("hpa-at-min", self._objects, replicas=least, metric=last.metric, wanted=wanted)
         if history.reversals >= max(6, 4 * seconds / 3600) and history.swing >= 0.15 * history.reversals:
             yield self._flapping()
