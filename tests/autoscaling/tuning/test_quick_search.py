@@ -18,6 +18,8 @@ from support.sweeps import EXHAUSTIVE
 from support.tuning import Here, deployment, prepared, reported, searched, simulation, usage
 from support.varied_clusters import SHAPES, cluster_named
 
+pytestmark = pytest.mark.slow
+
 WEB = "Deployment shop/web"
 SMALL_NODES = {"nodeGroups": [{"name": "plain", "count": 2, "capacity": {"cpu": "4", "memory": "8Gi"}, "price": "1"}]}
 
@@ -43,6 +45,7 @@ def reasons(notes):
     return " ".join(f"{note.subject}: {note.reason}" for note in notes)
 
 
+@pytest.mark.smoke
 def test_workloads_that_do_not_scale_get_the_whole_searchs_advice_without_a_run(tmp_path):
     objects = [deployment("web"), deployment("cache", memory="128Mi"), deployment("api", limits={"cpu": "500m"})]
     demand = [usage("web", {0: 0.1, 20: 0.4, 30: 0.1}, memoryPerCore="1Gi"), usage("cache", 0.1), usage("api", 1.5)]
@@ -58,7 +61,6 @@ def test_workloads_that_do_not_scale_get_the_whole_searchs_advice_without_a_run(
     assert report.saving is None
 
 
-@pytest.mark.slow
 def test_only_workloads_that_scale_run_and_no_minimum_is_lowered(tmp_path):
     scaler = hpa("web", 40)
     scaler["spec"]["minReplicas"] = 6
@@ -72,7 +74,6 @@ def test_only_workloads_that_scale_run_and_no_minimum_is_lowered(tmp_path):
     assert not any("shop/api" in table for table in tables)
 
 
-@pytest.mark.slow
 def test_a_setting_that_fails_on_held_out_load_is_dropped_as_in_the_whole_search_but_without_more_runs(tmp_path):
     objects = [deployment("web", replicas=6), hpa("web", 40), deployment("api", replicas=6), hpa("api", 40)]
     document = simulation(objects, [usage("web", {0: 1.1, 24: 1.1, 24.1: 3.2, 30: 3.2}), usage("api", 1.1)], seeds=2)
@@ -122,7 +123,6 @@ def test_a_repair_needs_room_on_the_most_demanding_day_too(on_peak, fits, tmp_pa
     assert search.effects[WEB].is_change == fits
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("start", "is_advised"), [("20s", True), ("6m", False)])
 def test_no_node_is_freed_beside_a_single_replica_that_is_slow_to_start(start, is_advised, tmp_path):
     source = Path(fitted(tmp_path, "tight packing", lambda objects: [*objects, deployment("web", replicas=1)]))
@@ -144,7 +144,6 @@ def cron_job(retries, annotations):
     return {"apiVersion": "batch/v1", "kind": "CronJob", "metadata": dict(REPORT), "spec": spec}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("retries", "is_advised"), [(0, False), (2, True)])
 def test_no_node_is_freed_beside_a_job_that_is_not_retried(retries, is_advised, tmp_path):
     source = Path(fitted(tmp_path, "tight packing", lambda objects: [*objects, cron_job(retries, {})]))
@@ -198,7 +197,6 @@ def test_a_workload_whose_owner_would_undo_a_patch_gets_none(metadata, owner, tm
     assert owner in reasons(report.left_alone)
 
 
-@pytest.mark.slow
 def test_the_cost_is_not_said_to_stay_where_the_provider_creates_the_nodes(tmp_path):
     gap = {"code": "nodes-on-demand", "reason": "CAST AI creates nodes", "bearsOn": "Nothing"}
     document = simulation([deployment("web")], [usage("web", 0.1)], recording={"gaps": [gap]})
@@ -249,7 +247,6 @@ def test_a_bound_on_downtime_keeps_the_requests_where_a_single_replica_would_be_
     assert f"{WEB} has no spare replica" in reasons(report.left_out)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("shape", [shape.name for shape in (SHAPES if EXHAUSTIVE else SHAPES[5::5])])
 def test_whole_runs_find_no_harm_in_the_advice_and_save_at_least_its_estimate(shape, tmp_path):
     report = quick(tmp_path, fitted(tmp_path, shape))

@@ -21,6 +21,8 @@ from support.recorded_cluster import hpa
 from support.tuning import deployment
 from support.varied_clusters import cluster_named
 
+pytestmark = pytest.mark.slow
+
 EXAMPLE = Inputs(snapshot=str(example_directory() / "generated.stowplan"))
 
 
@@ -49,7 +51,6 @@ def on_one_line(text):
     return " ".join(text.split())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("shape", ["example", "roomy fixed nodes"])
 def test_costs_and_shares_are_those_of_the_replay(shape):
     inputs = EXAMPLE if shape == "example" else recorded(shape)
@@ -61,6 +62,7 @@ def test_costs_and_shares_are_those_of_the_replay(shape):
     assert costs == pytest.approx(true_costs, rel=0.1, abs=1)
 
 
+@pytest.mark.smoke
 def test_a_standing_cause_and_the_single_replicas_are_named():
     stuck = deployment("stuck")
     template_in(stuck)["spec"]["nodeSelector"] = {"disk": "ssd"}
@@ -108,7 +110,6 @@ def test_a_change_is_refused_before_anything_is_written():
     assert not Path("stowplan-plan").exists()
 
 
-@pytest.mark.slow
 def test_the_example_is_described_without_its_change_and_says_what_a_replay_adds():
     result = invoke("plan", "--example", "--no-replay", "--details")
     assert "This cluster costs" in result.stdout
@@ -117,14 +118,12 @@ def test_the_example_is_described_without_its_change_and_says_what_a_replay_adds
     assert "Who costs what" in Path("stowplan-plan/report.html").read_text()
 
 
-@pytest.mark.slow
 def test_without_the_option_that_answer_comes_first_on_standard_error():
     result = invoke("plan", "--snapshot", EXAMPLE.snapshot, "--seeds=1", "-j1", "--no-report", "-o", "json")
     assert "This cluster costs" in result.stderr.partition("--no-replay would stop at it")[2]
     assert json.loads(result.stdout)["scope"]["isReplayed"]
 
 
-@pytest.mark.slow
 def test_quick_advice_is_first_provisional_and_names_the_command_that_checks_the_rest():
     result = invoke("tune", "--example", "--quick", "--only", "bookshop/search", "--margin", "20%")
     assert "bookshop/search" in result.stderr.partition("provisional")[2]
@@ -133,7 +132,6 @@ def test_quick_advice_is_first_provisional_and_names_the_command_that_checks_the
     assert written >= {"patches", "undo", "tuning.json", "comparison.json", "simulation.yaml", "report.html"}
 
 
-@pytest.mark.slow
 def test_one_reading_of_a_shorter_window_gives_the_advice_and_the_costs():
     inputs = replace(EXAMPLE, history=2400)
     question = Question(about=inputs.connect, results="out", third_party={}, quick=True, executor=InProcess)

@@ -19,6 +19,8 @@ from support.drill_clusters import ZONE, Cluster
 from support.eks_dump import stored
 from support.priced_clusters import EKS, grouped
 
+pytestmark = pytest.mark.slow
+
 WEB = "Deployment shop/web"
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 SELECTOR = {"matchLabels": {"app": "web"}}
@@ -147,7 +149,6 @@ PENDING = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fix", PENDING)
 def test_the_printed_fix_gets_all_pods_running_without_harm(tmp_path, fix):
     PENDING[fix].write(tmp_path)
@@ -171,7 +172,6 @@ def test_a_budget_over_a_single_replica_is_opened_together_with_a_second_replica
     assert check.fix.endswith("raise replicas from 1 to 2 in Deployment shop/web, if the application allows it")
 
 
-@pytest.mark.slow
 def test_only_keeps_the_budget_that_guards_a_workload(tmp_path):
     web(karpenter=["on-demand"]).budget("guard", "web", maxUnavailable=0).deployment("other", 3).write(tmp_path)
     report = plan(Inputs(snapshot=str(tmp_path / "cluster.json"), no_prometheus=True), str(tmp_path / "out"), seeds=1)

@@ -15,6 +15,8 @@ from support.drill_clusters import ZONE, Cluster
 from support.eks_dump import stored, template
 from support.priced_clusters import EKS, grouped
 
+pytestmark = pytest.mark.slow
+
 SELECTOR = {"matchLabels": {"app": "web"}}
 PACKING = {"consolidationPolicy": "WhenEmptyOrUnderutilized", "consolidateAfter": "1m"}
 
@@ -99,7 +101,6 @@ FAULTS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fix", FAULTS)
 def test_the_command_of_the_first_finding_removes_it(tmp_path, fix):
     FAULTS[fix].write(tmp_path)
@@ -113,7 +114,6 @@ def test_the_command_of_the_first_finding_removes_it(tmp_path, fix):
     assert after.rulings_of("proposed", "harm") == []
 
 
-@pytest.mark.slow
 def test_the_annotation_saves_pods_that_run_once(tmp_path):
     templates = {"linux": job_pods.template()}
     arrivals = [job_pods.arrival("linux", at, seconds) for at in (0, 120) for seconds in (300, 1200)]
@@ -134,7 +134,6 @@ def test_a_finding_counts_the_nodes_that_its_fix_alone_does_not_free(tmp_path, i
     assert ("2 nodes would still stay for another reason; this cause costs" in kept.message) == is_guarded
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("cluster", "change", "fix"),
     [
