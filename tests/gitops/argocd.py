@@ -79,9 +79,10 @@ class Application:
         self.patch({"metadata": {"annotations": {"argocd.argoproj.io/refresh": "normal"}}})
         commit, deadline = repository.head(), time.monotonic() + PATIENCE
         while True:
-            state = self.read()["status"]["operationState"]
+            # Argo CD removes the last state when it begins a sync, a moment before it writes the new one.
+            state = self.read()["status"].get("operationState", {})
             result = state.get("syncResult", {})
-            if state["phase"] != "Running" and commit in (result.get("revisions") or [result.get("revision")]):
+            if commit in (result.get("revisions") or [result.get("revision")]) and state["phase"] != "Running":
                 return state
             assert time.monotonic() < deadline, state
             time.sleep(0.5)
