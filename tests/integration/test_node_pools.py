@@ -74,9 +74,10 @@ def test_a_kwok_pool_grows_to_its_maximum_and_shrinks_to_its_minimum(bench, oper
     bench.wait_figures(operator, "web", readyNodes=3, pendingPods=2, costPerHour="0.60")
     zones = [each["metadata"]["labels"]["topology.kubernetes.io/zone"] for each in bench.pools.nodes("web")]
     assert sorted(zones) == ["a", "a", "b"]
-    header, row = (line.split() for line in bench.kubectl("get", "spnp", "web").splitlines())
-    assert header[:6] == ["NAME", "MODE", "NODES", "PENDING", "COST/H", "READY"]
-    assert row[:6] == ["web", "Kwok", "3", "2", "0.60", "True"]
+    header, row = bench.kubectl("get", "spnp", "web").splitlines()
+    assert header.split()[:8] == ["NAME", "MODE", "NODES", "DESIRED", "PENDING", "COST/H", "SAVINGS/H", "READY"]
+    cells = [row[header.index(name) :].partition(" ")[0] for name in ("MODE", "NODES", "PENDING", "COST/H", "READY")]
+    assert cells == ["Kwok", "3", "2", "0.60", "True"]
 
     run(bench, "web", 0)
     bench.wait_figures(operator, "web", nodes=1, readyNodes=1, pendingPods=0)
