@@ -49,6 +49,17 @@ def test_the_answer_shows_values_and_the_folders_have_the_key_too(write):
     assert {folder.name for folder in Path("out/patches").iterdir()} == {"max-plus-50-percent", "max-20"}
 
 
+def test_the_headline_uses_the_verdict_of_an_alternative_that_is_not_evaluated(write):
+    bounds = {
+        "apiVersion": "v1",
+        "kind": "LimitRange",
+        "metadata": {"name": "bounds", "namespace": "default"},
+        "spec": {"limits": [{"type": "Container", "max": {"memory": "4Gi"}}]},
+    }
+    text = answer(write, "deploy/web:memoryLimit=2Gi,8Gi", bounds)
+    assert "Harm at 8Gi. Not evaluated at 2Gi." in text.partition("Change")[0]
+
+
 def test_the_headline_names_each_harmful_alternative(write):
     """The headline was only about the alternative that had a gap, or about the least bad one."""
     text = answer(write, "deploy/web:cpu=600m,64")

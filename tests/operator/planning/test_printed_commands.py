@@ -146,4 +146,8 @@ def test_the_fix_for_a_changed_node_group_starts_from_the_changed_value(tmp_path
     cluster.write(tmp_path)
     inputs = Inputs(snapshot=str(tmp_path / "cluster.json"), no_prometheus=True)
     report = plan(inputs, str(tmp_path / "out"), Proposal(sets=[change]), seeds=1)
-    assert fix in report.candidates[1].findings[0].fix
+    first = report.candidates[1].findings[0]
+    assert fix in first.fix
+    after = plan(inputs, str(tmp_path / "out"), Proposal(sets=[set_argument(edit) for edit in first.edits]), seeds=1)
+    assert [found.text for found in after.candidates[1].findings if found.cost.waiting_seconds] == []
+    assert after.rulings_of("proposed", "harm") == []
