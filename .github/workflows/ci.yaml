@@ -1,4 +1,4 @@
-# All of .ci/run, with the tests against real Kubernetes programs: every night, on request, and before a release.
+# Each step of .ci/run as a job: every night, on request, and before a release. At night, the trials also run on new seeds.
 name: ci
 on:
   schedule:
@@ -9,20 +9,29 @@ permissions:
   contents: read
 jobs:
   ci:
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [lint, docs, test, test-slow, test-lower-bounds]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
     - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       with:
         persist-credentials: false
-    # The runner has conda, Chrome and a Go that fetches the toolchain of go.mod. .ci/run installs the rest.
-    - name: micromamba
-      run: |
-        "$CONDA/bin/conda" create --yes --quiet --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba
-        sudo install "$RUNNER_TEMP/mamba/bin/micromamba" /usr/local/bin/
-    # The job has no root, and Ubuntu's AppArmor refuses it the `unshare -rn` in which Argo CD is tested.
-    - name: Allow user namespaces
-      run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0
-    - run: bash .ci/run
-      env:
-        GOTOOLCHAIN: auto
+    - uses: ./.github/actions/runner
+    - run: bash .ci/run ${{ matrix.step }}
+  trials:
+    if: github.event_name == 'schedule'
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [test-small-run, test-rebuilt]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+    - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      with:
+        persist-credentials: false
+    - uses: ./.github/actions/runner
+    - run: bash .ci/run ${{ matrix.step }}

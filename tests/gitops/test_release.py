@@ -45,12 +45,24 @@ def test_nothing_is_published_before_all_of_ci_has_passed():
     needs = {name: job.get("needs") for name, job in workflow["jobs"].items()}
     assert needs == {"ci": None, "image": "ci", "release": "image"}
     (called,) = read(REPOSITORY / workflow["jobs"]["ci"]["uses"])
-    assert called["jobs"]["ci"]["steps"][-1]["run"] == "bash .ci/run"
+    assert called["jobs"]["ci"]["steps"][-1]["run"] == "bash .ci/run ${{ matrix.step }}"
+    (default_steps,) = re.findall(r"^default_steps=\((.*)\)$", (REPOSITORY / ".ci/run").read_text(), re.MULTILINE)
+    assert called["jobs"]["ci"]["strategy"]["matrix"]["step"] == default_steps.split()
+
+
+def test_ci_refuses_an_unknown_step_before_it_installs_anything():
+    done = subprocess.run(
+        ["bash", REPOSITORY / ".ci/run", "lint", "tests"], capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 2
+    assert done.stdout == ""
+    assert "there is no step 'tests'. The steps are: lint docs test " in done.stderr
 
 
 def test_ci_may_create_the_network_namespace_for_argo_cd_without_root():
     (workflow,) = read(REPOSITORY / ".github/workflows/ci.yaml")
-    before = [step.get("run", "") for step in workflow["jobs"]["ci"]["steps"][:-1]]
+    (action,) = read(REPOSITORY / workflow["jobs"]["ci"]["steps"][-2]["uses"] / "action.yaml")
+    before = [step["run"] for step in action["runs"]["steps"]]
     assert "sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0" in before
 
 
