@@ -175,6 +175,7 @@ def test_a_stored_comparison_opens_whole_and_is_continued(stored):
         ("0.3.0", "plan-0.3"),
         ("0.4.0", "plan-0.4"),
         ("0.5.0", "plan-0.5"),
+        ("0.8.0", "rebuilt-0.8"),
     ],
 )
 def test_the_stored_results_of_plan_and_tune_open_and_run_again(tmp_path, file, name):
@@ -277,6 +278,20 @@ def test_a_stored_answer_without_a_replay_opens_and_its_question_keeps_its_keys(
     options = ("--results", release_5 / "again", "--no-report", "-o", "json")
     now = json.loads(stowplan(*command, "--snapshot", release_5 / "bookshop-0.5.stowplan", *options))
     assert json.loads((folder / file).read_text()).keys() <= now.keys()
+
+
+@pytest.mark.slow
+def test_a_merge_into_a_stored_component_keeps_its_patches_and_the_users_edit(release_5):
+    with tarfile.open(HERE / "0.8.0.tar.gz") as archive:
+        archive.extractall(release_5, filter="data")
+    component = release_5 / "merged-0.8"
+    patch = component / "deployment_bookshop_search.yaml"
+    patch.write_text(patch.read_text().replace("880Mi", "3Gi"))
+    stored_files = set(component.iterdir())
+    options = ("--merge-into", component, "--results", release_5 / "again", "--no-report")
+    stowplan("tune", "--quick", "--snapshot", release_5 / "bookshop-0.5.stowplan", *options)
+    assert stored_files <= set(component.iterdir())
+    assert "3Gi" in patch.read_text()
 
 
 def test_a_stored_drill_opens(tmp_path):
