@@ -350,6 +350,21 @@ class ContentionReport(ReportPart, frozen=True, kw_only=True):
     jobs_completed: int = 0
 
 
+class ClusterQuote(ReportPart, frozen=True, kw_only=True):
+    """A ClusterQuote is what a controller said about an object: an Event, a condition or a container's last state.
+
+    The text is shown and never parsed. It is private, so it never goes into Markdown, a status or an Event.
+    """
+
+    text: str = ""
+    """One short line without control characters or quotation marks around it. It may hold markup."""
+    reason: str = ""
+    """The controller's own word for it, such as `FailedScheduling`."""
+    count: int = 1
+    age_seconds: float | None = None
+    """How long before the snapshot it was last said, or None if that is not known."""
+
+
 class FindingCost(ReportPart, frozen=True, kw_only=True):
     """This part says what a finding costs. Fields that do not apply are zero.
 
@@ -399,6 +414,8 @@ class Finding(ReportPart, frozen=True, kw_only=True):
     """The workloads that have a part in it and are not among `objects`, such as those on a node that is kept."""
     trial: FixTrialResult = "not-run"
     """What a run of `edits` on this cluster showed. Edits that failed are removed."""
+    quote: ClusterQuote | None = None
+    """What the cluster itself says about the first of `objects` that it speaks of. No other field contains it."""
 
     @property
     def fix_label(self) -> str:
