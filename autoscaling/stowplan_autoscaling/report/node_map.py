@@ -14,7 +14,9 @@ from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding
 from stowplan_autoscaling.experiment.wording.nodes import keepers_of, stay_sentence
 from stowplan_autoscaling.one_line import shortened
-from stowplan_autoscaling.results.findings import chains
+from stowplan_autoscaling.results.findings import chains, is_broken
+from stowplan_autoscaling.results.findings.causes.traits import Trait
+from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.node_map import MapNode, NodeMap
 from stowplan_autoscaling.results.report import ReportPart
 from stowplan_autoscaling.results.survey import SurveyedNode
@@ -22,7 +24,7 @@ from stowplan_autoscaling.results.survey import SurveyedNode
 from . import palette
 from .answer import Picture
 from .map_moments import SNAPSHOT, WORST, Moment, moments_of
-from .markup import Child, Markup, json_script, key, legend, tag
+from .markup import Markup, json_script, key, legend, tag
 from .runs import CandidateRuns
 
 GROUPED_ABOVE: Final = 120
@@ -32,6 +34,7 @@ _MIB: Final = 2**20
 _MOST_FINDINGS: Final = 50
 _OPTION: Final = 70
 _RESOURCES: Final = {"cpu": "CPU", "memory": "Memory", "slots": "Pod slots", "gpus": "GPUs"}
+_COLOURINGS: Final = {"usage": "By usage", "namespace": "By namespace"}
 
 
 class _Mark(ReportPart, frozen=True):
@@ -93,7 +96,12 @@ def build(comparison: ComparisonReport, folder: Path, runs: Sequence[CandidateRu
         "marks": list(packer.marks),
         "findings": [{"objects": objects} for objects in findings.values()],
         "namespaces": list(colours.items()),
-        "othersColour": palette.OTHERS,
+        "colours": {
+            "others": palette.OTHERS,
+            "used": palette.USED,
+            "idle": palette.IDLE,
+            "unmeasured": palette.UNMEASURED,
+        },
         "currency": comparison.currency,
         "groupedAbove": GROUPED_ABOVE,
     }
@@ -104,11 +112,13 @@ def build(comparison: ComparisonReport, folder: Path, runs: Sequence[CandidateRu
         "div",
         _controls(titles, first, resources, list(findings)),
         _introduction(),
-        _legend(colours, {pod.namespace for node_map in maps for pod in node_map.pods}),
+        _usage_legend(),
+        _namespace_legend(colours, {pod.namespace for node_map in maps for pod in node_map.pods}),
         tag("div", class_="map-body"),
         tag("div", class_="map-details", role="region", aria_label="Details", tabindex="-1", hidden=True),
         legend(
-            tag("span", key("none", "could go: its pods fit elsewhere", "could-go"), class_="map-could-go"),
+            tag("span", key("none", "Not needed: its pods fit on other nodes", "could-go"), class_="map-could-go"),
+            tag("span", key("var(--bad)", "Pod of a workload that is broken", "broken"), class_="map-broken"),
             tag("span", class_="map-marks"),
         ),
         _note(comparison.currency),
@@ -162,7 +172,7 @@ class _Packer:
             )
             pods[shape].append((self._text(pod.name), places.get(pod.node, -1)))
         nodes = [self._node(node, surveyed.get(node.name), is_empty=node.name not in in_use) for node in node_map.nodes]
-        return {"name": name, "nodes": nodes, "pods": list(pods.items())}
+        return {"name": name, "nodes": nodes, "pods": list(pods.items()), "broken": _broken(self._comparison, name)}
 
     def _node(self, node: MapNode, surveyed: SurveyedNode | None, *, is_empty: bool) -> _Node:
         marks = list(self._kept_by[node.name]) if surveyed else []
@@ -194,11 +204,21 @@ class _Packer:
         return self._texts.setdefault(text, len(self._texts))
 
 
+def _broken(comparison: ComparisonReport, candidate: str) -> list[str]:
+    """Return the workloads and pods that do not work with a candidate, or that it harms."""
+    findings = next(one.findings for one in comparison.candidates if one.name == candidate)
+    names = {ruling.workload for ruling in comparison.rulings_of(candidate, "harm") if ruling.workload}
+    for finding in findings:
+        if is_broken(finding) and not has_trait(finding, Trait.COMMON):
+            names.update(finding.objects)
+    return sorted(names)
+
+
 def _reasons_to_stay(comparison: ComparisonReport) -> Iterator[tuple[str, Sequence[str]]]:
     """Yield the text of each cause with the nodes that it keeps. One that only keeps their type stands apart."""
     replaceable = [node for node in comparison.nodes if node.state == "replaceable"]
     others = [node for node in comparison.nodes if node.state != "replaceable"]
-    for nodes, lead in ((others, "stays"), (replaceable, "could be a cheaper type, but stays")):
+    for nodes, lead in ((others, "is still there"), (replaceable, "could be a cheaper type, but is still there")):
         for keeper in keepers_of(nodes, comparison.node_groups, most_objects=2):
             yield f"{lead} because {keeper.clause}", keeper.nodes
 
@@ -241,6 +261,10 @@ def _controls(moments: Sequence[str], first: int, resources: Mapping[str, str], 
         tag("button", title, type="button", data_resource=name, aria_pressed=_flag(name == "cpu"))
         for name, title in resources.items()
     ]
+    colourings = [
+        tag("button", title, type="button", data_colouring=name, aria_pressed="false")
+        for name, title in _COLOURINGS.items()
+    ]
     options = [tag("option", shortened(text, _OPTION), value=str(number)) for number, text in enumerate(findings)]
     finding = tag(
         "select", tag("option", "Highlight a finding", value=""), options, class_="map-finding", aria_label="Finding"
@@ -250,6 +274,7 @@ def _controls(moments: Sequence[str], first: int, resources: Mapping[str, str], 
         "div",
         tag("span", times, class_="buttons", role="group", aria_label="Moment") if len(times) > 1 else None,
         tag("span", amounts, class_="buttons", role="group", aria_label="Resource"),
+        tag("span", colourings, class_="buttons", role="group", aria_label="Colours"),
         tag("input", type="search", class_="map-search", placeholder=search, aria_label=search),
         finding if findings else None,
         class_="controls",
@@ -260,7 +285,18 @@ def _flag(is_true: bool) -> str:
     return "true" if is_true else "false"
 
 
-def _legend(colours: Mapping[str, str], present: set[str]) -> Child:
+def _usage_legend() -> Markup:
+    """Return the parts of a node, as the answer splits the bill. The script hides those that the map lacks."""
+    entries = legend(
+        tag("span", key(palette.USED, "Used by pods"), key(palette.IDLE, "Requested, but idle"), class_="map-measured"),
+        tag("span", key(palette.UNMEASURED, "Requested by pods"), class_="map-unmeasured"),
+        key("var(--mark)", "Not requested by any pod", "free"),
+        tag("span", key("var(--text)", "Usage above the requests", "used"), class_="map-above"),
+    )
+    return tag("div", entries, class_="map-by-usage")
+
+
+def _namespace_legend(colours: Mapping[str, str], present: set[str]) -> Markup:
     """Return the namespaces as buttons that highlight their pods, and the sign for usage."""
     entries = {name: key(colour, name) for name, colour in colours.items() if name in present}
     if others := present.difference(colours):
@@ -270,7 +306,8 @@ def _legend(colours: Mapping[str, str], present: set[str]) -> Child:
         for name, entry in entries.items()
     ]
     usage = tag("span", key("var(--text)", "usage", "used"), class_="map-used")
-    return legend(tag("span", "Requests by namespace:", class_="unit"), buttons, usage)
+    title = tag("span", "Requests by namespace:", class_="unit")
+    return tag("div", legend(title, buttons, usage), class_="map-by-namespace")
 
 
 def _introduction() -> Markup:

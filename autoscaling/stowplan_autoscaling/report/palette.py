@@ -26,7 +26,8 @@ CANDIDATES: Final = (BLUE, ORANGE, PURPLE, TEAL, PINK)
 """Of the baseline and the best candidates. More lines could not be told apart, so the others are all OTHERS."""
 OTHERS: Final = GREY
 POOLS: Final = ("#5b7f95", "#b0802a", "#6f74d8", "#a8628a", "#3f8f8a", "#8a7568", "#78852f", "#84789e")
-NAMESPACES: Final = (BLUE, ORANGE, GREEN, PURPLE, TEAL, PINK, OLIVE, BROWN)
+NAMESPACES: Final = (PURPLE, TEAL, PINK, BROWN, "#4d5fe0", "#c23fd6")
+"""None of these stands for usage, for a fault, or for the baseline and the best candidate."""
 
 # Grey is what was asked for, green what was delivered, red what was lost.
 OFFERED: Final = GREY
@@ -36,6 +37,9 @@ RECORDED: Final = GREY
 SERVED: Final = GREEN
 READY: Final = GREEN
 USED: Final = GREEN
+IDLE: Final = "#b58900"
+UNMEASURED: Final = "#6487ab"
+"""The requests of pods whose usage is not known."""
 STARTING: Final = OLIVE
 PENDING: Final = RED
 STRANDED: Final = RED
@@ -82,7 +86,8 @@ def of_namespaces(comparison: ComparisonReport) -> dict[str, str]:
     names = [share.name for share in costs.by_namespace if share.name != allocation.UNALLOCATED]
     if costs.over_time:
         names = [name for name in names if name in costs.over_time]
-    return dict(zip(names, NAMESPACES, strict=False))
+    taken = of_candidates(comparison).values()
+    return dict(zip(names, (colour for colour in NAMESPACES if colour not in taken), strict=False))
 
 
 def of_candidates(comparison: ComparisonReport) -> dict[str, str]:

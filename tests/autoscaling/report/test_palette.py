@@ -11,6 +11,7 @@ from stowplan_autoscaling.report.page import asset
 from stowplan_autoscaling.results.records import Waiting
 
 COLOURS = {*palette.CANDIDATES, *palette.POOLS, *palette.END_REASONS.values(), *palette.WAITING.values()}
+COLOURS |= {*palette.NAMESPACES, palette.IDLE, palette.UNMEASURED}
 TEXT = ("--text", "--soft", "--link")
 
 
@@ -66,6 +67,11 @@ def test_every_part_of_waiting_has_a_colour_of_its_own() -> None:
     """In the order in which they happen."""
     assert tuple(palette.WAITING) == Waiting._fields
     assert len(set(palette.WAITING.values())) == len(Waiting._fields)
+
+
+def test_no_namespace_has_the_colour_of_usage_of_a_fault_or_of_the_first_two_candidates():
+    taken = {palette.USED, palette.IDLE, palette.UNMEASURED, palette.PENDING, palette.OTHERS, *palette.CANDIDATES[:2]}
+    assert taken.isdisjoint(palette.NAMESPACES)
 
 
 def test_the_colour_of_a_candidate_is_that_of_no_pool_and_no_state():

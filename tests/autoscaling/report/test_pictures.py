@@ -87,6 +87,7 @@ def test_a_search_a_namespace_and_a_finding_highlight_their_objects(browser, exa
         page.locator(".map-search").fill("STOREFRONT")
         assert page.locator(".tank i:not(.dim)").count() == 9
         assert status.inner_text().startswith("Highlighted: 9 pods on ")
+        page.get_by_role("button", name="By namespace").click()
         page.locator("[data-namespace=images]").click()
         assert (status.inner_text(), page.locator(".map-search").input_value()) == (
             "Highlighted: 4 pods on 4 nodes.",
@@ -98,6 +99,27 @@ def test_a_search_a_namespace_and_a_finding_highlight_their_objects(browser, exa
         assert {tile.get_attribute("data-name") for tile in page.locator(".tile.lit").all()} == kept != set()
         page.locator(".map-finding").select_option("")
         assert (page.locator(".dim").count(), status.inner_text()) == (0, "")
+
+
+def test_a_pod_is_coloured_by_what_it_uses_and_a_tile_has_its_whole_name_and_type(browser, example, tmp_path):
+    node = MapNode(name="ip-10-0-1-2.eu-west-1.compute.internal", instance_type="n1-standard-16", cpu=4)
+    pods = [
+        MapPod(name="shop/quiet", node=node.name, cpu=2, cpu_used=0.5),
+        MapPod(name="shop/unknown", node=node.name, cpu=1),
+    ]
+    with opened(browser, with_map(example, tmp_path, [node], pods)) as watched:
+        page = watched.page
+        quiet, unknown = page.locator(".tank i").evaluate_all("blocks => blocks.map(block => block.style.background)")
+        assert re.findall(r"(\d+)%", quiet) == ["25", "25"]
+        assert "gradient" not in unknown
+        assert page.locator(".map-by-usage").inner_text().splitlines() == [
+            "Used by pods",
+            "Requested, but idle",
+            "Requested by pods",
+            "Not requested by any pod",
+        ]
+        assert page.locator(".tile").inner_text().split()[-2:] == ["ip-10-0-1-2", "n1-standard-16"]
+        assert page.locator(".map-broken").is_hidden()
 
 
 def test_a_node_and_its_pods_can_be_selected_with_the_keyboard(browser, example):
@@ -137,6 +159,8 @@ def test_two_runs_stand_side_by_side_and_harm_opens_the_worst_moment(browser, ch
         left, right = (box.bounding_box() for box in page.locator(".total").all())
         assert (left["y"], left["x"] < right["x"]) == (right["y"], True)
         assert [page.locator(f"[data-side={side}] .waiting").count() for side in ("current", "proposed")] == [0, 1]
+        assert page.locator("[data-side=current] .broken").count() == 0
+        assert page.locator("[data-side=proposed] .tank .broken").count() == 3
         page.locator(".waiting").click()
         assert "Insufficient cpu" in page.locator(".map-details").inner_text()
         page.get_by_role("button", name="End", exact=True).click()

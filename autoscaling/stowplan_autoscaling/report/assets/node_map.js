@@ -6,7 +6,7 @@
   const data = JSON.parse(document.getElementById("node-map-data").textContent);
   const part = name => root.querySelector(`.map-${name}`);
   const colours = new Map(data.namespaces), ranks = new Map(data.namespaces.map(([name], rank) => [name, rank]));
-  const state = {moment: data.firstMoment, resource: "cpu", highlight: null, selected: null};
+  const state = {moment: data.firstMoment, resource: "cpu", colouring: null, highlight: null, selected: null};
   const MOST_PENDING = 200, MOST_ROWS = 300;
 
   // ---- words and elements -------------------------------------------------------------------------------------------
@@ -18,6 +18,8 @@
   const price = nodes => nodes.some(node => node.monthly !== null) ? sum(nodes, node => node.monthly) : null;
   const monthly = nodes => price(nodes) === null ? "" : `${figure(price(nodes))} ${data.currency} a month`;
   const typeOf = node => node.isSpot ? `${node.type} (spot)` : node.type;
+  // A cloud's node is often named like a host, as in ip-10-0-1-2.eu-west-1.compute.internal.
+  const shortName = node => node.name.replace(/\.[a-z].*/, "");
   const joined = (...texts) => texts.filter(Boolean).join(" · ");
 
   const RESOURCES = {
@@ -63,13 +65,23 @@
   // ---- the data -----------------------------------------------------------------------------------------------------
 
   const rank = pod => ranks.get(pod.namespace) ?? ranks.size;
-  const colour = namespace => colours.get(namespace) ?? data.othersColour;
+  const colour = namespace => colours.get(namespace) ?? data.colours.others;
   const requested = (nodes, resource = state.resource) => sum(nodes, node => sum(node.pods, pod => pod[resource]));
   const allocatable = (nodes, resource = state.resource) => sum(nodes, node => node[resource]);
 
-  function used(nodes, resource = state.resource) {
-    const pods = nodes.flatMap(node => node.pods).filter(pod => (pod.used[resource] ?? null) !== null);
-    return pods.length ? sum(pods, pod => pod.used[resource]) : null;
+  const isMeasured = pod => (pod.used[state.resource] ?? null) !== null;
+
+  function used(nodes) {
+    const pods = nodes.flatMap(node => node.pods).filter(isMeasured);
+    return pods.length ? sum(pods, pod => pod.used[state.resource]) : null;
+  }
+
+  // Return how the map is coloured. Unless the reader has chosen, namespaces get colours only in place of an unknown
+  // usage, and only if there is a colour for each.
+  function colouringOf(nodes) {
+    if (state.colouring) return state.colouring;
+    const hasFewNamespaces = nodes.every(node => node.pods.every(pod => colours.has(pod.namespace)));
+    return used(nodes) === null && hasFewNamespaces ? "namespace" : "usage";
   }
 
   // Return the sides of the chosen moment. Their pods are unpacked when they are first shown.
@@ -83,7 +95,11 @@
         node: side.nodes[host] ?? null, cpu, memory, gpus, slots: 1, used: {cpu: cpuUsed, memory: memoryUsed},
       })));
       pods.sort((one, other) => rank(one) - rank(other) || (one.owner < other.owner ? -1 : Number(one.owner > other.owner)));
-      for (const pod of pods) (pod.node ? pod.node.pods : side.pending).push(pod);
+      const broken = new Set(side.broken);
+      for (const pod of pods) {
+        pod.isBroken = broken.has(pod.owner) || broken.has(`Pod ${pod.name}`);
+        (pod.node ? pod.node.pods : side.pending).push(pod);
+      }
     }
     return data.moments[state.moment].sides;
   }
@@ -111,12 +127,40 @@
     return tiles.map(tile => [fullness(tile), tile]).sort((one, other) => other[0] - one[0]).map(([, tile]) => tile);
   }
 
-  function block(pods, whole, height) {
+  // Return the background of some pods' requests: the part that they use, and above it the part that is idle.
+  function fillOf(pods, scale) {
+    if (scale.colouring === "namespace") return colour(pods[0].namespace);
+    if (!isMeasured(pods[0])) return data.colours.unmeasured;
+    const inUse = sum(pods, pod => Math.min(pod.used[state.resource], pod[state.resource]));
+    const edge = `${100 * inUse / sum(pods, pod => pod[state.resource])}%`;
+    return `linear-gradient(to ${scale.isGrouped ? "top" : "right"}, ${data.colours.used} ${edge}, ${data.colours.idle} ${edge})`;
+  }
+
+  // Return the pods of a tile as blocks. In a tile of several nodes, pods that look alike share a block.
+  function blocksOf(pods, isShared, scale) {
+    if (!isShared) return pods.map(pod => [pod]);
+    const look = pod => scale.colouring === "namespace" ? rank(pod) : Number(!isMeasured(pod));
+    const blocks = Array.from(groupBy(pods, pod => 4 * look(pod) + 2 * pod.isBroken + isLit(pod)));
+    return blocks.sort((one, other) => one[0] - other[0]).map(([, some]) => some);
+  }
+
+  function blockTitle(pods, scale) {
+    const [pod] = pods, show = RESOURCES[state.resource].show;
+    if (pods.length === 1) {
+      const usage = isMeasured(pod) ? `, and uses ${show(pod.used[state.resource])}` : "";
+      return `${pod.name} requests ${show(pod[state.resource])}${usage}`;
+    }
+    if (scale.colouring === "usage") return counted(pods.length, "pod");
+    return `${counted(pods.length, "pod")} of ${colours.has(pod.namespace) ? pod.namespace : "other namespaces"}`;
+  }
+
+  function block(pods, whole, scale) {
     const [pod] = pods, share = sum(pods, each => each[state.resource]) / whole;
     const made = element("i", isLit(pod) ? "" : "dim");
-    made.style.cssText = `height:${100 * share}%;background:${colour(pod.namespace)}`;
-    made.classList.toggle("edged", share * height >= 7);
-    made.title = pods.length > 1 ? `${counted(pods.length, "pod")} of ${colours.has(pod.namespace) ? pod.namespace : "other namespaces"}` : `${pod.name}: ${RESOURCES[state.resource].show(pod[state.resource])}`;
+    made.style.cssText = `height:${100 * share}%;background:${fillOf(pods, scale)}`;
+    made.classList.toggle("edged", share * scale.height >= 7);
+    made.classList.toggle("broken", pod.isBroken);
+    made.title = blockTitle(pods, scale);
     if (pods.length === 1) made.pod = pod;
     made.classList.toggle("chosen", pods.includes(state.selected?.pod));
     return made;
@@ -125,20 +169,24 @@
   function tile(nodes, scale) {
     const [node] = nodes, whole = allocatable(nodes), use = used(nodes);
     const pods = whole ? nodes.flatMap(each => each.pods).filter(pod => pod[state.resource]) : [];
-    const blocks = nodes.length === 1 ? pods.map(pod => [pod]) : Array.from(groupBy(pods, pod => 2 * rank(pod) + isLit(pod))).sort((one, other) => one[0] - other[0]).map(([, some]) => some);
-    const tank = element("span", "tank", blocks.map(some => block(some, whole, scale.height)));
+    const tank = element("span", "tank", blocksOf(pods, nodes.length > 1, scale).map(some => block(some, whole, scale)));
     tank.style.height = `${scale.height}px`;
-    const gauge = use === null || !whole ? null : element("span", "gauge");
+    // The colours of usage end at the requests, so usage beyond them needs the gauge too.
+    const hasGauge = use !== null && whole && (scale.colouring === "namespace" || use > requested(nodes));
+    const gauge = hasGauge ? element("span", "gauge") : null;
     if (gauge) gauge.style.height = `${Math.min(100 * use / whole, 100)}%`;
     const marks = element("span", "marks", node.marks.map(mark => element("b", "mark", data.marks[mark].sign)));
+    // A pod without requests has no block, so its node is marked as well.
+    if (nodes.some(host => host.pods.some(pod => pod.isBroken))) marks.prepend(element("b", "mark broken", "▲"));
     const made = button("tile", event => select({nodes, pod: event.target.pod}),
       element("span", "vessel", tank, gauge, marks),
       scale.isGrouped ? element("b", "", `×${nodes.length}`) : null,
+      scale.hasNames ? element("b", "name", shortName(node)) : null,
       scale.hasTypes ? element("span", "", node.type) : null,
       price(nodes) === null ? null : element("span", "", figure(price(nodes))));
     // The area of a tile follows what its nodes offer, as far as it stays readable.
     const size = scale.isGrouped ? Math.sqrt(whole / scale.usual) / 2 : whole / scale.usual;
-    made.style.width = `${Math.max(scale.width * Math.min(size, 3), scale.isGrouped ? 64 : 26)}px`;
+    made.style.width = `${Math.max(scale.width * Math.min(size, 3), scale.leastWidth)}px`;
     made.classList.toggle("could-go", node.couldGo);
     made.classList.toggle("lit", Boolean(state.highlight) && nodes.some(each => state.highlight.node(each) || each.pods.some(isLit)));
     made.setAttribute("aria-pressed", String(nodes.includes(state.selected?.nodes[0])));
@@ -154,10 +202,10 @@
       element("div", "zone", element("small", "", zone), element("div", "tiles", tilesOf(own, scale.isGrouped).map(some => tile(some, scale)))))));
   }
 
-  function pendingBox(side) {
+  function pendingBox(side, scale) {
     const pods = side.pending.slice(0, MOST_PENDING).map(pod => {
       const made = button(isLit(pod) ? "waiting" : "waiting dim", () => select({nodes: [], pod}));
-      made.style.background = colour(pod.namespace);
+      made.style.background = scale.colouring === "namespace" ? colour(pod.namespace) : "var(--bad)";
       made.title = pod.name;
       made.setAttribute("aria-label", `Pending pod ${pod.name}`);
       return made;
@@ -180,16 +228,20 @@
     const sizes = shown.flatMap(side => side.nodes).map(node => node[state.resource]).filter(Boolean).sort((one, other) => one - other);
     const usual = sizes[sizes.length >> 1] || 1, isGrouped = most > data.groupedAbove;
     const isPair = shown.length > 1;
-    if (isGrouped) return {usual, isGrouped, width: 40, height: isPair ? 48 : 88, hasTypes: true};
-    if (most > 30) return {usual, width: 30, height: isPair || most > 60 ? 60 : 88};
-    return {usual, width: isPair ? 44 : 62, height: isPair ? 84 : 112, hasTypes: !isPair, isFew: true};
+    const scale = {usual, isGrouped, colouring: colouringOf(shown.flatMap(side => side.nodes)), isFew: most <= 30};
+    if (isGrouped) return {...scale, width: 40, leastWidth: 76, height: isPair ? 48 : 88, hasTypes: true};
+    if (most > 30) return {...scale, width: 30, leastWidth: 26, height: isPair || most > 60 ? 60 : 88};
+    if (isPair && most > 4) return {...scale, width: 44, leastWidth: 26, height: 84};
+    // A few nodes share the width of their panel.
+    const width = Math.min(Math.max((isPair ? 300 : 840) / most, 68), 280);
+    return {...scale, width, leastWidth: 68, height: width > 100 ? 150 : 112, hasTypes: true, hasNames: true};
   }
 
   function drawMap() {
     const shown = sides(), scale = scaleOf(shown), all = shown.flatMap(side => side.nodes);
     const pools = Array.from(groupBy(all, node => node.pool)).sort((one, other) => other[1].length - one[1].length).map(([pool]) => pool);
     const totals = shown.map(side => box("total", shown.length > 1 ? side.name : "All nodes", summary(side.nodes), side));
-    const pending = shown.some(side => side.pending.length) ? shown.map(pendingBox) : [];
+    const pending = shown.some(side => side.pending.length) ? shown.map(side => pendingBox(side, scale)) : [];
     const boxes = pools.flatMap(pool => shown.map(side => poolBox(pool, side.nodes.filter(node => node.pool === pool), side, scale)));
     part("body").className = `map-body ${shown.length > 1 ? "pair" : "single"}${scale.isFew ? " few" : ""}${state.highlight ? " highlighting" : ""}`;
     part("body").replaceChildren(...totals, ...pending, ...boxes);
@@ -197,11 +249,22 @@
     const signs = Array.from(new Set(all.flatMap(node => node.marks))).sort((one, other) => one - other);
     part("marks").replaceChildren(...signs.map(mark => element("span", "entry", element("b", "mark", data.marks[mark].sign), data.marks[mark].text)));
     part("could-go").hidden = !all.some(node => node.couldGo);
+    drawLegend(all.flatMap(node => node.pods), scale.colouring);
     part("used").hidden = used(all) === null;
     part("grouped").hidden = !scale.isGrouped;
     part("when").textContent = data.moments[state.moment].when;
     part("status").textContent = state.highlight ? shown.map(side => matches(side, shown.length > 1)).join(" ") : "";
     if (part("table").open) drawTable();
+  }
+
+  function drawLegend(pods, colouring) {
+    for (const one of root.querySelectorAll("[data-colouring]")) one.setAttribute("aria-pressed", String(one.dataset.colouring === colouring));
+    part("by-usage").hidden = colouring !== "usage";
+    part("by-namespace").hidden = colouring !== "namespace";
+    part("measured").hidden = !pods.some(isMeasured);
+    part("unmeasured").hidden = !pods.some(pod => pod[state.resource] && !isMeasured(pod));
+    part("above").hidden = !part("body").querySelector(".gauge");
+    part("broken").hidden = !pods.some(pod => pod.isBroken);
   }
 
   function matches(side, isNamed) {
@@ -298,6 +361,7 @@
 
   choice("moment", number => { state.moment = Number(number); state.selected = null; select(null); });
   choice("resource", resource => { state.resource = resource; part("details").hidden = true; state.selected = null; drawMap(); });
+  choice("colouring", colouring => { state.colouring = colouring; drawMap(); });
   part("search").addEventListener("input", event => {
     const wanted = event.target.value.trim().toLowerCase(), has = text => text.toLowerCase().includes(wanted);
     highlight(event.target, wanted ? pod => has(pod.name) || has(pod.owner) : null, node => has(node.name));
