@@ -5,26 +5,28 @@
   if (!root) return;
   const data = JSON.parse(document.getElementById("node-map-data").textContent);
   const part = name => root.querySelector(`.map-${name}`);
-  const colours = new Map(data.namespaces), ranks = new Map(data.namespaces.map(([name], rank) => [name, rank]));
+  const colours = new Map(data.namespaces),
+    ranks = new Map(data.namespaces.map(([name], rank) => [name, rank]));
   const state = {moment: data.firstMoment, resource: "cpu", colouring: null, highlight: null, selected: null};
-  const MOST_PENDING = 200, MOST_ROWS = 300;
+  const MOST_PENDING = 200,
+    MOST_ROWS = 300;
 
   // ---- words and elements -------------------------------------------------------------------------------------------
 
   const figure = (value, places = 0) => value.toLocaleString("en-US", {maximumFractionDigits: places});
   const counted = (count, word) => `${figure(count)} ${word}${count === 1 ? "" : "s"}`;
-  const percent = (amount, whole) => whole ? `${Math.round(100 * amount / whole)}%` : "–";
+  const percent = (amount, whole) => (whole ? `${Math.round((100 * amount) / whole)}%` : "–");
   const sum = (items, of) => items.reduce((total, item) => total + (of(item) || 0), 0);
-  const price = nodes => nodes.some(node => node.monthly !== null) ? sum(nodes, node => node.monthly) : null;
-  const monthly = nodes => price(nodes) === null ? "" : `${figure(price(nodes))} ${data.currency} a month`;
-  const typeOf = node => node.isSpot ? `${node.type} (spot)` : node.type;
+  const price = nodes => (nodes.some(node => node.monthly !== null) ? sum(nodes, node => node.monthly) : null);
+  const monthly = nodes => (price(nodes) === null ? "" : `${figure(price(nodes))} ${data.currency} a month`);
+  const typeOf = node => (node.isSpot ? `${node.type} (spot)` : node.type);
   // A cloud's node is often named like a host, as in ip-10-0-1-2.eu-west-1.compute.internal.
   const shortName = node => node.name.replace(/\.[a-z].*/, "");
   const joined = (...texts) => texts.filter(Boolean).join(" · ");
 
   const RESOURCES = {
-    cpu: {title: "CPU", show: cores => cores && cores < 1 ? `${figure(1000 * cores)}m` : figure(cores, 2)},
-    memory: {title: "memory", show: mib => mib < 1024 ? `${figure(mib)}Mi` : `${figure(mib / 1024, 1)}Gi`},
+    cpu: {title: "CPU", show: cores => (cores && cores < 1 ? `${figure(1000 * cores)}m` : figure(cores, 2))},
+    memory: {title: "memory", show: mib => (mib < 1024 ? `${figure(mib)}Mi` : `${figure(mib / 1024, 1)}Gi`)},
     slots: {title: "pod slots", show: figure},
     gpus: {title: "GPUs", show: figure},
   };
@@ -44,20 +46,34 @@
   }
 
   function table(head, rows) {
-    const line = cells => element("tr", "", cells.map((cell, column) => {
-      const made = element(column ? "td" : "th", "", cell);
-      if (column) made.dataset.label = head[column];
-      return made;
-    }));
-    const headings = element("tr", "", head.map((title, column) => element("th", column ? "" : "left", title)));
-    return element("div", "scroll", element("table", "numbers", element("thead", "", headings), element("tbody", "", rows.map(line))));
+    const line = cells =>
+      element(
+        "tr",
+        "",
+        cells.map((cell, column) => {
+          const made = element(column ? "td" : "th", "", cell);
+          if (column) made.dataset.label = head[column];
+          return made;
+        }),
+      );
+    const headings = element(
+      "tr",
+      "",
+      head.map((title, column) => element("th", column ? "" : "left", title)),
+    );
+    return element(
+      "div",
+      "scroll",
+      element("table", "numbers", element("thead", "", headings), element("tbody", "", rows.map(line))),
+    );
   }
 
   function groupBy(items, keyOf) {
     const groups = new Map();
     for (const item of items) {
       const key = keyOf(item);
-      if (groups.has(key)) groups.get(key).push(item); else groups.set(key, [item]);
+      if (groups.has(key)) groups.get(key).push(item);
+      else groups.set(key, [item]);
     }
     return groups;
   }
@@ -89,12 +105,26 @@
     for (const side of data.moments[state.moment].sides) {
       if (side.pending) continue;
       side.pending = [];
-      side.nodes.forEach(node => { node.pods = []; });
-      const pods = side.pods.flatMap(([[owner, cpu, memory, gpus, cpuUsed, memoryUsed, why], alike]) => alike.map(([name, host]) => ({
-        name: data.texts[name], namespace: data.texts[name].split("/")[0], owner: data.texts[owner], why: data.texts[why],
-        node: side.nodes[host] ?? null, cpu, memory, gpus, slots: 1, used: {cpu: cpuUsed, memory: memoryUsed},
-      })));
-      pods.sort((one, other) => rank(one) - rank(other) || (one.owner < other.owner ? -1 : Number(one.owner > other.owner)));
+      side.nodes.forEach(node => {
+        node.pods = [];
+      });
+      const pods = side.pods.flatMap(([[owner, cpu, memory, gpus, cpuUsed, memoryUsed, why], alike]) =>
+        alike.map(([name, host]) => ({
+          name: data.texts[name],
+          namespace: data.texts[name].split("/")[0],
+          owner: data.texts[owner],
+          why: data.texts[why],
+          node: side.nodes[host] ?? null,
+          cpu,
+          memory,
+          gpus,
+          slots: 1,
+          used: {cpu: cpuUsed, memory: memoryUsed},
+        })),
+      );
+      pods.sort(
+        (one, other) => rank(one) - rank(other) || (one.owner < other.owner ? -1 : Number(one.owner > other.owner)),
+      );
       const broken = new Set(side.broken);
       for (const pod of pods) {
         pod.isBroken = broken.has(pod.owner) || broken.has(`Pod ${pod.name}`);
@@ -110,7 +140,9 @@
   }
 
   function summary(nodes) {
-    const whole = allocatable(nodes), use = used(nodes), title = RESOURCES[state.resource].title;
+    const whole = allocatable(nodes),
+      use = used(nodes),
+      title = RESOURCES[state.resource].title;
     const facts = [counted(nodes.length, "node"), monthly(nodes)];
     if (whole) facts.push(`${percent(requested(nodes), whole)} of ${title} requested`);
     if (whole && use !== null) facts.push(`${percent(use, whole)} used`);
@@ -124,7 +156,10 @@
     const fullness = some => requested(some) / (allocatable(some) || 1);
     const kind = node => JSON.stringify([node.type, node.isSpot, node.marks, node.couldGo, fullness([node]) >= 0.5]);
     const tiles = Array.from(groupBy(nodes, isGrouped ? kind : node => node.name).values());
-    return tiles.map(tile => [fullness(tile), tile]).sort((one, other) => other[0] - one[0]).map(([, tile]) => tile);
+    return tiles
+      .map(tile => [fullness(tile), tile])
+      .sort((one, other) => other[0] - one[0])
+      .map(([, tile]) => tile);
   }
 
   // Return the background of some pods' requests: the part that they use, and above it the part that is idle.
@@ -132,20 +167,21 @@
     if (scale.colouring === "namespace") return colour(pods[0].namespace);
     if (!isMeasured(pods[0])) return data.colours.unmeasured;
     const inUse = sum(pods, pod => Math.min(pod.used[state.resource], pod[state.resource]));
-    const edge = `${100 * inUse / sum(pods, pod => pod[state.resource])}%`;
+    const edge = `${(100 * inUse) / sum(pods, pod => pod[state.resource])}%`;
     return `linear-gradient(to ${scale.isGrouped ? "top" : "right"}, ${data.colours.used} ${edge}, ${data.colours.idle} ${edge})`;
   }
 
   // Return the pods of a tile as blocks. In a tile of several nodes, pods that look alike share a block.
   function blocksOf(pods, isShared, scale) {
     if (!isShared) return pods.map(pod => [pod]);
-    const look = pod => scale.colouring === "namespace" ? rank(pod) : Number(!isMeasured(pod));
+    const look = pod => (scale.colouring === "namespace" ? rank(pod) : Number(!isMeasured(pod)));
     const blocks = Array.from(groupBy(pods, pod => 4 * look(pod) + 2 * pod.isBroken + isLit(pod)));
     return blocks.sort((one, other) => one[0] - other[0]).map(([, some]) => some);
   }
 
   function blockTitle(pods, scale) {
-    const [pod] = pods, show = RESOURCES[state.resource].show;
+    const [pod] = pods,
+      show = RESOURCES[state.resource].show;
     if (pods.length === 1) {
       const usage = isMeasured(pod) ? `, and uses ${show(pod.used[state.resource])}` : "";
       return `${pod.name} requests ${show(pod[state.resource])}${usage}`;
@@ -155,7 +191,8 @@
   }
 
   function block(pods, whole, scale) {
-    const [pod] = pods, share = sum(pods, each => each[state.resource]) / whole;
+    const [pod] = pods,
+      share = sum(pods, each => each[state.resource]) / whole;
     const made = element("i", isLit(pod) ? "" : "dim");
     made.style.cssText = `height:${100 * share}%;background:${fillOf(pods, scale)}`;
     made.classList.toggle("edged", share * scale.height >= 7);
@@ -167,28 +204,44 @@
   }
 
   function tile(nodes, scale) {
-    const [node] = nodes, whole = allocatable(nodes), use = used(nodes);
+    const [node] = nodes,
+      whole = allocatable(nodes),
+      use = used(nodes);
     const pods = whole ? nodes.flatMap(each => each.pods).filter(pod => pod[state.resource]) : [];
-    const tank = element("span", "tank", blocksOf(pods, nodes.length > 1, scale).map(some => block(some, whole, scale)));
+    const tank = element(
+      "span",
+      "tank",
+      blocksOf(pods, nodes.length > 1, scale).map(some => block(some, whole, scale)),
+    );
     tank.style.height = `${scale.height}px`;
     // The colours of usage end at the requests, so usage beyond them needs the gauge too.
     const hasGauge = use !== null && whole && (scale.colouring === "namespace" || use > requested(nodes));
     const gauge = hasGauge ? element("span", "gauge") : null;
-    if (gauge) gauge.style.height = `${Math.min(100 * use / whole, 100)}%`;
-    const marks = element("span", "marks", node.marks.map(mark => element("b", "mark", data.marks[mark].sign)));
+    if (gauge) gauge.style.height = `${Math.min((100 * use) / whole, 100)}%`;
+    const marks = element(
+      "span",
+      "marks",
+      node.marks.map(mark => element("b", "mark", data.marks[mark].sign)),
+    );
     // A pod without requests has no block, so its node is marked as well.
     if (nodes.some(host => host.pods.some(pod => pod.isBroken))) marks.prepend(element("b", "mark broken", "▲"));
-    const made = button("tile", event => select({nodes, pod: event.target.pod}),
+    const made = button(
+      "tile",
+      event => select({nodes, pod: event.target.pod}),
       element("span", "vessel", tank, gauge, marks),
       scale.isGrouped ? element("b", "", `×${nodes.length}`) : null,
       scale.hasNames ? element("b", "name", shortName(node)) : null,
       scale.hasTypes ? element("span", "", node.type) : null,
-      price(nodes) === null ? null : element("span", "", figure(price(nodes))));
+      price(nodes) === null ? null : element("span", "", figure(price(nodes))),
+    );
     // The area of a tile follows what its nodes offer, as far as it stays readable.
     const size = scale.isGrouped ? Math.sqrt(whole / scale.usual) / 2 : whole / scale.usual;
     made.style.width = `${Math.max(scale.width * Math.min(size, 3), scale.leastWidth)}px`;
     made.classList.toggle("could-go", node.couldGo);
-    made.classList.toggle("lit", Boolean(state.highlight) && nodes.some(each => state.highlight.node(each) || each.pods.some(isLit)));
+    made.classList.toggle(
+      "lit",
+      Boolean(state.highlight) && nodes.some(each => state.highlight.node(each) || each.pods.some(isLit)),
+    );
     made.setAttribute("aria-pressed", String(nodes.includes(state.selected?.nodes[0])));
     made.title = joined(nodes.length === 1 ? node.name : "", typeOf(node), ...summary(nodes));
     made.setAttribute("aria-label", made.title);
@@ -197,9 +250,31 @@
   }
 
   function poolBox(pool, nodes, side, scale) {
-    const zones = Array.from(groupBy(nodes, node => node.zone)).sort((one, other) => one[0].localeCompare(other[0], "en"));
-    return box("pool", pool || "Outside any pool", summary(nodes), side, element("div", "zones", zones.map(([zone, own]) =>
-      element("div", "zone", element("small", "", zone), element("div", "tiles", tilesOf(own, scale.isGrouped).map(some => tile(some, scale)))))));
+    const zones = Array.from(groupBy(nodes, node => node.zone)).sort((one, other) =>
+      one[0].localeCompare(other[0], "en"),
+    );
+    return box(
+      "pool",
+      pool || "Outside any pool",
+      summary(nodes),
+      side,
+      element(
+        "div",
+        "zones",
+        zones.map(([zone, own]) =>
+          element(
+            "div",
+            "zone",
+            element("small", "", zone),
+            element(
+              "div",
+              "tiles",
+              tilesOf(own, scale.isGrouped).map(some => tile(some, scale)),
+            ),
+          ),
+        ),
+      ),
+    );
   }
 
   function pendingBox(side, scale) {
@@ -210,23 +285,50 @@
       made.setAttribute("aria-label", `Pending pod ${pod.name}`);
       return made;
     });
-    const owners = Array.from(groupBy(side.pending, pod => pod.owner)).sort((one, other) => other[1].length - one[1].length);
+    const owners = Array.from(groupBy(side.pending, pod => pod.owner)).sort(
+      (one, other) => other[1].length - one[1].length,
+    );
     const names = owners.slice(0, 3).map(([owner, own]) => element("small", "", `${figure(own.length)} of ${owner}`));
-    if (owners.length > 3) names.push(element("small", "", `and pods of ${counted(owners.length - 3, "other workload")}`));
-    return box(pods.length ? "pool pending" : "pool", "Pending", [counted(side.pending.length, "pod")], side, element("div", "tiles", pods), ...names);
+    if (owners.length > 3)
+      names.push(element("small", "", `and pods of ${counted(owners.length - 3, "other workload")}`));
+    return box(
+      pods.length ? "pool pending" : "pool",
+      "Pending",
+      [counted(side.pending.length, "pod")],
+      side,
+      element("div", "tiles", pods),
+      ...names,
+    );
   }
 
   function box(className, title, facts, side, ...content) {
     const words = facts.flatMap(fact => [element("span", "", fact), " "]);
-    const made = element("div", className, element("p", "", element("span", "side", `${side.name}: `), element("b", "", title), " ", element("span", "unit", words)), ...content);
+    const made = element(
+      "div",
+      className,
+      element(
+        "p",
+        "",
+        element("span", "side", `${side.name}: `),
+        element("b", "", title),
+        " ",
+        element("span", "unit", words),
+      ),
+      ...content,
+    );
     made.dataset.side = side.name;
     return made;
   }
 
   function scaleOf(shown) {
     const most = Math.max(...shown.map(side => side.nodes.length));
-    const sizes = shown.flatMap(side => side.nodes).map(node => node[state.resource]).filter(Boolean).sort((one, other) => one - other);
-    const usual = sizes[sizes.length >> 1] || 1, isGrouped = most > data.groupedAbove;
+    const sizes = shown
+      .flatMap(side => side.nodes)
+      .map(node => node[state.resource])
+      .filter(Boolean)
+      .sort((one, other) => one - other);
+    const usual = sizes[sizes.length >> 1] || 1,
+      isGrouped = most > data.groupedAbove;
     const isPair = shown.length > 1;
     const scale = {usual, isGrouped, colouring: colouringOf(shown.flatMap(side => side.nodes)), isFew: most <= 30};
     if (isGrouped) return {...scale, width: 40, leastWidth: 76, height: isPair ? 48 : 88, hasTypes: true};
@@ -238,18 +340,41 @@
   }
 
   function drawMap() {
-    const shown = sides(), scale = scaleOf(shown), all = shown.flatMap(side => side.nodes);
-    const pools = Array.from(groupBy(all, node => node.pool)).sort((one, other) => other[1].length - one[1].length).map(([pool]) => pool);
-    const totals = shown.map(side => box("total", shown.length > 1 ? side.name : "All nodes", summary(side.nodes), side));
+    const shown = sides(),
+      scale = scaleOf(shown),
+      all = shown.flatMap(side => side.nodes);
+    const pools = Array.from(groupBy(all, node => node.pool))
+      .sort((one, other) => other[1].length - one[1].length)
+      .map(([pool]) => pool);
+    const totals = shown.map(side =>
+      box("total", shown.length > 1 ? side.name : "All nodes", summary(side.nodes), side),
+    );
     const pending = shown.some(side => side.pending.length) ? shown.map(side => pendingBox(side, scale)) : [];
-    const boxes = pools.flatMap(pool => shown.map(side => poolBox(pool, side.nodes.filter(node => node.pool === pool), side, scale)));
-    part("body").className = `map-body ${shown.length > 1 ? "pair" : "single"}${scale.isFew ? " few" : ""}${state.highlight ? " highlighting" : ""}`;
+    const boxes = pools.flatMap(pool =>
+      shown.map(side =>
+        poolBox(
+          pool,
+          side.nodes.filter(node => node.pool === pool),
+          side,
+          scale,
+        ),
+      ),
+    );
+    part("body").className =
+      `map-body ${shown.length > 1 ? "pair" : "single"}${scale.isFew ? " few" : ""}${state.highlight ? " highlighting" : ""}`;
     part("body").replaceChildren(...totals, ...pending, ...boxes);
 
     const signs = Array.from(new Set(all.flatMap(node => node.marks))).sort((one, other) => one - other);
-    part("marks").replaceChildren(...signs.map(mark => element("span", "entry", element("b", "mark", data.marks[mark].sign), data.marks[mark].text)));
+    part("marks").replaceChildren(
+      ...signs.map(mark =>
+        element("span", "entry", element("b", "mark", data.marks[mark].sign), data.marks[mark].text),
+      ),
+    );
     part("could-go").hidden = !all.some(node => node.couldGo);
-    drawLegend(all.flatMap(node => node.pods), scale.colouring);
+    drawLegend(
+      all.flatMap(node => node.pods),
+      scale.colouring,
+    );
     part("used").hidden = used(all) === null;
     part("grouped").hidden = !scale.isGrouped;
     part("when").textContent = data.moments[state.moment].when;
@@ -258,7 +383,8 @@
   }
 
   function drawLegend(pods, colouring) {
-    for (const one of root.querySelectorAll("[data-colouring]")) one.setAttribute("aria-pressed", String(one.dataset.colouring === colouring));
+    for (const one of root.querySelectorAll("[data-colouring]"))
+      one.setAttribute("aria-pressed", String(one.dataset.colouring === colouring));
     part("by-usage").hidden = colouring !== "usage";
     part("by-namespace").hidden = colouring !== "namespace";
     part("measured").hidden = !pods.some(isMeasured);
@@ -269,7 +395,8 @@
 
   function matches(side, isNamed) {
     const hosts = side.nodes.filter(node => state.highlight.node(node) || node.pods.some(isLit));
-    const pods = sum(hosts, node => node.pods.filter(isLit).length), pending = side.pending.filter(isLit).length;
+    const pods = sum(hosts, node => node.pods.filter(isLit).length),
+      pending = side.pending.filter(isLit).length;
     return `${isNamed ? `${side.name}: ` : "Highlighted: "}${counted(pods, "pod")} on ${counted(hosts.length, "node")}${pending ? `, and ${figure(pending)} Pending` : ""}.`;
   }
 
@@ -278,43 +405,91 @@
   const link = (text, selection) => button("link", () => select(selection), text);
 
   function nodeTable(nodes) {
-    const show = RESOURCES[state.resource].show, title = RESOURCES[state.resource].title;
-    const head = ["node", "pool", "zone", "type", "pods", `${title} allocatable`, "requested", "used", `${data.currency || "cost"}/month`, "marks"];
-    return table(head, nodes.map(node => [
-      link(node.name, {nodes: [node]}), node.pool || "–", node.zone || "–", typeOf(node) || "–", figure(node.pods.length),
-      show(node[state.resource]), show(requested([node])), used([node]) === null ? "–" : show(used([node])),
-      node.monthly === null ? "–" : figure(node.monthly), node.marks.map(mark => data.marks[mark].sign).join(" ") || "–",
-    ]));
+    const show = RESOURCES[state.resource].show,
+      title = RESOURCES[state.resource].title;
+    const head = [
+      "node",
+      "pool",
+      "zone",
+      "type",
+      "pods",
+      `${title} allocatable`,
+      "requested",
+      "used",
+      `${data.currency || "cost"}/month`,
+      "marks",
+    ];
+    return table(
+      head,
+      nodes.map(node => [
+        link(node.name, {nodes: [node]}),
+        node.pool || "–",
+        node.zone || "–",
+        typeOf(node) || "–",
+        figure(node.pods.length),
+        show(node[state.resource]),
+        show(requested([node])),
+        used([node]) === null ? "–" : show(used([node])),
+        node.monthly === null ? "–" : figure(node.monthly),
+        node.marks.map(mark => data.marks[mark].sign).join(" ") || "–",
+      ]),
+    );
   }
 
   function podTable(pods) {
-    const usage = (pod, resource) => pod.used[resource] === null ? "–" : RESOURCES[resource].show(pod.used[resource]);
+    const usage = (pod, resource) => (pod.used[resource] === null ? "–" : RESOURCES[resource].show(pod.used[resource]));
     const largest = [...pods].sort((one, other) => other[state.resource] - one[state.resource]).slice(0, MOST_ROWS);
-    return table(["pod", "CPU requested", "CPU used", "memory requested", "memory used", "GPUs"], largest.map(pod => [
-      link(pod.name, {nodes: pod.node ? [pod.node] : [], pod}), RESOURCES.cpu.show(pod.cpu), usage(pod, "cpu"),
-      RESOURCES.memory.show(pod.memory), usage(pod, "memory"), pod.gpus ? figure(pod.gpus) : "–",
-    ]));
+    return table(
+      ["pod", "CPU requested", "CPU used", "memory requested", "memory used", "GPUs"],
+      largest.map(pod => [
+        link(pod.name, {nodes: pod.node ? [pod.node] : [], pod}),
+        RESOURCES.cpu.show(pod.cpu),
+        usage(pod, "cpu"),
+        RESOURCES.memory.show(pod.memory),
+        usage(pod, "memory"),
+        pod.gpus ? figure(pod.gpus) : "–",
+      ]),
+    );
   }
 
   function drawTable() {
-    part("rows").replaceChildren(...sides().flatMap(side => [
-      element("h3", "", side.name), nodeTable(side.nodes),
-      ...(side.pending.length ? [element("h3", "", `${side.name}: ${counted(side.pending.length, "Pending pod")}`), podTable(side.pending)] : []),
-    ]));
+    part("rows").replaceChildren(
+      ...sides().flatMap(side => [
+        element("h3", "", side.name),
+        nodeTable(side.nodes),
+        ...(side.pending.length
+          ? [element("h3", "", `${side.name}: ${counted(side.pending.length, "Pending pod")}`), podTable(side.pending)]
+          : []),
+      ]),
+    );
   }
 
   function details({nodes, pod}) {
-    const [node] = nodes, line = (...texts) => element("p", "", ...texts);
+    const [node] = nodes,
+      line = (...texts) => element("p", "", ...texts);
     if (pod) {
-      const why = pod.why || (node ? "" : sides().find(side => side.pending.includes(pod)).pending.find(other => other.owner === pod.owner && other.why)?.why);
+      const why =
+        pod.why ||
+        (node
+          ? ""
+          : sides()
+              .find(side => side.pending.includes(pod))
+              .pending.find(other => other.owner === pod.owner && other.why)?.why);
       const where = pod.node ? [", on ", link(pod.node.name, {nodes: [pod.node]}), ". "] : ", Pending. ";
       return [element("h3", "", `Pod ${pod.name}`), line(pod.owner, where, why || ""), podTable([pod])];
     }
     const facts = joined(typeOf(node), node.pool, node.zone, monthly(nodes));
     if (nodes.length > 1) return [element("h3", "", `${nodes.length} alike nodes`), line(facts), nodeTable(nodes)];
-    const amounts = Object.entries(RESOURCES).filter(([resource]) => node[resource]).map(([resource, {title, show}]) =>
-      `${title}: ${show(requested(nodes, resource))} of ${show(node[resource])}`);
-    return [element("h3", "", `Node ${node.name}`), line(facts), line(joined(...amounts)), line(node.why), podTable(node.pods)];
+    const amounts = Object.entries(RESOURCES)
+      .filter(([resource]) => node[resource])
+      .map(([resource, {title, show}]) => `${title}: ${show(requested(nodes, resource))} of ${show(node[resource])}`);
+    return [
+      element("h3", "", `Node ${node.name}`),
+      line(facts),
+      line(joined(...amounts)),
+      line(node.why),
+      podTable(node.pods),
+    ];
   }
 
   function select(selection) {
@@ -324,11 +499,16 @@
     const panel = part("details");
     panel.hidden = !selection;
     if (selection) {
-      panel.replaceChildren(button("close", () => select(null), "Close"), ...details(selection));
+      panel.replaceChildren(
+        button("close", () => select(null), "Close"),
+        ...details(selection),
+      );
       panel.scrollTop = 0;
       panel.focus({preventScroll: true});
     } else if (panel.contains(document.activeElement) || document.activeElement === document.body) {
-      Array.from(root.querySelectorAll(".tile")).find(one => one.dataset.name === opener)?.focus({preventScroll: true});
+      Array.from(root.querySelectorAll(".tile"))
+        .find(one => one.dataset.name === opener)
+        ?.focus({preventScroll: true});
     }
   }
 
@@ -336,42 +516,68 @@
 
   function choice(name, onChoice) {
     const buttons = Array.from(root.querySelectorAll(`button[data-${name}]`));
-    buttons.forEach(one => one.addEventListener("click", () => {
-      buttons.forEach(other => other.setAttribute("aria-pressed", String(other === one)));
-      onChoice(one.dataset[name]);
-    }));
+    buttons.forEach(one =>
+      one.addEventListener("click", () => {
+        buttons.forEach(other => other.setAttribute("aria-pressed", String(other === one)));
+        onChoice(one.dataset[name]);
+      }),
+    );
   }
 
   // Only one control highlights at a time.
   function highlight(control, pod, node = () => false) {
     state.highlight = pod ? {pod, node} : null;
     for (const other of root.querySelectorAll(".map-search, .map-finding")) if (other !== control) other.value = "";
-    root.querySelectorAll("[data-namespace]").forEach(other => other.setAttribute("aria-pressed", String(Boolean(pod) && other === control)));
+    root
+      .querySelectorAll("[data-namespace]")
+      .forEach(other => other.setAttribute("aria-pressed", String(Boolean(pod) && other === control)));
     drawMap();
   }
 
   function showFinding(number) {
-    const finding = data.findings[number], control = part("finding");
+    const finding = data.findings[number],
+      control = part("finding");
     control.value = number;
     if (!finding) return highlight(control, null);
     const objects = new Set(finding.objects);
-    highlight(control, pod => objects.has(pod.owner) || objects.has(`Pod ${pod.name}`),
-      node => objects.has(`Node ${node.name}`) || objects.has(`NodePool ${node.pool}`));
+    highlight(
+      control,
+      pod => objects.has(pod.owner) || objects.has(`Pod ${pod.name}`),
+      node => objects.has(`Node ${node.name}`) || objects.has(`NodePool ${node.pool}`),
+    );
   }
 
-  choice("moment", number => { state.moment = Number(number); state.selected = null; select(null); });
-  choice("resource", resource => { state.resource = resource; part("details").hidden = true; state.selected = null; drawMap(); });
-  choice("colouring", colouring => { state.colouring = colouring; drawMap(); });
+  choice("moment", number => {
+    state.moment = Number(number);
+    state.selected = null;
+    select(null);
+  });
+  choice("resource", resource => {
+    state.resource = resource;
+    part("details").hidden = true;
+    state.selected = null;
+    drawMap();
+  });
+  choice("colouring", colouring => {
+    state.colouring = colouring;
+    drawMap();
+  });
   part("search").addEventListener("input", event => {
-    const wanted = event.target.value.trim().toLowerCase(), has = text => text.toLowerCase().includes(wanted);
+    const wanted = event.target.value.trim().toLowerCase(),
+      has = text => text.toLowerCase().includes(wanted);
     highlight(event.target, wanted ? pod => has(pod.name) || has(pod.owner) : null, node => has(node.name));
   });
-  root.querySelectorAll("[data-namespace]").forEach(entry => entry.addEventListener("click", () => {
-    const name = entry.dataset.namespace, isOn = entry.getAttribute("aria-pressed") === "true";
-    highlight(entry, isOn ? null : pod => name ? pod.namespace === name : !colours.has(pod.namespace));
-  }));
+  root.querySelectorAll("[data-namespace]").forEach(entry =>
+    entry.addEventListener("click", () => {
+      const name = entry.dataset.namespace,
+        isOn = entry.getAttribute("aria-pressed") === "true";
+      highlight(entry, isOn ? null : pod => (name ? pod.namespace === name : !colours.has(pod.namespace)));
+    }),
+  );
   part("finding")?.addEventListener("change", event => showFinding(event.target.value));
-  document.querySelectorAll("[data-finding]").forEach(one => one.addEventListener("click", () => showFinding(one.dataset.finding)));
+  document
+    .querySelectorAll("[data-finding]")
+    .forEach(one => one.addEventListener("click", () => showFinding(one.dataset.finding)));
   part("table").addEventListener("toggle", () => part("table").open && drawTable());
   root.addEventListener("keydown", event => event.key === "Escape" && state.selected && select(null));
   drawMap();
