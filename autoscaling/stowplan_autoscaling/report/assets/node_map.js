@@ -171,9 +171,9 @@
     return `linear-gradient(to ${scale.isGrouped ? "top" : "right"}, ${data.colours.used} ${edge}, ${data.colours.idle} ${edge})`;
   }
 
-  // Return the pods of a tile as blocks. In a tile of several nodes, pods that look alike share a block.
-  function blocksOf(pods, isShared, scale) {
-    if (!isShared) return pods.map(pod => [pod]);
+  // Return the pods of a tile as blocks. In a large cluster, pods that look alike share a block.
+  function blocksOf(pods, scale) {
+    if (!scale.isGrouped) return pods.map(pod => [pod]);
     const look = pod => (scale.colouring === "namespace" ? rank(pod) : Number(!isMeasured(pod)));
     const blocks = Array.from(groupBy(pods, pod => 4 * look(pod) + 2 * pod.isBroken + isLit(pod)));
     return blocks.sort((one, other) => one[0] - other[0]).map(([, some]) => some);
@@ -211,7 +211,7 @@
     const tank = element(
       "span",
       "tank",
-      blocksOf(pods, nodes.length > 1, scale).map(some => block(some, whole, scale)),
+      blocksOf(pods, scale).map(some => block(some, whole, scale)),
     );
     tank.style.height = `${scale.height}px`;
     // The colours of usage end at the requests, so usage beyond them needs the gauge too.
