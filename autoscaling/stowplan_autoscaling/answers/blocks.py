@@ -9,8 +9,8 @@ from typing import Final, Literal, NamedTuple
 
 Tone = Literal["", "good", "doubtful", "bad"]
 
-_BAR_SIGNS: Final = "#+."
-AS_BLOCKS: Final = str.maketrans(_BAR_SIGNS, "█▒░")
+BAR_SIGNS: Final = "#+."
+AS_BLOCKS: Final = str.maketrans(BAR_SIGNS, "█▒░")
 """This turns a bar into block characters, for where those can be shown."""
 
 
@@ -98,11 +98,15 @@ class Table:
     """The terminal columns that a table of figures may take, if it needs more than prose does."""
     bar_parts: Sequence[str] = ()
     """What the parts of its bars mean."""
+    is_plain: bool = False
+    """The terminal aligns all cells under one line of headings, wraps the last column, and leaves no column out."""
+    is_indented: bool = False
+    """The rows of a plain table are indented, as the parts of its title or first heading."""
 
     @property
     def bar_legend(self) -> str:
         """Return the line that explains its bars, or ""."""
-        return "  ".join(f"{sign} {meaning}" for sign, meaning in zip(_BAR_SIGNS, self.bar_parts, strict=False))
+        return "  ".join(f"{sign} {meaning}" for sign, meaning in zip(BAR_SIGNS, self.bar_parts, strict=False))
 
     def first(self, count: int | None) -> Sequence[Sequence[Cell]]:
         """Return the first rows, with the pinned one among them."""
@@ -111,7 +115,46 @@ class Table:
         return [*self.rows[: count - 1], self.rows[self.pinned]]
 
 
-Block = Paragraph | Listing | Table
+class LabelledLine(NamedTuple):
+    """A line of a finding, such as "Why" or "Fix". A private line is printed only in the terminal and the report."""
+
+    label: str
+    text: str
+    is_private: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class FindingCard:
+    """A finding as it is shown: a title with an amount beside it, labelled lines, and a command to copy."""
+
+    title: str
+    amount: str = ""
+    lines: Sequence[LabelledLine] = ()
+    command: str = ""
+    map_key: str = ""
+    """The `text` of the finding, by which the report links it to the node map."""
+
+    @property
+    def public_lines(self) -> list[LabelledLine]:
+        """Return the lines that may be shown to people who cannot read the cluster."""
+        return [line for line in self.lines if not line.is_private]
+
+
+@dataclass(frozen=True, slots=True)
+class FindingList:
+    """Numbered findings, the most important first. Those beyond `most` are folded."""
+
+    findings: Sequence[FindingCard]
+    _: KW_ONLY
+    title: str = ""
+    most: int | None = None
+    is_folded: bool = False
+    first_number: int = 1
+
+
+Section = Listing | Table | FindingList
+"""A block that has a title, and can be folded."""
+Block = Paragraph | Section
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,26 +176,31 @@ class Answer:
         return [each for each in self.filled if isinstance(each, Paragraph) or not each.is_folded]
 
     @property
-    def folded(self) -> list[Listing | Table]:
+    def folded(self) -> list[Section]:
         """Return the folded blocks, and the ends of lists that are too long."""
-        found: list[Listing | Table] = []
+        found: list[Section] = []
         for each in self.filled:
             if not isinstance(each, Paragraph) and each.is_folded:
                 found.append(each)
             elif isinstance(each, Listing) and each.most is not None and each.items[each.most :]:
                 items, commands = each.items[each.most :], each.commands[each.most :]
                 found.append(replace(each, title=f"{each.title}, continued", items=items, commands=commands))
+            elif isinstance(each, FindingList) and each.most is not None and each.findings[each.most :]:
+                rest, number = each.findings[each.most :], each.first_number + each.most
+                found.append(FindingList(rest, title="More findings", first_number=number))
         return found
 
 
 def bar(amounts: Sequence[int], scale: float) -> str:
     """Return a bar of up to three parts, with `scale` characters for each unit. No part that has any is left out."""
     lengths = (max(round(amount * scale), 1) if amount else 0 for amount in amounts)
-    return "".join(sign * length for sign, length in zip(_BAR_SIGNS, lengths, strict=False))
+    return "".join(sign * length for sign, length in zip(BAR_SIGNS, lengths, strict=False))
 
 
 def size_of(block: Block) -> int:
     """Return the number of items or rows. A paragraph with text counts as one."""
     if isinstance(block, Paragraph):
         return 1 if block.text else 0
+    if isinstance(block, FindingList):
+        return len(block.findings)
     return len(block.items if isinstance(block, Listing) else block.rows)

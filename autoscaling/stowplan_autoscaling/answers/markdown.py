@@ -8,7 +8,7 @@ from typing import Final
 
 from stowplan_autoscaling.one_line import one_line
 
-from .blocks import AS_BLOCKS, Answer, Block, Cell, Column, Listing, Paragraph, Table, size_of
+from .blocks import AS_BLOCKS, Answer, Block, Cell, Column, FindingList, Listing, Paragraph, Section, Table, size_of
 
 _LONGEST: Final = 1000
 """The characters of one text."""
@@ -54,15 +54,37 @@ def escaped(text: str) -> str:
 def _unfolded(block: Block, most: int) -> str:
     if isinstance(block, Paragraph):
         return f"**{escaped(block.text)}**" if block.role == "headline" else escaped(block.text)
-    body = _table(block, most) if isinstance(block, Table) else _list(block, min(most, block.most or most))
+    body = _body(block, most if isinstance(block, Table) else min(most, block.most or most))
     return f"**{escaped(block.title)}**\n\n{body}" if block.title else body
 
 
-def _folded(block: Listing | Table, most: int) -> str:
-    body = _table(block, most) if isinstance(block, Table) else _list(block, most)
+def _folded(block: Section, most: int) -> str:
+    body = _body(block, most)
     # The summary is HTML, in which a backslash escapes nothing.
     title = _LINKED.sub("&#8203;", one_line(block.title).translate(_ENTITIES))
     return f"<details><summary>{title}</summary>\n\n{body}\n\n</details>"
+
+
+def _body(block: Section, most: int) -> str:
+    if isinstance(block, FindingList):
+        return _findings(block, most)
+    return _table(block, most) if isinstance(block, Table) else _list(block, most)
+
+
+def _findings(block: FindingList, most: int) -> str:
+    parts = []
+    for number, card in enumerate(block.findings[:most], block.first_number):
+        amount = f" ({escaped(card.amount)})" if card.amount else ""
+        parts.append(f"**{number}\\. {escaped(card.title)}**{amount}")
+        lines = [f"- **{escaped(line.label)}:** {escaped(line.text)}" for line in card.public_lines]
+        if card.command:
+            # Nothing within a line can end an indented code block.
+            lines.append(f"\n      {one_line(card.command)}")
+        if lines:
+            parts.append("\n".join(lines))
+    if len(block.findings) > most:
+        parts.append(f"and {len(block.findings) - most:,} more")
+    return "\n\n".join(parts)
 
 
 def _list(listing: Listing, most: int) -> str:

@@ -2,29 +2,37 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import takewhile
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.answers.blocks import (
-    AS_BLOCKS,
+    BAR_SIGNS,
     Answer,
     Block,
     Cell,
     Column,
+    FindingCard,
+    FindingList,
     Listing,
     Paragraph,
+    Section,
     Table,
     size_of,
 )
 
-from .markup import Child, Markup, chip, table, tag, text
+from .markup import Child, Markup, chip, key, legend, table, tag, text
 
 _ROWS: Final = 25
 _MOST_FOLDS: Final = 3
 _CHIPS: Final = {"": "", "good": "good", "doubtful": "bad", "bad": "bad"}
 _OUTCOMES: Final = {"good": "better", "bad": "worse"}
+_CODE: Final = re.compile(r"`([^`]+)`")
+_BAR_COLOURS: Final = ("var(--link)", "var(--soft)", "var(--line)")
+_BAR_UNIT: Final = 0.5
+"""The width in em of one character of a bar."""
 
 
 class Picture(NamedTuple):
@@ -57,7 +65,7 @@ def answer_section(
     return tag(
         "section",
         tag("h2", identity.capitalize(), id=f"{identity}-title", class_="unseen"),
-        [_unfolded(each, dots) for each in top],
+        [_unfolded(each, dots, picture.findings) for each in top],
         picture.content,
         tag("div", left, chart, class_="beside"),
         [_unfolded(each, dots, picture.findings) for each in blocks[len(top) + len(lists) :]],
@@ -69,7 +77,7 @@ def answer_section(
     )
 
 
-def _details(blocks: Sequence[Listing | Table], colours: Mapping[str, str]) -> Child:
+def _details(blocks: Sequence[Section], colours: Mapping[str, str]) -> Child:
     """Return a fold for each block, or one fold for all of them if they are many."""
     if len(blocks) <= _MOST_FOLDS:
         return [folded(block.title, size_of(block), _content(block, colours)) for block in blocks]
@@ -97,9 +105,11 @@ def _unfolded(block: Block, colours: Mapping[str, str], findings: Sequence[str] 
     if isinstance(block, Paragraph):
         before = [badge(block.badge), " "] if block.badge else None
         after = [" ", tag("a", block.link[0], href=f"#{block.link[1]}")] if block.link else None
-        return tag("p", before, block.text, after, class_=block.role)
+        return tag("p", before, with_code(block.text), after, class_=block.role)
     if isinstance(block, Table):
         return [tag("h3", block.title) if block.title else None, _first_rows(block, colours)]
+    if isinstance(block, FindingList):
+        return [tag("h3", block.title) if block.title else None, _cards(block, block.most, findings)]
     items = _items(block, block.most, findings)
     count = tag("span", f" {len(items)} of {len(block.items):,}", class_="unit")
     return [tag("h3", block.title, count if len(items) < len(block.items) else None), bullets(items)]
@@ -114,9 +124,30 @@ def _first_rows(block: Table, colours: Mapping[str, str]) -> Child:
 
 def _items(listing: Listing, most: int | None, findings: Sequence[str] = ()) -> list[Child]:
     return [
-        [item, _to_map(item, findings), tag("code", command, class_="command") if command else None]
+        [with_code(item), _to_map(item, findings), tag("code", command, class_="command") if command else None]
         for item, command in listing.first(most)
     ]
+
+
+def _cards(block: FindingList, most: int | None, findings: Sequence[str] = ()) -> Markup:
+    cards = [_card(card, findings) for card in block.findings[:most]]
+    return tag("ol", cards, class_="findings", start=str(block.first_number))
+
+
+def _card(card: FindingCard, findings: Sequence[str]) -> Markup:
+    amount = tag("span", card.amount, class_="amount") if card.amount else None
+    lines = [[tag("dt", line.label), tag("dd", with_code(line.text))] for line in card.lines]
+    return tag(
+        "li",
+        tag("p", tag("span", tag("b", with_code(card.title)), _to_map(card.map_key, findings)), amount),
+        tag("dl", lines) if lines else None,
+        tag("code", card.command, class_="command") if card.command else None,
+    )
+
+
+def with_code(sentence: str) -> Child:
+    """Return a text in which whatever stands between backticks is code."""
+    return [tag("code", part) if place % 2 else part for place, part in enumerate(_CODE.split(sentence))]
 
 
 def _to_map(item: str, findings: Sequence[str]) -> Child:
@@ -125,17 +156,22 @@ def _to_map(item: str, findings: Sequence[str]) -> Child:
     return None if number is None else [" ", tag("a", "Show on the map", href="#nodes", data_finding=str(number))]
 
 
-def _content(block: Listing | Table, colours: Mapping[str, str]) -> Markup:
+def _content(block: Section, colours: Mapping[str, str]) -> Markup:
     if isinstance(block, Listing):
         return bullets(_items(block, None))
+    if isinstance(block, FindingList):
+        return _cards(block, None)
     head, label = [column.heading for column in block.columns], block.title or "Results"
     rows = [
         [_cell(column, cell, colours) for column, cell in zip(block.columns, row, strict=True)] for row in block.rows
     ]
     kinds = [column.kind for column in block.columns]
+    if block.is_plain:
+        words = kinds.index("figure") if "figure" in kinds else len(kinds)
+        return tag("div", table(head, rows, label=label, words=words), class_="plain" if any(head) else "plain bare")
     if "text" in kinds or "remark" in kinds:
-        legend = tag("p", block.bar_legend.translate(AS_BLOCKS), class_="note") if block.bar_parts else None
-        return text([table(head, rows, label=label, numbers=False), legend])
+        keys = [key(colour, meaning) for colour, meaning in zip(_BAR_COLOURS, block.bar_parts, strict=False)]
+        return text([table(head, rows, label=label, numbers=False), legend(keys) if keys else None])
     return tag("div", table(head, rows, label=label, words=len(kinds) - kinds.count("figure")), class_="ranking")
 
 
@@ -145,9 +181,13 @@ def _cell(column: Column, cell: Cell, colours: Mapping[str, str]) -> Child:
     if column.kind == "status" and cell.text:
         return badge(cell)
     if column.kind == "bar":
-        return tag("span", cell.text.translate(AS_BLOCKS), class_="whole", aria_hidden="true")
+        parts = [
+            tag("i", style=f"--c:{colour};width:{cell.text.count(sign) * _BAR_UNIT}em")
+            for sign, colour in zip(BAR_SIGNS, _BAR_COLOURS, strict=True)
+        ]
+        return tag("span", parts, class_="parts", aria_hidden="true")
     if column.kind != "figure":
-        return cell.text
+        return with_code(cell.text)
     value = tag("span", cell.text, class_="whole")
     if not cell.change:
         return value

@@ -80,7 +80,7 @@ def test_the_answer_has_at_most_30_lines_of_80_columns(monkeypatch, columns, cou
 
 def test_what_is_left_out_is_counted_and_estimates_are_labelled():
     text = shown(crowd("short"))
-    for words in ("and 12 more", "Findings (3 of 20; --details shows all)", "Costs are estimates.", "12,345 +50.0%"):
+    for words in ("and 12 more", "Findings (3 of 20, --details shows all)", "Costs are estimates.", "12,345 +50.0%"):
         assert words in text
 
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
-from stowplan_autoscaling.answers.blocks import Answer, Block, Listing, Paragraph
+from stowplan_autoscaling.answers.blocks import Answer, Block, FindingCard, FindingList, Listing, Paragraph
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 
@@ -42,6 +42,8 @@ def with_labels(answer: Answer, labels: Mapping[str, str]) -> Answer:
             return replace(block, text=labelled(block.text) if block.role == "headline" else line(block.text))
         if isinstance(block, Listing):
             return replace(block, items=list(map(line, block.items)))
+        if isinstance(block, FindingList):
+            return replace(block, findings=[replace(card, title=line(card.title)) for card in block.findings])
         if not labels.keys() <= {row[0].text for row in block.rows}:
             return block
         return replace(block, rows=[[name._replace(text=labelled(name.text)), *rest] for name, *rest in block.rows])
@@ -64,11 +66,17 @@ def with_group_names(answer: Answer, groups: Collection[str]) -> Answer:
     def named(text: str) -> str:
         return group_names_in(text, groups)
 
+    def renamed_card(card: FindingCard) -> FindingCard:
+        lines = [line if line.is_private else line._replace(text=named(line.text)) for line in card.lines]
+        return replace(card, title=named(card.title), lines=lines)
+
     def renamed(block: Block) -> Block:
         if isinstance(block, Paragraph):
             return replace(block, text=named(block.text))
         if isinstance(block, Listing):
             return replace(block, items=list(map(named, block.items)))
+        if isinstance(block, FindingList):
+            return replace(block, findings=list(map(renamed_card, block.findings)))
         return replace(block, rows=[[cell._replace(text=named(cell.text)) for cell in row] for row in block.rows])
 
     return replace(answer, blocks=list(map(renamed, answer.blocks)))

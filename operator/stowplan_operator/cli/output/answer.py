@@ -16,6 +16,8 @@ from stowplan_autoscaling.answers.blocks import (
     Block,
     Cell,
     Column,
+    FindingCard,
+    FindingList,
     Listing,
     Paragraph,
     Table,
@@ -33,6 +35,9 @@ _SHORTEST_NAME: Final = 16
 _SHORTEST_REMARK: Final = 28
 _SUBTITLE: Final = 14
 _GAP: Final = "  "
+_PLAIN_GAP: Final = "   "
+_LABEL: Final = 9
+"""The columns of a finding's label and the space after it."""
 _BEFORE_UNIT: Final = re.compile(r"(?<=\d) (?=(?:ms|s|min|h|[A-Z]{3})\b)")
 _GLUE: Final = "\N{NO-BREAK SPACE}"
 _TONES: Final = {"": "", "good": "green", "doubtful": "yellow", "bad": "red"}
@@ -50,7 +55,9 @@ def print_answer(answer: Answer, file: IO[str], paths: Mapping[str, str], *, det
         lines = [line for block in answer.filled for line in layout.lines(block, None)]
     else:
         lines = layout.fitted(answer.filled, answer.lines - len(written) - 1)
-    for line in (*lines, Text(), *written):
+    if lines and not lines[0]:
+        del lines[0]
+    for line in (*lines, Text(), *written) if written else lines:
         line.rstrip()
         console.print(line, soft_wrap=True)
 
@@ -94,9 +101,13 @@ class _Layout:
     def lines(self, block: Block, most: int | None) -> list[Text]:
         """Return the lines of a block, with at most this many of its items or rows."""
         if isinstance(block, Paragraph):
-            lines = self._wrapped(block.text, _ROLES[block.role])
+            colour = _TONES[block.badge.tone] if block.badge and block.role == "headline" else ""
+            lines = self._wrapped(block.text, f"{_ROLES[block.role]} {colour}".strip())
             return [Text(), *lines] if block.is_apart else lines
-        if isinstance(block, Listing):
+        if isinstance(block, FindingList):
+            cards = enumerate(block.findings[:most], block.first_number)
+            body = [line for number, card in cards for line in (Text(), *self._card(number, card))][1:]
+        elif isinstance(block, Listing):
             if most == 0 and block.is_optional:
                 return []
             body = []
@@ -104,6 +115,8 @@ class _Layout:
                 body += self._wrapped(f"- {item}", indent=2)
                 if command:
                     body.append(Text(f"    {one_line(command)}", "cyan"))
+        elif block.is_plain:
+            body = self._plain_table(block, block.first(most))
         elif any(column.kind == "text" for column in block.columns):
             body = self._prose_table(block.columns, block.first(most))
         elif block.columns[-1].kind == "remark":
@@ -115,9 +128,9 @@ class _Layout:
         title, total = Text(one_line(block.title), "bold"), size_of(block)
         if most is not None and most < total:
             if block.title:
-                title.append(f" ({most} of {total:,}; --details shows all)", "not bold dim")
+                title.append(f" ({most} of {total:,}, --details shows all)", "not bold dim")
             else:
-                body.append(Text(f"and {total - most:,} more", "dim"))
+                body.append(Text(f"and {total - most:,} more, which --details shows", "dim"))
         return [Text(), title, *body] if block.title else [Text(), *body]
 
     def _wrapped(self, text: str, style: str = "", indent: int = 0) -> list[Text]:
@@ -125,9 +138,65 @@ class _Layout:
         lines = wrap(glued, self._width, subsequent_indent=" " * indent, break_on_hyphens=False)
         return [Text(line.replace(_GLUE, " "), style) for line in lines]
 
-    def _labels(self, column: Column, cells: Sequence[Cell]) -> list[str]:
+    def _hanging(self, start: Text, text: str, style: str = "") -> list[Text]:
+        """Return `start`, and the text wrapped beside it. A word that is too long stays whole, to be copied."""
+        glued = _BEFORE_UNIT.sub(_GLUE, _plain(text))
+        width = max(self._width - len(start), _SHORTEST_REMARK)
+        parts = wrap(glued, width, break_on_hyphens=False, break_long_words=False) or [""]
+        starts = [start, *(Text(" " * len(start)) for _ in parts[1:])]
+        return [
+            Text.assemble(left, (part.replace(_GLUE, " "), style)) for left, part in zip(starts, parts, strict=True)
+        ]
+
+    def _card(self, number: int, card: FindingCard) -> list[Text]:
+        mark = f"{number}. "
+        lines = self._hanging(Text(mark, "bold"), card.title, "bold")
+        if amount := _plain(card.amount):
+            if len(lines[-1]) + len(_GAP) + len(amount) > self._width:
+                lines.append(Text())
+            lines[-1].append(amount.rjust(self._width - len(lines[-1])))
+        margin = " " * len(mark)
+        for line in card.lines:
+            lines += self._hanging(Text(margin + f"{line.label} ".ljust(_LABEL), "dim"), line.text)
+        if card.command:
+            lines.append(Text(margin + " " * _LABEL + one_line(card.command), "cyan"))
+        return lines
+
+    def _plain_table(self, table: Table, rows: Sequence[Sequence[Cell]]) -> list[Text]:
+        """Align the cells under one line of headings. A last column of text is wrapped, or goes below its row."""
+        margin = "  " if table.is_indented else ""
+        places = [place for place, column in enumerate(table.columns) if self._details or column.kind != "detail"]
+        wrapped = places.pop() if table.columns[places[-1]].kind in {"text", "remark", "detail"} else None
+        heading, lines = Text(), [Text() for _ in rows]
+        for place in places:
+            column, cells = table.columns[place], [row[place] for row in rows]
+            texts = [_plain(f"{cell.text} ({cell.change})" if cell.change else cell.text) for cell in cells]
+            if column.kind in {"name", "bar"}:
+                texts = self._labels(column, cells, share=2)
+            if place == places[0]:
+                texts = [margin + text for text in texts]
+            title = _plain(column.heading)
+            align, width = str.rjust if column.kind == "figure" else str.ljust, max(map(len, [title, *texts]))
+            heading.append(align(title, width) + _PLAIN_GAP, "bold")
+            for line, text, cell in zip(lines, texts, cells, strict=True):
+                line.append(align(text, width), _TONES[cell.tone]).append(_PLAIN_GAP)
+        if wrapped is not None:
+            starts, lines = lines, []
+            longest = max(len(row[wrapped].text) for row in rows)
+            is_beside = self._width - len(heading) >= min(longest, _SHORTEST_REMARK)
+            if is_beside:
+                heading.append(_plain(table.columns[wrapped].heading), "bold")
+            for start, row in zip(starts, rows, strict=True):
+                cell = row[wrapped]
+                if is_beside or not cell.text:
+                    lines += self._hanging(start, cell.text, _TONES[cell.tone])
+                else:
+                    lines += [start, *self._hanging(Text(margin + _GAP), cell.text, _TONES[cell.tone])]
+        return [heading, *lines] if heading.plain.strip() else lines
+
+    def _labels(self, column: Column, cells: Sequence[Cell], share: int = 3) -> list[str]:
         if column.kind == "name" and not self._details:
-            return shortened_apart([cell.text for cell in cells], min(column.longest, self._width // 3))
+            return shortened_apart([cell.text for cell in cells], min(column.longest, self._width // share))
         if column.kind == "bar":
             return [cell.text.translate(self._bar_signs) for cell in cells]
         return [one_line(cell.text) for cell in cells]
