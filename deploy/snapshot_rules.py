@@ -7,7 +7,7 @@ import textwrap
 from collections import defaultdict
 from pathlib import Path
 
-from stowplan_autoscaling.loading.kinds import KINDS
+from stowplan_autoscaling.loading.kinds import LISTED_KINDS
 
 FILE = Path(__file__).parent / "kustomize/components/live-simulations/rbac.yaml"
 EXAMPLE = Path(__file__).parents[1] / "examples/ci/role.yaml"
@@ -16,7 +16,7 @@ EXAMPLE = Path(__file__).parents[1] / "examples/ci/role.yaml"
 def rendered() -> str:
     """Returns the file with the rules of its first ClusterRole replaced."""
     groups: dict[tuple[bool, str], dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
-    for row in KINDS:
+    for row in LISTED_KINDS:
         rule = groups[bool(row.name), row.group]
         rule["resources"].add(row.plural)
         if row.name:

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/part-of: stowplan
 rules:
 - apiGroups: [""]
-  resources: [limitranges, namespaces, nodes, persistentvolumeclaims, persistentvolumes, pods, podtemplates,
+  resources: [events, limitranges, namespaces, nodes, persistentvolumeclaims, persistentvolumes, pods, podtemplates,
     replicationcontrollers, resourcequotas, serviceaccounts, services]
   verbs: [list]
 - apiGroups: [admissionregistration.k8s.io]

@@ -61,6 +61,7 @@ from .monthly.seeds import median_transition, shrinkage, transition_gaps, with_s
 from .placeholders import placeholders_of
 from .plan import Plan
 from .pricing.choice import Prices
+from .quoting import with_quotes
 from .reviewing import rehearsal_gaps, review_of, rulings_of, with_rollouts
 from .settings import Settings, changes, effects_of, settings_of_all, settings_report
 from .symptoms import with_symptoms
@@ -452,7 +453,7 @@ def _candidate(
     if candidate.name == plan.baseline and plan.first.recording is None:
         findings = (*findings, *shrinkage(by_seed))
     if candidate.name == plan.baseline and plan.first.spec.recording is not None and runs:
-        findings = with_symptoms(findings, plan)
+        findings = with_quotes(with_symptoms(findings, plan), plan.whole.source)
     return CandidateReport(
         name=candidate.name,
         description=candidate.description,

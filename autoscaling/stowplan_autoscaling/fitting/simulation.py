@@ -20,6 +20,7 @@ from stowplan_autoscaling.inputs.config_maps import HPA_SYNC_PERIOD
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 from stowplan_autoscaling.inputs.yaml_writer import dumped
+from stowplan_autoscaling.loading.kinds import is_event
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
 from stowplan_autoscaling.loading.manager_flags import manager_settings
 from stowplan_autoscaling.loading.pools.objects import is_pool_kind
@@ -27,6 +28,7 @@ from stowplan_autoscaling.loading.rebuilding import LACKING
 from stowplan_autoscaling.loading.recording import COST, NODES, SECONDS
 from stowplan_autoscaling.loading.running_schedulers import snapshot_data
 from stowplan_autoscaling.results.node_map import NODE_MAP_FILE
+from stowplan_autoscaling.results.quotes import MESSAGES_FILE
 from stowplan_autoscaling.results.survey import POOL_SIZES_FILE, SURVEY_FILE, SYMPTOMS_FILE
 from stowplan_autoscaling.spec.merging import merged
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
@@ -45,6 +47,7 @@ from .directory import HEADER, SIMULATION_FILE, write_files
 from .directory import PROPOSED as PROPOSED  # noqa: PLC0414
 from .edits import edits, todays_replicas
 from .empty_pools import check_pools_known, rebuilt_nodes, sample_nodes
+from .events.messages import messages_of
 from .history import Floats, History, held
 from .incidents import incidents
 from .jobs import cron_job_births, is_simulated, job_tasks
@@ -220,10 +223,13 @@ def fit(
     if history:
         history = with_owners(objects, history)
         out.inherit(history.warnings, history.gaps)
+    messages = messages_of(objects, history)
+    # Events change by the minute, and no run reads them.
+    objects = [value for value in objects if not is_event(value)]
     spec = snapshot_spec(objects, history, settings, out)
     report("reading the snapshot", 0, 0)
     snapshot = cache(partial((snapshots or LastSnapshot()).load, spec, dict(out.files), settings))
-    survey = {}
+    survey = {MESSAGES_FILE: msgspec.json.encode(messages)} if messages else {}
     if symptoms := symptoms_of(objects, history):
         survey[SYMPTOMS_FILE] = msgspec.json.encode(symptoms)
     if settings.surveys_nodes and change is None:

@@ -9,10 +9,11 @@ import msgspec
 
 from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.managed_schedulers import provider_of
+from stowplan_autoscaling.one_line import one_line
 from stowplan_autoscaling.spec.gaps import Notices, new_gap
 from stowplan_autoscaling.spec.recording import BearsOn
 
-from .kinds import Role, kind_of
+from .kinds import Role, is_event, kind_of
 
 _DECISIVE: Final = frozenset(
     {
@@ -46,6 +47,8 @@ class ClusterSettings:
 
     def take(self, value: dict[str, Any], kind: str, version: str) -> bool:
         """Keeps the object if it is one of them."""
+        if is_event({"kind": kind, "apiVersion": version}):
+            return True
         meta = value.get("metadata")
         if not isinstance(meta, dict) or not isinstance(meta.get("name"), str):
             return False
@@ -72,6 +75,8 @@ class ClusterSettings:
                 f"the snapshot lacks {listed}, because RBAC forbade listing them: the run does not see these objects"
             )
             notices.gap(new_gap("kind-forbidden", reason, bears_on=_bearing(*forbidden.split(","))))
+        if missing := self.data(config_maps.SNAPSHOT).get(config_maps.MISSING_EVENTS):
+            notices.warn(one_line(missing))
         for resource, answer in unlisted_in(self.data(config_maps.SNAPSHOT)).items():
             reason = f"the snapshot lacks {resource}, because the API server failed to list them ({answer})"
             notices.gap(new_gap("kind-unlisted", reason, bears_on=_bearing(resource)))

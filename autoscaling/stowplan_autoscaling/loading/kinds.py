@@ -281,6 +281,18 @@ KINDS: Final = (
     ),
 )
 
+EVENTS: Final = ObjectKind("Event", "events", is_optional=True)
+"""No run reads Events. A snapshot keeps a few, for findings to quote (see `fitting.events`)."""
+LISTED_KINDS: Final = (*KINDS, EVENTS)
+"""A snapshot lists these kinds, and the shipped roles allow that."""
+
+
+def is_event(value: Mapping[str, Any]) -> bool:
+    """Return whether an object is an Event of core/v1 or of events.k8s.io."""
+    if value.get("kind") != EVENTS.kind:
+        return False
+    return str(value.get("apiVersion") or "").rpartition("/")[0] in {"", "events.k8s.io"}
+
 
 @lru_cache(maxsize=1024)
 def kind_of(kind: str, api_version: str) -> ObjectKind | None:

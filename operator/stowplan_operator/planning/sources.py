@@ -37,10 +37,10 @@ from stowplan_operator.prometheus.client import TIMEOUT
 from stowplan_operator.prometheus.lookback import HOUR, cluster_cores, read_long_history
 from stowplan_operator.recording import Days, Recording, is_recording
 from stowplan_operator.snapshot import write_snapshot
+from stowplan_operator.snapshot.redaction import redact_dump
 from stowplan_operator.snapshot.writing import SnapshotResult
 from stowplan_scheduler.plugins.registry import load_third_party
 
-from .change import storable
 from .question import DEFAULT_LOOKBACK
 from .scheduler_baseline import read_scheduler_config, with_scheduler_config
 from .scheduler_documents import SchedulerDocument
@@ -116,12 +116,12 @@ class Sources:
     def _read_objects(self, report: Report) -> Cluster:
         if (recording := self.recording) is not None:
             report("reading the recording", 0, 0)
-            return Cluster(storable(recording.objects()), recording.listing(), recording.age_warning(time.time()))
+            return Cluster(redact_dump(recording.objects()), recording.listing(), recording.age_warning(time.time()))
         if self.snapshot is not None or self.connection is None:
             report("reading the snapshot", 0, 0)
             file, skipped = self.snapshot or "", list[str]()
             objects = read_objects(file, skip=skipped.append if Path(file).is_dir() else None)
-            return Cluster(storable(objects), SnapshotResult(notes=with_few_skips(skipped)))
+            return Cluster(redact_dump(objects), SnapshotResult(notes=with_few_skips(skipped)))
         with TemporaryDirectory(prefix="stowplan-") as folder:
             path = Path(folder, "cluster.json")
             listing = write_snapshot(self.connection, path, report=report)

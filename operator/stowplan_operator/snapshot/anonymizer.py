@@ -28,6 +28,7 @@ from stowplan_autoscaling.inputs.scheduler_files import profiles_by_name
 from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.loading.cluster_settings import unlisted_in
 from stowplan_autoscaling.loading.kept_fields import TRIGGER_SETTINGS
+from stowplan_autoscaling.loading.kinds import is_event
 from stowplan_autoscaling.loading.pools.autoscaler_groups import group_limits, status_with
 from stowplan_autoscaling.loading.running_schedulers import running_schedulers
 
@@ -135,6 +136,9 @@ class Anonymizer:
         value = {name: part for name, part in value.items() if name != WITHHELD}
         if value["kind"] == "ConfigMap":
             return {**value, "metadata": self.value(value["metadata"]), "data": self._autoscaler_data(value)}
+        if is_event(value):
+            # The text can name anything, also what no object names.
+            value.pop("message", None)
         result: dict[str, Any] = self.value(value)
         provider = provider_of(value)
         if provider is not None and value["metadata"].get("name") == provider.object_name:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import importlib
+import time
 from collections.abc import Iterator
+from contextlib import contextmanager
 from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import urlencode
@@ -45,6 +47,10 @@ class UnlistedError(SnapshotError):
         super().__init__(f"listing {kind.resource}: {self.answer}")
 
 
+class OutOfTimeError(SnapshotError):
+    """The deadline of a listing has passed."""
+
+
 class _TransientError(SnapshotError):
     """This error is worth a retry."""
 
@@ -72,14 +78,26 @@ class Lister:
         # The typed API would build a model object for every field, which takes many times as long as the request.
         self._pool = rest.RESTClientObject(connection.client_configuration).pool_manager
         self._pool.connection_pool_kw["ssl_context"] = connection.ssl_context
+        self._deadline: float | None = None
 
     def close(self) -> None:
         """Close the connections."""
         self._pool.clear()
 
-    def pages(self, kind: ObjectKind) -> Iterator[tuple[str, Page]]:
+    @contextmanager
+    def until(self, deadline: float) -> Iterator[None]:
+        """Within the block, requests end with OutOfTimeError at this time of the monotonic clock."""
+        self._deadline = deadline
+        try:
+            yield
+        finally:
+            self._deadline = None
+
+    def pages(self, kind: ObjectKind, field_selector: str = "") -> Iterator[tuple[str, Page]]:
         """Yield each page with the apiVersion of its items. Raises AbsentError, ForbiddenError, SnapshotError."""
-        query = {"limit": str(PAGE_SIZE), **({"fieldSelector": f"metadata.name={kind.name}"} if kind.name else {})}
+        query = {"limit": str(PAGE_SIZE)}
+        if selector := f"metadata.name={kind.name}" if kind.name else field_selector:
+            query["fieldSelector"] = selector
         version, path, status, page = self._first(kind, query)
         while True:
             # The answer to an expired token has a new token, which continues the list at the newest state.
@@ -133,13 +151,21 @@ class Lister:
         )
         return retrying(self._request, target)
 
+    def _timeout(self) -> urllib3.Timeout:
+        if self._deadline is None:
+            return _TIMEOUT
+        seconds_left = self._deadline - time.monotonic()
+        if seconds_left <= 0:
+            raise OutOfTimeError
+        return urllib3.Timeout(total=seconds_left)
+
     def _request(self, target: str) -> tuple[int, bytes]:
-        server = self._connection.server
+        server, timeout = self._connection.server, self._timeout()
         try:
             header = self._connection.renew(False).header
             headers = urllib3.HTTPHeaderDict(self._connection.headers(header))
             headers.update({"Accept": "application/json", "Accept-Encoding": "gzip"})
-            answer = self._pool.request("GET", server + target, headers=headers, timeout=_TIMEOUT, retries=False)
+            answer = self._pool.request("GET", server + target, headers=headers, timeout=timeout, retries=False)
         except ConnectionSettingsError as error:
             raise SnapshotError(str(error)) from None
         except urllib3.exceptions.SSLError as error:

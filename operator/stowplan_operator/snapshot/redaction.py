@@ -7,11 +7,12 @@ its value.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import msgspec
 
+from stowplan_autoscaling.fitting.events.keeping import keeper_of
 from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_STATUS, NAMES
 from stowplan_autoscaling.inputs.converters import CONVERTERS
 from stowplan_autoscaling.inputs.converters.converter import NEEDS
@@ -22,7 +23,7 @@ from stowplan_autoscaling.loading import kept_fields
 from stowplan_autoscaling.loading.downward import READS, reads_of
 from stowplan_autoscaling.loading.heaps import HEAPS, heaps_of
 from stowplan_autoscaling.loading.kept_fields import SECRET_NAME
-from stowplan_autoscaling.loading.kinds import KINDS, kind_of
+from stowplan_autoscaling.loading.kinds import KINDS, is_event, kind_of
 from stowplan_autoscaling.loading.manager_flags import manager_arguments
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.pools.autoscaler_flags import autoscaler_arguments, is_autoscaler
@@ -76,6 +77,12 @@ def redact(value: Object, *, is_baseline: bool = False) -> Object:
         if checksums := checksums | of_flags | (earlier if isinstance(earlier, dict) else {}):
             value[WITHHELD] = checksums
     return value
+
+
+def redact_dump(objects: Sequence[Object]) -> list[Object]:
+    """Redact a cluster's objects in place, and return them with the few messages that a snapshot keeps, as Events."""
+    events = list(keeper_of(objects).objects())
+    return [*(redact(value) for value in objects if not is_event(value)), *events]
 
 
 def _needs_of(value: Object) -> Mapping[str, Any] | None:

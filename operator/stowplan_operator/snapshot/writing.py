@@ -14,6 +14,7 @@ from typing import IO, Any
 
 import msgspec
 
+from stowplan_autoscaling.fitting.events.keeping import EventKeeper
 from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.atomic import replacing
 from stowplan_autoscaling.loading.kinds import KINDS, ObjectKind
@@ -21,6 +22,7 @@ from stowplan_operator.api.connection import Connection
 from stowplan_operator.resources import ProfileError, compile_for_simulation, configuration_of, read_profile
 
 from .anonymizer import Anonymizer
+from .events import list_events
 from .listing import AbsentError, ForbiddenError, Lister, SnapshotError, UnlistedError
 from .redaction import Object, redact
 
@@ -73,6 +75,12 @@ def stream_snapshot(
     anonymizer = Anonymizer() if anonymize else None
     taken = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     profiles: list[Object] = []
+    keeper = EventKeeper()
+
+    def write(value: Object) -> None:
+        out.write(msgspec.json.encode(anonymizer.object(value) if anonymizer else value) + b",\n")
+        result.counts[value["kind"]] += 1
+
     out.write(b'{"apiVersion":"v1","kind":"List","items":[\n')
     with closing(Lister(connection)) as lister:
         for kind in KINDS:
@@ -80,14 +88,19 @@ def stream_snapshot(
                 if kind.kind == "SchedulerProfile":
                     profiles.append(value)
                 elif not _is_old_revision(value):
-                    redact(value)
-                    out.write(msgspec.json.encode(anonymizer.object(value) if anonymizer else value) + b",\n")
-                    result.counts[kind.kind] += 1
+                    keeper.add_object(value)
+                    write(redact(value))
+        missing_events = list_events(lister, keeper, report)
+    for event in keeper.objects():
+        write(event)
     if {"pods", "nodes"} <= {*result.forbidden, *result.absent}:
         why = "RBAC forbids listing pods and nodes" if "pods" in result.forbidden else "it serves no pods and no nodes"
         raise SnapshotError(f"{connection.server}: {why}; use another context, or ask for the list permission")
     data = {config_maps.TAKEN_AT: taken, config_maps.FORBIDDEN: ",".join(result.forbidden)}
     data |= _active(profiles, result)
+    if missing_events:
+        data[config_maps.MISSING_EVENTS] = missing_events
+        result.notes.append(missing_events)
     if result.unlisted:
         data[config_maps.UNLISTED] = json.dumps(result.unlisted)
     if anonymizer:

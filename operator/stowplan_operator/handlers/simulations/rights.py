@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_autoscaling.loading.kinds import KINDS
+from stowplan_autoscaling.loading.kinds import LISTED_KINDS
 from stowplan_operator.api.rights import Right, Scope
 
 SIMULATION_TTL: Final = (Right(scope=Scope.CLUSTER, group="stowplan.io", resource="simulations", verb="delete"),)
 """This permission is always granted, for ttlSecondsAfterFinished."""
 
 SNAPSHOT: Final = tuple(
-    Right(scope=Scope.CLUSTER, group=kind.group, resource=kind.plural, verb="list", name=kind.name) for kind in KINDS
+    Right(scope=Scope.CLUSTER, group=kind.group, resource=kind.plural, verb="list", name=kind.name)
+    for kind in LISTED_KINDS
 )
 """The operator and the Jobs' ServiceAccount stowplan-simulation need these to read the cluster in a live run."""
 

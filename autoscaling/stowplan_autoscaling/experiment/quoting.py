@@ -1,0 +1,82 @@
+"""Give the findings about today the words of the real cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.results.findings.causes.traits import Trait
+from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
+from stowplan_autoscaling.results.findings.wording import has_trait
+from stowplan_autoscaling.results.quotes import Topic, quote_of, read_messages
+from stowplan_autoscaling.results.survey import SurveyedNode, read_survey
+
+from .comparison import Finding
+
+_NODE_KEPT: Final = "node-kept"
+_TOPICS_OF_TRAITS: Final = {
+    Trait.LACKS_NODE: Topic.PENDING,
+    Trait.WAITED: Topic.PENDING,
+    Trait.REFUSED: Topic.WORKLOAD,
+    Trait.NOT_READY: Topic.CONTAINERS,
+    Trait.LACKS_MEMORY: Topic.CONTAINERS,
+    Trait.CRASH: Topic.CONTAINERS,
+    Trait.NOT_SCALING: Topic.SCALING,
+}
+_OF_WORKLOADS: Final = (Topic.PENDING, Topic.CONTAINERS, Topic.WORKLOAD)
+_TOPICS_OF_CODES: Final = {
+    _NODE_KEPT: (Topic.SCALE_DOWN,),
+    "no-ready-pod": _OF_WORKLOADS,
+    "recorded-oom-kills": (Topic.CONTAINERS,),
+    "recorded-evictions": (Topic.CONTAINERS,),
+    "rollout-stalled": _OF_WORKLOADS,
+    "jobs-failed": _OF_WORKLOADS,
+    "hpa-at-max": (Topic.SCALING,),
+    "hpa-target-missing": (Topic.SCALING,),
+    "no-capacity": (Topic.PENDING, Topic.SCALE_UP),
+    "nodes-never-register": (Topic.PENDING, Topic.SCALE_UP),
+    "group-at-maximum": (Topic.PENDING, Topic.SCALE_UP),
+}
+_TOPICS_OF_SYMPTOMS: Final = {
+    **dict.fromkeys(("pending", "scheduler", "gated", "claim"), (Topic.PENDING,)),
+    **dict.fromkeys(("image", "crash", "unready", "volume-in-use"), (Topic.CONTAINERS,)),
+    **dict.fromkeys(("autoscaler", "no-request", "at-max"), (Topic.SCALING,)),
+    **dict.fromkeys(("drain", "drain-unhealthy", "cordoned"), (Topic.SCALE_DOWN, Topic.BUDGET)),
+    "not-created": (Topic.WORKLOAD,),
+    "rollout": _OF_WORKLOADS,
+}
+"""Any other symptom quotes whatever says that its object is broken."""
+
+
+def with_quotes(findings: Sequence[Finding], source: str) -> tuple[Finding, ...]:
+    """Return the baseline's findings, each with what the cluster says about its objects. `source` is the Simulation."""
+    messages = read_messages(source)
+    if not messages:
+        return tuple(findings)
+    nodes = read_survey(source)
+    return tuple(
+        replace(found, quote=found.quote or quote_of(messages, _objects(found, nodes), _topics(found)))
+        for found in findings
+    )
+
+
+def _topics(found: Finding) -> set[Topic]:
+    """Return the topics that can explain a finding. A crash does not explain that a workload has only one replica."""
+    if found.code == SYMPTOM:
+        return set(_TOPICS_OF_SYMPTOMS.get(found.cause) or set(Topic) - {Topic.SCALE_DOWN})
+    of_traits = {topic for trait, topic in _TOPICS_OF_TRAITS.items() if has_trait(found, trait)}
+    return of_traits.union(_TOPICS_OF_CODES.get(found.code, ()))
+
+
+def _objects(found: Finding, nodes: Sequence[SurveyedNode]) -> list[str]:
+    """Return the objects of a finding. One about kept nodes names what keeps them, so those nodes are added."""
+    if found.code != _NODE_KEPT:
+        return list(found.objects)
+    kept = [
+        f"Node {node.name}"
+        for node in nodes
+        if any(blocker.cause == found.cause and blocker.object in found.objects for blocker in node.blockers)
+    ]
+    return [*kept, *found.objects]

@@ -1,0 +1,142 @@
+"""One form for the Events of both APIs and for the messages of statuses."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import Any, Final
+
+from stowplan_autoscaling.fitting.output import timestamp
+from stowplan_autoscaling.fitting.snapshot import Object, seconds_of
+from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.kinds import is_event
+from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.one_line import one_line
+
+from .reasons import NORMAL_BUT_TELLING
+
+STATUS_SOURCE: Final = "stowplan.io/status"
+"""A snapshot stores the message of a status as an Event from this source, so that no run can see it."""
+LONGEST_TEXT: Final = 300
+
+_CLUSTER_SCOPED: Final = frozenset({"Node", "NodeClaim", "NodePool"})
+_LONGEST_NAME: Final = 128
+_LONGEST_READ: Final = 4096
+"""The kubelet cuts the last words of a container at this length."""
+_MOST_COUNT: Final = 2**31 - 1
+_GAP: Final = " ... "
+_SECRET_NAMES: Final = "password|passwd|pwd|secret|token|(api|access|account|secret)[_-]?key"
+_CREDENTIALS: Final = (
+    # The password of a URL or of a DSN without a scheme
+    re.compile(r"(?P<before>(://|\b)[\w.%-]{0,64}:)(?!//)[^\s@/]{1,256}(?=@(?!sha\d+:))"),
+    # The query of a URL, which may be signed
+    re.compile(r"(?P<before>://[^\s?]{1,512}\?)[^\s\"']+"),
+    re.compile(r"(?P<before>\b(Bearer|Basic) )[\w.~+/=-]{16,}"),
+    re.compile(rf"(?P<before>({_SECRET_NAMES})(=|\" ?: ?)[\"']?|password: )[^\s\"',;&]+", re.IGNORECASE),
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Event:
+    """A message about one object. `last_seen` is a Unix time, or None if the message does not say."""
+
+    subject: Key
+    uid: str = ""
+    reason: str
+    text: str
+    source: str
+    is_warning: bool = True
+    count: int = 1
+    last_seen: float | None = None
+
+    def as_object(self, number: int) -> Object:
+        """Return the core/v1 Event that a snapshot stores. Its `number` makes the name unique."""
+        subject = {"kind": self.subject.kind, "namespace": self.subject.namespace, "name": self.subject.name}
+        value: Object = {
+            "apiVersion": "v1",
+            "kind": "Event",
+            "metadata": {"name": f"{self.subject.name}.{number}", "namespace": self.subject.namespace or "default"},
+            "involvedObject": {name: text for name, text in subject.items() if text},
+            "type": "Warning" if self.is_warning else "Normal",
+            "reason": self.reason,
+            "message": self.text,
+            "source": {"component": self.source},
+            "count": self.count,
+        }
+        if self.last_seen is not None:
+            value["lastTimestamp"] = timestamp(int(self.last_seen))
+        return value
+
+
+def subject_key(kind: object, reference: Object) -> Key:
+    """Return the key of an object from its metadata, or from a reference to it."""
+    name = text_in(reference, "name")
+    if str(kind) in _CLUSTER_SCOPED:
+        return Key(str(kind), "", name)
+    return Key(str(kind), text_in(reference, "namespace") or "default", name)
+
+
+def subject_of(value: Object) -> Key:
+    """Return the object that an Event of either API is about."""
+    reference = _reference(value)
+    return subject_key(reference.get("kind"), {"namespace": at(value, "metadata").get("namespace"), **reference})
+
+
+def read_event(value: Object) -> Event | None:
+    """Return an Event of core/v1 or events.k8s.io, or None if it is routine. Malformed fields count as unset."""
+    reason, is_warning = text_in(value, "reason"), value.get("type") != "Normal"
+    if not is_event(value) or not (is_warning or reason in NORMAL_BUT_TELLING):
+        return None
+    series = at(value, "series")
+    times = (
+        series.get("lastObservedTime"),
+        *(value.get(name) for name in ("lastTimestamp", "deprecatedLastTimestamp", "eventTime")),
+        at(value, "metadata").get("creationTimestamp"),
+    )
+    counts = (series.get("count"), value.get("count"), value.get("deprecatedCount"))
+    source = text_in(value, "reportingController", "reportingComponent")
+    source = source or text_in(at(value, "source") or at(value, "deprecatedSource"), "component")
+    return Event(
+        subject=subject_of(value),
+        uid=text_in(_reference(value), "uid"),
+        reason=short_name(reason),
+        text=short_text(text_in(value, "message", "note")),
+        source=short_name(source),
+        is_warning=is_warning,
+        count=next((count for count in counts if type(count) is int and 0 < count <= _MOST_COUNT), 1),
+        last_seen=next((time for time in map(seconds_of, times) if time is not None and time > 0), None),
+    )
+
+
+def _reference(value: Object) -> Object:
+    return at(value, "involvedObject") or at(value, "regarding")
+
+
+def text_in(value: dict[str, Any], *names: str) -> str:
+    """Return the first of these fields that holds a text, or the empty string."""
+    return next((text for name in names if isinstance(text := value.get(name), str) and text), "")
+
+
+def short_name(text: str) -> str:
+    """Return a reason or a controller's name as it may be stored and printed."""
+    return one_line(text)[:_LONGEST_NAME]
+
+
+def short_text(text: str) -> str:
+    """Return a message as one short, printable line, without what looks like a credential.
+
+    A long message loses its middle, because a chain of errors has its cause at the end.
+    """
+    words = text.split()
+    if len(text) > _LONGEST_READ:
+        # Whole words are dropped, so that no credential is cut off from the name by which it is found.
+        half = _LONGEST_READ // 2
+        words = [*text[:half].split()[:-1], _GAP.strip(), *text[-half:].split()[1:]]
+    line = " ".join(words)
+    for pattern in _CREDENTIALS:
+        line = pattern.sub(r"\g<before>***", line)
+    line = one_line(line)
+    if len(line) <= LONGEST_TEXT:
+        return line
+    half = (LONGEST_TEXT - len(_GAP)) // 2
+    return f"{line[:half].rstrip()}{_GAP}{line[-half:].lstrip()}"

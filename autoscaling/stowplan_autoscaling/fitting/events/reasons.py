@@ -1,0 +1,121 @@
+"""The reasons of Events and statuses that matter, as the controllers' sources spell them."""
+
+from __future__ import annotations
+
+from enum import IntEnum
+from typing import Final
+
+
+class Weight(IntEnum):
+    """How much a message adds to the state that a finding already gives."""
+
+    REPEATS_STATE = 0
+    SIDE_EFFECT = 1
+    EXPLAINS = 2
+    ROOT_CAUSE = 3
+
+
+KILLING: Final = "Killing"
+"""The kubelet restarts a container, and names the probe or hook that failed. It also stops deleted pods so."""
+UNHEALTHY: Final = "Unhealthy"
+FAILED_SCHEDULING: Final = "FailedScheduling"
+NOT_TRIGGER_SCALE_UP: Final = "NotTriggerScaleUp"
+
+OF_SCALE_DOWN: Final = frozenset(
+    {
+        # Karpenter
+        "DisruptionBlocked",
+        "Unconsolidatable",
+        "FailedDraining",
+        # The Cluster Autoscaler
+        "ScaleDownFailed",
+    }
+)
+
+OF_PENDING_PODS: Final = frozenset(
+    {
+        # kube-scheduler, whose FailedScheduling Karpenter also writes
+        FAILED_SCHEDULING,
+        "Unschedulable",
+        "SchedulerError",
+        "SchedulingGated",
+        "BindingConditionsPending",
+        # The Cluster Autoscaler
+        NOT_TRIGGER_SCALE_UP,
+        "TriggeredScaleUp",
+        "FailedScaleUp",
+        # Karpenter
+        "Nominated",
+    }
+)
+"""These are out of date once the pod has a node."""
+
+OF_STARTING_PODS: Final = frozenset(
+    {"FailedAttachVolume", "FailedMount", "FailedMapVolume", "FailedCreatePodSandBox", "NetworkNotReady"}
+)
+"""These are out of date once the pod runs."""
+
+NORMAL_BUT_TELLING: Final = frozenset(
+    {
+        *OF_PENDING_PODS,
+        *OF_SCALE_DOWN,
+        KILLING,
+        # The kubelet's BackOff is Normal for an image, and a Warning for a crash.
+        "BackOff",
+        # The controller of PersistentVolumes
+        "FailedBinding",
+        "ExternalProvisioning",
+        # The controllers of PodDisruptionBudgets and CronJobs
+        "NoPods",
+        "JobAlreadyActive",
+    }
+)
+"""Events of type Normal are kept only with these reasons."""
+
+ROUTINE: Final = ("Scheduled", "Pulling", "Pulled", "Created", "Started", "SuccessfulCreate", "SuccessfulDelete")
+"""Most Events have these reasons. The API server is asked to leave them out."""
+
+WITH_MANY_TEXTS: Final = frozenset({"Failed", UNHEALTHY})
+"""These have several messages at one time: one for each probe, or an image's error beside "Error: ErrImagePull"."""
+
+_WEIGHTS: Final = {
+    Weight.REPEATS_STATE: (
+        "BackOff",
+        "CrashLoopBackOff",
+        "NodeNotReady",
+        "MinimumReplicasUnavailable",
+        "ProgressDeadlineExceeded",
+        "TooManyReplicas",
+        "KubeletHasDiskPressure",
+        "KubeletHasInsufficientMemory",
+        "KubeletHasInsufficientPID",
+    ),
+    Weight.SIDE_EFFECT: (
+        "ImagePullBackOff",
+        KILLING,
+        "DNSConfigForming",
+        "FailedToRetrieveImagePullSecret",
+        "ProbeWarning",
+        "FailedComputeMetricsReplicas",
+        "TriggeredScaleUp",
+        "Nominated",
+    ),
+    Weight.ROOT_CAUSE: (
+        # The last words of a container, or of the runtime that could not start it
+        "Error",
+        "StartError",
+        "ContainerCannotRun",
+        "ProvisioningFailed",
+        NOT_TRIGGER_SCALE_UP,
+        "FailedScaleUp",
+        "FailedToScaleUpGroup",
+        "ScaleUpFailed",
+        "InsufficientCapacityError",
+    ),
+}
+_WEIGHT_OF: Final = {reason: weight for weight, reasons in _WEIGHTS.items() for reason in reasons}
+
+
+def weight_of(reason: str) -> Weight:
+    """Return the weight of a reason. One that is not known may well explain the fault."""
+    return _WEIGHT_OF.get(reason, Weight.EXPLAINS)
