@@ -25,14 +25,14 @@ _LONGEST_READ: Final = 4096
 """The kubelet cuts the last words of a container at this length."""
 _MOST_COUNT: Final = 2**31 - 1
 _GAP: Final = " ... "
-_SECRET_NAMES: Final = "password|passwd|pwd|secret|token|(api|access|account|secret)[_-]?key"
+_PRIVATE_NAMES: Final = "password|passwd|pwd|secret|token|(api|access|account|secret)[_-]?key"
 _CREDENTIALS: Final = (
     # The password of a URL or of a DSN without a scheme
     re.compile(r"(?P<before>(://|\b)[\w.%-]{0,64}:)(?!//)[^\s@/]{1,256}(?=@(?!sha\d+:))"),
     # The query of a URL, which may be signed
     re.compile(r"(?P<before>://[^\s?]{1,512}\?)[^\s\"']+"),
     re.compile(r"(?P<before>\b(Bearer|Basic) )[\w.~+/=-]{16,}"),
-    re.compile(rf"(?P<before>({_SECRET_NAMES})(=|\" ?: ?)[\"']?|password: )[^\s\"',;&]+", re.IGNORECASE),
+    re.compile(rf"(?P<before>({_PRIVATE_NAMES})(=|\" ?: ?)[\"']?|password: )[^\s\"',;&]+", re.IGNORECASE),
 )
 
 
