@@ -11,13 +11,14 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from stowplan_autoscaling.experiment.coverage import report_of
+from stowplan_autoscaling.experiment.edit_effect import RunState, effect_on
 from stowplan_autoscaling.experiment.judging.fault_rules import status_of
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.edits import respecting
-from stowplan_autoscaling.results.findings.wording import shortage_has
+from stowplan_autoscaling.results.findings.wording import has_trait, shortage_has
 from stowplan_autoscaling.results.report import NodeShare, Recovery
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
@@ -250,10 +251,20 @@ class CandidateDrills:
             needs = {name: need for name, need in loaded.needs.items() if name in self._focus}
             found = fixes_of(with_equal_risks(result, needs), loaded)
             more = [each for each in found if not each.objects or not accepted.issuperset(each.objects)]
-            if result.status == "passed" or (
-                result.status == "degraded" and not more and not worsened(result, [drill])
-            ):
+            is_bearable = result.status == "degraded" and not more and not worsened(result, [drill])
+            if (result.status == "passed" or is_bearable) and _ends_findings(drill, result, fixes, accepted):
                 why_not = f"{drill.title} passes with it, but has a gap" if drill.gaps else ""
                 return (*(_with(fix, confirmed=not drill.gaps, why_not=why_not) for fix in fixes), *advice)
             why_not = f"with it, {drill.title} ends {result.status}: {wording.summary(result, loaded.prices.currency)}"
         return tuple(_with(fix, why_not=why_not) if fix.change else fix for fix in drill.fixes)
+
+
+def _ends_findings(drill: DrillResult, fixed: DrillResult, fixes: Sequence[Fix], accepted: Collection[str]) -> bool:
+    """Return whether a drill with fixes lacks the harm that they are for. The `accepted` objects only got advice."""
+    before, after = (
+        RunState([found for found in result.findings if not has_trait(found, Trait.HARMLESS)])
+        for result in (drill, fixed)
+    )
+    repaired = {name for fix in fixes for name in fix.objects}.difference(accepted)
+    addressed = [found for found in before.findings if repaired.intersection(found.objects)]
+    return all(effect_on(found, before, after, repaired).outcome != "left" for found in addressed)

@@ -15,6 +15,7 @@ from stowplan_autoscaling.results.findings import is_broken, sentence
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
 
+from .edit_effect import EditEffect, RunState, effect_on
 from .short_runs import EDITED, ShortRun, ShortRuns
 from .wording.answer import causes_of
 from .wording.growth import first_limits
@@ -175,7 +176,7 @@ class _Trial:
         if harms := comparison.rulings_of(EDITED, "harm"):
             return self._fail(batch, harms[0].text)
         has_gaps = comparison.coverage is not None and bool(comparison.coverage.gaps_of(EDITED))
-        remains = ((found, self._left_of(found, after)) for found in reversed(batch))
+        remains = ((found, self._effect_on(found, after).remains) for found in reversed(batch))
         lacking = {found.edits: self._not_enough(found, left) for found, left in remains if left}
         makers = [found for found in batch if _makes_room(found)]
         if any(found.edits in lacking for found in makers) and len({found.edits for found in batch}) > 1:
@@ -217,36 +218,24 @@ class _Trial:
         fix = instruction(remedy.edits(self._before.origins), found.objects)
         return _Result("not-run", lack, larger=larger, larger_fix=fix)
 
-    def _left_of(self, found: Finding, after: ShortRun) -> RunFinding | None:
-        """Return what the run with the edits still has of a finding, or has in its place."""
-        edited = {edit.object for edit in found.edits}.intersection(found.objects) or set(found.objects)
-        for left in after.report.finding_details:
-            if _is_same(left, found) and not has_trait(left, Trait.TIMER) and edited.intersection(left.objects):
-                return left
-            is_near = is_broken(left) and not set(found.objects).isdisjoint(left.objects)
-            if is_near and not has_trait(left, Trait.CHURN) and not self._was_there(left):
-                return left
-        return None
-
-    def _was_there(self, found: RunFinding) -> bool:
-        return any(_is_same(found, earlier) for earlier in self._before.report.finding_details)
+    def _effect_on(self, found: Finding, after: ShortRun) -> EditEffect:
+        return effect_on(found, _state_of(self._before), _state_of(after), [edit.object for edit in found.edits])
 
     def _shows_end_of(self, found: Finding, after: ShortRun) -> bool:
-        """Return whether a symptom was there without the edits, and is gone with them and has not just moved."""
-        if has_trait(found, _NOT_SHOWN | Trait.TIMER) or not self._was_there(found) or self._left_of(found, after):
+        """Return whether the run with the edits ends a finding, and the real cluster would do the same."""
+        if has_trait(found, _NOT_SHOWN | Trait.TIMER):
             return False
-        if not found.cost.monthly:
-            # A pod that has been Pending for only a part of the run is no finding, and may never get a node.
-            own = (workload for workload in after.report.workloads if workload.workload in found.objects)
-            return not any(workload.pending.final for workload in own)
-        # A node may stay for another cause, or for a timer that outlasts the run.
-        old, new = self._before.report.cost, after.report.cost
-        return old is not None and new is not None and new.total < old.total
+        return self._effect_on(found, after).outcome == "fixed"
 
 
-def _is_same(one: RunFinding, other: RunFinding) -> bool:
-    is_same_subject = not one.objects or not set(one.objects).isdisjoint(other.objects)
-    return (one.code, one.cause) == (other.code, other.cause) and is_same_subject
+def _state_of(run: ShortRun) -> RunState:
+    """Return what a short run shows. Its timers begin with it, so they say nothing about an edit."""
+    report = run.report
+    return RunState(
+        findings=[found for found in report.finding_details if not has_trait(found, Trait.TIMER)],
+        cost=None if report.cost is None else report.cost.total,
+        pending={workload.workload for workload in report.workloads if workload.pending.final},
+    )
 
 
 def _edits_of(findings: Sequence[Finding]) -> tuple[FixEdit, ...]:

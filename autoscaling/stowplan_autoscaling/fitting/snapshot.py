@@ -152,5 +152,6 @@ def owner_key(series: Series) -> Key:
 
 def limit_of(workload: Object, container: str, resource: str) -> float:
     """Return a container's limit in a workload's template, in cores or bytes; 0 for none."""
-    own = (each for each in containers_of(workload) if each.get("name") == container)
+    init_containers = dig(workload, "spec", "template", "spec", "initContainers") or ()
+    own = (each for each in (*containers_of(workload), *init_containers) if each.get("name") == container)
     return amount_of(dig(next(own, None), "resources", "limits", resource))

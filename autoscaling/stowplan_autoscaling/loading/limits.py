@@ -44,10 +44,18 @@ _BUSY: Final = 0.98
 _MIB: Final = 2**20
 
 
-def limits_of(workload: Manifest, resource: str, limit_ranges: Iterable[Manifest] = ()) -> dict[str, float]:
-    """Return the limit of each long-running container, in cores or bytes. It is infinite if there is none."""
+def limits_of(
+    workload: Manifest, resource: str, limit_ranges: Iterable[Manifest] = (), *, with_init: bool = False
+) -> dict[str, float]:
+    """Return the limit of each long-running container, in cores or bytes. It is infinite if there is none.
+
+    `with_init` adds the init containers that end before the others start.
+    """
     spec = at(template_of(workload), "spec")
-    containers = (*entries(spec, "containers"), *filter(_is_sidecar, entries(spec, "initContainers")))
+    init_containers = [
+        container for container in entries(spec, "initContainers") if with_init or _is_sidecar(container)
+    ]
+    containers = (*entries(spec, "containers"), *init_containers)
     defaults = (
         at(item, "default").get(resource) or at(item, "max").get(resource)
         for each in limit_ranges

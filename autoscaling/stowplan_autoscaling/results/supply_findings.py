@@ -109,7 +109,8 @@ class SupplyFindings:
         end = row.scheduled if row.scheduled is not None else row.ended
         if end is None:
             self._misfits[row.pod] = misfit
-        else:
+        elif end > 0:
+            # A pod that a change replaced while the cluster settled says nothing about the pods that it created.
             key = (misfit.workload, misfit.reasons)
             self._waited[key] = self._waited.get(key, _Waits()).and_one(end - misfit.created)
 

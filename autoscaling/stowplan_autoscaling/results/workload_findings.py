@@ -61,7 +61,9 @@ def unrepaired(incidents: Sequence[Incident], loaded: LoadedSimulation, report: 
     for each in incidents:
         ended = {}
         if (manifest := manifests.get(each.workload)) and (result := results.get(each.workload)):
-            cpu, memory = (limits_of(manifest, name, ranges).get(each.container, 0.0) for name in ("cpu", "memory"))
+            cpu, memory = (
+                limits_of(manifest, name, ranges, with_init=True).get(each.container, 0.0) for name in ("cpu", "memory")
+            )
             shares = [one.share for one in result.throttling if one.container == each.container]
             # Without known bursts, a run shows no throttling under any limit.
             is_relieved = max(shares) < HARMFUL_SHARE if shares else cpu >= 2 * each.cpu_limit

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Final
 
 from stowplan_autoscaling.ecosystem.workloads import simulated_kind
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference, Finding, Ruling
+from stowplan_autoscaling.experiment.edit_effect import EditEffect, RunState, effect_on
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 from stowplan_autoscaling.results.findings import chains, is_broken
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
@@ -91,19 +91,30 @@ class Subject:
             found
             for found in self.baseline.findings
             if len(found.seeds) == len(self.report.seeds) and self._bears_on(found)
-            if not _is_among(found, self.candidate.findings)
+            if self._effect_on(found).outcome == "fixed"
         ]
         return list(chains(fixed))
 
     def remaining(self) -> list[Finding]:
         """Return the problems of the baseline that the change bears on, as the candidate still has them."""
+        effects = [(found, self._effect_on(found)) for found in self.baseline.findings if found.code != SYMPTOM]
+        # What is broken may show under another cause or symptom.
+        left = [effect.remains for found, effect in effects if effect.outcome == "left" or is_broken(found)]
         remaining = [
             found
             for found in self.candidate.findings
-            if self._bears_on(found) and _is_among(found, self.baseline.findings)
+            if found in left and self._bears_on(found)
             if is_broken(found) or self._is_offered_for(found)
         ]
         return list(chains(remaining))
+
+    def _effect_on(self, found: Finding) -> EditEffect:
+        # A cost that differs only by noise counts as the same.
+        old, new = (side.metrics.get("costPerMonth") for side in (self.baseline, self.candidate))
+        has_costs = self.has_moved("costPerMonth") or self.has_moved("nodes.mean")
+        before = RunState(self.baseline.findings, old.median if old and has_costs else None)
+        after = RunState(self.candidate.findings, new.median if new and has_costs else None)
+        return effect_on(found, before, after)
 
     @property
     def baseline(self) -> CandidateReport:
@@ -148,13 +159,3 @@ class Subject:
         if metric == "nodes.mean" and candidate.transition:
             return round(candidate.transition.nodes_after, 1)
         return round(candidate.metrics[metric].median, 1)
-
-
-def _is_among(problem: Finding, findings: Sequence[Finding]) -> bool:
-    """Return whether the findings have a problem too. What is broken may show under another cause or symptom."""
-    for other in findings:
-        is_same_kind = (other.code, other.cause) == (problem.code, problem.cause)
-        is_same_subject = not problem.objects or not set(problem.objects).isdisjoint(other.objects)
-        if other.code != SYMPTOM and is_same_subject and (is_same_kind or (is_broken(problem) and is_broken(other))):
-            return True
-    return False
