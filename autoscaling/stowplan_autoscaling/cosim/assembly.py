@@ -38,6 +38,8 @@ from stowplan_autoscaling.cosim.wiring import eviction_rates, hpa_flags, image_c
 from stowplan_autoscaling.hpa.loop import HorizontalPodAutoscalers
 from stowplan_autoscaling.inputs.devices import DEVICE_KINDS
 from stowplan_autoscaling.kernel import Action, Kernel
+from stowplan_autoscaling.loading.pools.failing_pools import stock_outs_of
+from stowplan_autoscaling.loading.providers.unknown_nodes import absent_nodes
 from stowplan_autoscaling.results import Recorder
 from stowplan_autoscaling.streams import Streams
 from stowplan_autoscaling.supply.provider import Provider
@@ -210,7 +212,7 @@ class Assembly:
             self.faults,
             self.kubelets,
             start=world.start,
-            lost_zones=world.spec.stock_outs,
+            lost_zones=stock_outs_of(world.simulation),
             spared=world.simulation.timeline.spot_nodes,
             taken={manifest.name for manifest in world.simulation.of("Node")},
         )
@@ -310,6 +312,7 @@ class Assembly:
             client("pod-garbage-collector"),
             threshold=controllers.pod_garbage.terminated_pod_threshold,
             quarantine=controllers.pod_garbage.quarantine,
+            unlisted=absent_nodes(self.world.simulation.objects) if self.world.spec.recording else (),
         )
         GarbageCollector(kernel, informers, client("garbage-collector", times=2), dependents=DEPENDENTS)
         self._start = [quota.start, lifecycle.start, collector.start]
@@ -418,7 +421,7 @@ class Assembly:
         world.simulation, world.spec = simulation, spec
         self._plan_faults(self.kernel.first)
         if self.provider is not None:
-            self.provider.lose_zones(spec.stock_outs)
+            self.provider.lose_zones(stock_outs_of(simulation))
         if self.supply is not None:
             self.supply.release_nodes_at(nodes_kept_until(world))
         if any(fault.traffic is not None for fault in spec.faults):

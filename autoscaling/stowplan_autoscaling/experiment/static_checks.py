@@ -68,7 +68,14 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.supply.pools import Pool
     from stowplan_scheduler.objects import Node, NodeSelectorTerm, Pod, PodAffinity, PodAffinityTerm
 
-_UNKNOWN_POOLS: Final = ("autopilot", "compute-class", "pool-not-simulated", "nodes-on-demand")
+_UNKNOWN_POOLS: Final = (
+    "autopilot",
+    "compute-class",
+    "pool-not-simulated",
+    "nodes-on-demand",
+    "node-missing",
+    "scale-up-fails",
+)
 """With these gaps, the cluster may launch nodes that no simulated pool has."""
 _PASSING_TAINTS: Final = ("node.kubernetes.io/", "karpenter.sh/disrupted", "ToBeDeletedByClusterAutoscaler")
 

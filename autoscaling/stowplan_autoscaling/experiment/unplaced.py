@@ -20,7 +20,9 @@ if TYPE_CHECKING:
     from .measuring import Measures
     from .plan import Plan
 
-_PROVIDERS: Final = ("nodes-on-demand", "autopilot", "compute-class")
+_PROVIDERS: Final = ("nodes-on-demand", "autopilot", "compute-class", "node-missing", "scale-up-fails")
+_NOTABLE_HOURS: Final = 0.1
+"""A pool has grown if it has this many more node-hours."""
 
 
 def unplaced_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cell, Measures]) -> Iterator[Gap]:
@@ -28,6 +30,7 @@ def unplaced_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cel
     providers = [gap for gap in plan.loaded[candidate].gaps if gap.code in _PROVIDERS]
     if not providers:
         return
+    yield from _growth_gaps(plan, candidate, runs)
     before, after = (
         _pending(run for cell, run in runs.items() if cell.candidate == name) for name in (plan.baseline, candidate)
     )
@@ -38,6 +41,23 @@ def unplaced_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cel
         if names := sorted(unplaced.intersection(provider.workloads or unplaced)):
             unplaced.difference_update(names)
             yield unplaced_gap(names, provider)
+
+
+def _growth_gaps(plan: Plan, candidate: str, runs: Mapping[Cell, Measures]) -> Iterator[Gap]:
+    """Yield a gap for each group whose scale-ups fail, if the change needs more of its nodes than it has."""
+
+    def hours(name: str, pool: str) -> float:
+        own = (run.values.get(f"nodeHours.{pool}", 0.0) for cell, run in runs.items() if cell.candidate == name)
+        return max(own, default=0.0)
+
+    loaded, least_today = plan.loaded[candidate], {pool.name: pool.spec.min for pool in plan.first.pools}
+    for pool in loaded.pools:
+        if pool.name not in loaded.failing_pools:
+            continue
+        is_raised = pool.spec.min > max(len(pool.given), least_today.get(pool.name, 0))
+        if is_raised or hours(candidate, pool.name) > hours(plan.baseline, pool.name) + _NOTABLE_HOURS:
+            reason = f"the change needs a new node of node group {pool.name}, whose scale-ups fail"
+            yield new_gap("scale-up-fails", reason, bears_on="Always")
 
 
 def unplaced_gap(workloads: Sequence[str], provider: Gap) -> Gap:

@@ -59,6 +59,7 @@ from .loads import Clock, Load, job_of
 from .manifests import Files, Manifest, Manifests
 from .plugin_code import code_digests
 from .pools.autoscaler_groups import not_simulated, with_node_groups
+from .pools.failing_pools import failing_pool_gaps, failing_pools
 from .pools.instance_types import Estimate
 from .pools.node_groups import nodes_of
 from .pools.sample_nodes import without_samples
@@ -138,6 +139,8 @@ class LoadedSimulation:
     candidate: str = ""
     third_party: Mapping[str, PluginFactory] = field(default_factory=dict)
     extenders: Mapping[str, ExtenderFunction] = field(default_factory=dict)
+    failing_pools: frozenset[str] = frozenset()
+    """The node groups whose scale-ups fail in the real cluster."""
 
     @property
     def name(self) -> str:
@@ -407,7 +410,8 @@ def _loaded(
         if entry.jobs is not None:
             typed_object(manifests.check(job_of(entry), f"spec.demand[{index}].jobs.template"))
     warnings.extend(supply.warnings)
-    notices.gap(*ready.gaps, *supply.gaps)
+    failing = failing_pools(ready.written, manifests.settings, pools)
+    notices.gap(*ready.gaps, *supply.gaps, *failing_pool_gaps(failing, manifests.objects))
     manifests.settings.report(notices)
     check_version(spec.kubernetes, manifests.objects, notices)
     if not manifests.pool_objects.has_karpenter:
@@ -447,6 +451,7 @@ def _loaded(
         recording=recording,
         timeline=timeline,
         pools=pools,
+        failing_pools=frozenset(pool.name for pool in failing),
         pool_objects=manifests.pool_objects.all,
         written_pools=frozenset(pool.name for pool in ready.spec.node_pools),
         storage=storage.objects,

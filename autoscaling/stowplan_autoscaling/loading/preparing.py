@@ -35,7 +35,7 @@ from .owners import Owners, at, template_of, with_template
 from .patching import other_work, patched
 from .paused import preview_gaps
 from .providers import gke, kueue
-from .providers.unknown_nodes import unknown_node_gaps
+from .providers.unknown_nodes import absent_node_gaps, unknown_node_gaps
 from .providers.unmodelled import unmodelled_features
 from .readmission import readmitted
 from .rebuilding import LACKING, rebuilt, with_live_replicas
@@ -150,7 +150,7 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
     frozen = freezer.summary()
     if spec.recording is not None:
         has_pools = manifests.pool_objects.has_karpenter or bool(spec.node_pools)
-        notices.gap(*unknown_node_gaps(objects, has_pools=has_pools))
+        notices.gap(*unknown_node_gaps(objects, has_pools=has_pools), *absent_node_gaps(objects))
         notices.warn(*unmodelled_features(objects))
     needs, ignored = needs_of(freezer.objects, live, manifests.objects)
     warnings += ignored

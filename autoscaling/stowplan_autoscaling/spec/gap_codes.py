@@ -235,6 +235,17 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         "auto-provisioning and Fargate do",
         bears_on="Nothing",
     ),
+    "node-missing": GapCode(
+        "The snapshot has pods on a node that it lacks. They keep running, and that node takes no new pod",
+        remedy="take a snapshot that has all nodes",
+        bears_on="Nothing",
+    ),
+    "scale-up-fails": GapCode(
+        "The Cluster Autoscaler's status shows a node group in backoff, or as unhealthy. A change that needs a new "
+        "node of that group is not evaluated",
+        remedy="repair the node group, and plan again",
+        bears_on="Nothing",
+    ),
     "node-not-simulated": GapCode(
         "The change or drill leaves pods without a node, and the provider may create one for them",
         remedy="check that the provider offers such a node, and that its limits allow it",

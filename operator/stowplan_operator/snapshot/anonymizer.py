@@ -29,7 +29,7 @@ from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.loading.cluster_settings import unlisted_in
 from stowplan_autoscaling.loading.kept_fields import TRIGGER_SETTINGS
 from stowplan_autoscaling.loading.kinds import is_event
-from stowplan_autoscaling.loading.pools.autoscaler_groups import group_limits, status_with
+from stowplan_autoscaling.loading.pools.autoscaler_groups import failing_groups, group_limits, status_with
 from stowplan_autoscaling.loading.running_schedulers import running_schedulers
 
 _WORD: Final = re.compile(r"[0-9]{1,3}(?:[.-][0-9]{1,3}){3}(?![0-9A-Za-z])|[^\W_]{3,}")
@@ -262,8 +262,12 @@ class Anonymizer:
             return {"priorities": re.sub(r"(?<=- ).*|\[.*", lambda found: self.name(found[0]), text)}
         if config_map["metadata"]["name"] == CILIUM:
             return {key: self.name(text) for key, text in data.items()}
-        limits = {
-            "".join(_GKE_ZONE.findall(name)) + self.name(name.rpartition("/instanceGroups/")[2]): bounds
-            for name, bounds in group_limits(data.get("status", "")).items()
+        status = data.get("status", "")
+        real_limits = group_limits(status)
+        names = {
+            name: "".join(_GKE_ZONE.findall(name)) + self.name(name.rpartition("/instanceGroups/")[2])
+            for name in real_limits
         }
-        return {"status": status_with(limits)}
+        limits = {names[name]: bounds for name, bounds in real_limits.items()}
+        failing = {names[name] for name in failing_groups(status).intersection(names)}
+        return {"status": status_with(limits, failing)}

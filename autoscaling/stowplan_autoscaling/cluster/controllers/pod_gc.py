@@ -17,7 +17,7 @@ from stowplan_autoscaling.kernel import SECOND, Timer
 from .node_lifecycle.conditions import ready_status
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Container, Iterable
 
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers
@@ -41,7 +41,10 @@ class PodGarbageCollector:
         *,
         threshold: int = TERMINATED_POD_THRESHOLD,
         quarantine: int = QUARANTINE,
+        unlisted: Container[str] = (),
     ) -> None:
+        """The `unlisted` nodes exist without a Node object. Their pods stay until something else deletes them."""
+        self._unlisted = unlisted
         self._kernel = kernel
         self._informers = informers
         self._client = client
@@ -107,6 +110,7 @@ class PodGarbageCollector:
         due, self._due = self._due, []
         gone = {name for name in due if name not in nodes and self._client.server.find("Node", name) is None}
         orphans = [pod for name in due if name in gone for pod in self._informers.pods_on(name).values()]
+        orphans = [pod for pod in orphans if pod.deleted is not None or pod.spec.node_name not in self._unlisted]
         yield from self._remove(sorted(orphans, key=lambda pod: pod.created))
 
     def _quarantine_node(self, name: str) -> None:

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Final, NamedTuple
 
@@ -21,7 +21,7 @@ from stowplan_autoscaling.inputs.yaml_reader import read_yaml
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.cluster_settings import ClusterSettings
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.errors import near, some_of
 from stowplan_autoscaling.spec.group_edits import GroupEdit, GroupEdits, GroupKubelet
@@ -139,9 +139,23 @@ def group_limits(status: str) -> dict[str, Limits]:
     return found or {name: (int(least), int(most)) for name, least, most in re.findall(text, status)}
 
 
-def status_with(limits: Mapping[str, Limits]) -> str:
-    """Return a status that has only each group's minimum and maximum. The real one may quote the cloud's errors."""
-    groups = [{"name": name, "health": {"minSize": least, "maxSize": most}} for name, (least, most) in limits.items()]
+def failing_groups(status: str) -> set[str]:
+    """Return the groups that the status ConfigMap shows as unable to scale up."""
+    found = set(re.findall(r"Name: +(\S+)\s+Health: .*\n(?:.*Last.*\n)*\s*ScaleUp: +(?:Backoff|Unhealthy)", status))
+    for entry in entries(value, "nodeGroups") if isinstance(value := _yaml(status), dict) else ():
+        if at(entry, "scaleUp").get("status") in ("Backoff", "Unhealthy"):
+            found.add(str(entry.get("name")))
+    return found
+
+
+def status_with(limits: Mapping[str, Limits], failing: Collection[str] = ()) -> str:
+    """Return a status with only the groups' limits, and which are `failing`. The real one quotes the cloud's errors."""
+    groups = []
+    for name, (least, most) in limits.items():
+        group = {"name": name, "health": {"minSize": least, "maxSize": most}}
+        if name in failing:
+            group["scaleUp"] = {"status": "Backoff"}
+        groups.append(group)
     return json.dumps({"nodeGroups": groups})
 
 

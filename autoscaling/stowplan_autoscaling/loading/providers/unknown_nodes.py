@@ -10,11 +10,32 @@ from stowplan_autoscaling.loading.changed_fields import workload_of
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import Owners, at, owner_of, template_of
+from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL
 
 from .possible_nodes import PossibleNodes, fits_fargate
+
+
+def absent_nodes(objects: Sequence[Manifest]) -> dict[str, list[Manifest]]:
+    """Return the pods of a dump by their node, for the nodes that the dump lacks."""
+    nodes = {node.name for node in objects if node.kind == "Node"}
+    absent: dict[str, list[Manifest]] = {}
+    for pod in objects:
+        node = at(pod.value, "spec").get("nodeName") if pod.kind == "Pod" and pod.dumped else None
+        if node and node not in nodes:
+            absent.setdefault(node, []).append(pod)
+    return absent
+
+
+def absent_node_gaps(objects: Sequence[Manifest]) -> Iterator[Gap]:
+    """Yield one gap that names these nodes. It blocks a change only if their workloads then lack a node."""
+    if absent := absent_nodes(objects):
+        owners = Owners(objects)
+        workloads = sorted({owners.top(pod) for pods in absent.values() for pod in pods})
+        nodes = some_of([f"Node {name}" for name in sorted(absent)], 2)
+        yield new_gap("node-missing", f"the snapshot lacks {nodes}, whose pods stay as they are", workloads=workloads)
 
 
 def unknown_node_gaps(objects: Sequence[Manifest], *, has_pools: bool) -> Iterator[Gap]:
