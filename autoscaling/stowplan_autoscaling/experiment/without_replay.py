@@ -8,11 +8,15 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from stowplan_autoscaling.ecosystem.clouds import is_serverless
+from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.results import RunReport, UnfinishedError
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.edits import respecting
 from stowplan_autoscaling.results.findings.wording import has_trait
+from stowplan_autoscaling.results.levels import rounded
+from stowplan_autoscaling.results.survey import read_survey, summed, surveyed_pools
 
 from .assembling import report_of
 from .comparison import ComparisonReport, Scope
@@ -54,6 +58,21 @@ def describe_cluster(plan: Plan, runs: ShortRuns, capacities: Mapping[str, Capac
     )
 
 
+def _with_survey(metrics: Mapping[str, float], whole: LoadedSimulation) -> dict[str, float]:
+    """Return the metrics with the node-hours of each pool, and without a history with the shares of the survey."""
+    values, nodes = dict(metrics), read_survey(whole.source)
+    # The recording counts only all nodes together, so each pool has its share of today's.
+    for pool in surveyed_pools(nodes):
+        if pool.name:
+            values[f"nodeHours.{pool.name}"] = rounded(values["nodeHours"] * pool.nodes / len(nodes))
+    serverless = {node.name for node in whole.of("Node") if is_serverless(labels_of_node(node))}
+    machines = [node for node in nodes if node.name not in serverless]
+    if machines and whole.recording is None:
+        cluster = summed("", machines)
+        values |= {"requested.cpu": rounded(cluster.cpu), "requested.memory": rounded(cluster.memory)}
+    return values
+
+
 def _measures(
     whole: LoadedSimulation, today: LoadedSimulation, short: RunReport, capacities: Mapping[str, Capacity]
 ) -> Measures:
@@ -74,7 +93,7 @@ def _measures(
         digest=whole.digest,
         seed=whole.spec.seed,
         currency=short.cost.currency if short.cost else "",
-        values=costs.metrics(),
+        values=_with_survey(costs.metrics(), whole),
         curves=(),
         findings=(),
         finding_details=tuple(findings),

@@ -265,7 +265,8 @@ def _surveyed(
     cluster = started_cluster(snapshot, taken_at(objects) or snapshot.spec.start)
     node_map = with_last_usage(snapshot_map(cluster, settings.asked_pods), objects, history)
     node_map = with_other_schedulers(node_map, objects)
-    return {NODE_MAP_FILE: msgspec.json.encode(node_map), SURVEY_FILE: msgspec.json.encode(survey_nodes(cluster))}
+    nodes = survey_nodes(cluster, node_map)
+    return {NODE_MAP_FILE: msgspec.json.encode(node_map), SURVEY_FILE: msgspec.json.encode(nodes)}
 
 
 def snapshot_spec(

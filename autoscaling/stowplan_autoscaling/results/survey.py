@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Final, Literal, TypeVar
+from statistics import fmean
+from typing import Final, Literal, NamedTuple, TypeVar
 
 import msgspec
 
@@ -43,6 +46,52 @@ class SurveyedNode(ReportPart, frozen=True, kw_only=True):
     monthly: float | None
     state: NodeState
     blockers: tuple[NodeBlocker, ...] = ()
+    cores: float = 0.0
+    memory_bytes: int = 0
+    """These two are allocatable."""
+    saving: float = 0.0
+    """What a month would cost less without a spare node, or with a cheaper type for a replaceable one."""
+    timer_seconds: float = 0.0
+    """The longest that the timers of its autoscaler can keep a spare node."""
+    calm_seconds: float = 0.0
+    """For how long the snapshot shows no pod arriving on a spare node, or leaving it."""
+    spare_seconds: float = 0.0
+    """For how long the node is known to have been spare."""
+
+
+class SurveyedPool(NamedTuple):
+    """The sums over the nodes of one pool. `cpu` and `memory` are the requested shares."""
+
+    name: str
+    nodes: int
+    spare: int
+    monthly: float | None
+    cpu: float
+    memory: float
+
+
+def surveyed_pools(nodes: Sequence[SurveyedNode]) -> list[SurveyedPool]:
+    """Return the pools of these nodes, the most expensive first. Nodes outside any pool are in the pool ""."""
+    members: dict[str, list[SurveyedNode]] = defaultdict(list)
+    for node in nodes:
+        members[node.pool].append(node)
+    pools = [summed(name, own) for name, own in members.items()]
+    return sorted(pools, key=lambda pool: (-(pool.monthly or 0.0), -pool.nodes, pool.name))
+
+
+def summed(name: str, nodes: Sequence[SurveyedNode]) -> SurveyedPool:
+    """Return the sums over some nodes. Their cost is None if one of them has no price."""
+    prices = [node.monthly for node in nodes if node.monthly is not None]
+    # Results of version 0.8 have no sizes, so their nodes weigh the same.
+    cores, sizes = [node.cores or 1.0 for node in nodes], [node.memory_bytes or 1 for node in nodes]
+    return SurveyedPool(
+        name=name,
+        nodes=len(nodes),
+        spare=sum(node.state == "spare" for node in nodes),
+        monthly=sum(prices) if len(prices) == len(nodes) else None,
+        cpu=fmean([node.cpu for node in nodes], cores),
+        memory=fmean([node.memory for node in nodes], sizes),
+    )
 
 
 class PoolSize(ReportPart, frozen=True, kw_only=True):

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import cause_has
+from stowplan_autoscaling.results.survey import NodeBlocker
 from stowplan_autoscaling.spec.values import format_duration
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import DOWN_IN_COOLDOWN
 from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import GroupConfig
@@ -65,6 +66,11 @@ class Blocker(NamedTuple):
     detail: str = ""
     is_passing: bool = False
 
+    @property
+    def stored(self) -> NodeBlocker:
+        """Return it as results have it."""
+        return NodeBlocker(cause=self.cause, object=self.object, detail=self.detail)
+
 
 WELL_USED: Final = Blocker("", "")
 """The node is above the utilization threshold, and too full for a higher threshold to be good advice."""
@@ -81,6 +87,9 @@ class Rules(Protocol):
 
     def minimum(self, machine: Machine) -> int:
         """Return the minimum number of nodes of the instance's pool."""
+
+    def longest_wait(self, machine: Machine) -> int:
+        """Return for how many nanoseconds the timers can keep a node that is not needed."""
 
     def may_replace(self, machine: Machine) -> bool:
         """Return whether the autoscaler would replace the node with a cheaper one."""
@@ -176,6 +185,10 @@ class KarpenterRules:
     def minimum(self, machine: Machine) -> int:
         """See Rules."""
         return 0
+
+    def longest_wait(self, machine: Machine) -> int:
+        """See Rules."""
+        return self._loop.node_pools[machine.pool.name].disruption.consolidate_after or 0
 
     def may_replace(self, machine: Machine) -> bool:
         """See Rules. Spot nodes are left out: their replacement has conditions of its own."""
@@ -297,6 +310,11 @@ class AutoscalerRules:
     def minimum(self, machine: Machine) -> int:
         """See Rules."""
         return self._autoscaler.table.groups[machine.pool.name].min_size
+
+    def longest_wait(self, machine: Machine) -> int:
+        """See Rules."""
+        unneeded = self._config.removal_time(self._autoscaler.table.groups[machine.pool.name], ready=True)
+        return max(unneeded, self._autoscaler.options.scale_down_delay_after_add)
 
     def may_replace(self, machine: Machine) -> bool:
         """See Rules."""

@@ -98,7 +98,7 @@ class Diagnosis:
                 *inert_settings(self._assembly, [rules for *_, rules in self._hpas(report)]),
             ]
         found += [
-            *self._kept.findings(prices, self._real),
+            *self._kept.charges.findings(prices, self._real),
             *self._losses,
             *self._of_hpas(report),
             *gang_findings(report.gangs),

@@ -8,18 +8,15 @@ with several causes is charged to each in equal parts. The cost is the mean over
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
 from stowplan_autoscaling.kernel import MINUTE
-from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.causes.traits import Trait
-from stowplan_autoscaling.results.findings.wording import cause_has, kept_because
-from stowplan_autoscaling.results.report import Finding, FindingCost
-from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.results.findings.wording import cause_has
+from stowplan_autoscaling.results.kept_charges import KeptCharges, KeptNode
 from stowplan_autoscaling.supply.pools import node_of
 
 from .blockers import WELL_USED, Blocker, Rules
@@ -58,84 +55,26 @@ def is_timer(cause: str) -> bool:
     return cause_has("node-kept", cause, Trait.TIMER)
 
 
-@dataclass(slots=True)
-class _Charge:
-    """A charge is one cause's cost. `hourly` sums it by object over all checks; `nodes` are the most in one check."""
-
-    hourly: dict[str, float] = field(default_factory=lambda: defaultdict(float))
-    details: dict[str, str] = field(default_factory=dict)
-    nodes: Sequence[str] = ()
-    involved: set[str] = field(default_factory=set)
-    shared: int = 0
-    """This many of `nodes` have another cause too."""
-
-
 class KeptNodes:
     """This class adds up the cost of blocked scale-downs over the checks of a run."""
 
     def __init__(self, sizes: Sizes) -> None:
         self._sizes = sizes
-        self._checks = 0
-        self._charges: dict[str, _Charge] = defaultdict(_Charge)
+        self.charges = KeptCharges()
         self._passing: set[tuple[str, Blocker]] = set()
         """These blockers seemed transient at the last check. One that is still there at the next check counts."""
 
     def check(self, what_if: WhatIf, rules: Rules, machines: Mapping[str, Machine], now: int) -> None:
         """Charge each current blocker for the nodes that it keeps."""
-        self._checks += 1
         before, self._passing = self._passing, set()
-        nodes: dict[str, list[str]] = defaultdict(list)
+        kept = []
         with what_if.trial():
             for name, saving, blockers in DrainRound(what_if, rules, machines, self._sizes, now).savings():
                 self._passing.update((name, each) for each in blockers if each.is_passing)
-                lasting = [each for each in blockers if not each.is_passing or (name, each) in before]
-                causes = Counter(each.cause for each in lasting)
-                for cause in causes:
-                    nodes[cause].append(name)
-                for each in lasting:
-                    charge = self._charges[each.cause]
-                    charge.hourly[each.object] += saving / len(causes) / causes[each.cause]
-                    charge.details[each.object] = each.detail
-                    # A budget names the workload that it guards, and a rule of a node or a pool holds for all.
-                    owners = set(map(what_if.owner, what_if.movable[name]))
-                    charge.involved |= owners & {each.object, each.detail} or owners
-        counts = Counter(name for names in nodes.values() for name in names)
-        for cause, names in nodes.items():
-            charge = self._charges[cause]
-            if len(names) >= len(charge.nodes):
-                charge.nodes, charge.shared = sorted(names), sum(counts[name] > 1 for name in names)
-
-    def findings(self, prices: FindingCost, real: Collection[str]) -> Iterator[Finding]:
-        """Yield one finding per cause. `prices` gives the currency, and only `real` nodes are named."""
-        for cause, charge in self._charges.items():
-            objects, detail = _named(charge)
-            cost = replace(prices, monthly=sum(charge.hourly.values()) / self._checks * HOURS_A_MONTH)
-            names = some_of(charge.nodes) if all(name in real for name in charge.nodes) else ""
-            kept = finding(
-                "node-kept",
-                objects,
-                cost,
-                cause=cause,
-                nodes=len(charge.nodes),
-                names=names,
-                detail=detail,
-                shared=charge.shared,
-                **self._also_kept(cause),
-            )
-            yield replace(kept, involved=tuple(sorted(charge.involved.difference(objects))))
-
-    def _also_kept(self, cause: str) -> dict[str, str]:
-        """Return the evidence of another cause that keeps all nodes of this one too, if there is one."""
-        for other, charge in self._charges.items():
-            if other != cause and set(self._charges[cause].nodes) <= set(charge.nodes):
-                return {"also_kept": kept_because(other, *_named(charge))}
-        return {}
-
-
-def _named(charge: _Charge) -> tuple[list[str], str]:
-    """Return the objects of a cause, the costliest first, and their details."""
-    objects = sorted(charge.hourly, key=lambda name: (-round(charge.hourly[name], 9), name))
-    return objects, some_of(list(dict.fromkeys(charge.details[name] for name in objects)))
+                lasting = [each.stored for each in blockers if not each.is_passing or (name, each) in before]
+                owners = set(map(what_if.owner, what_if.movable[name]))
+                kept.append(KeptNode(name, saving * HOURS_A_MONTH, lasting, owners))
+        self.charges.add(kept)
 
 
 class DrainRound:

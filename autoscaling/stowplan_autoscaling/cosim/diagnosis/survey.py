@@ -2,28 +2,28 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from stowplan_autoscaling.cosim.observers.node_pools import allocatable_of, pool_name, state_of
-from stowplan_autoscaling.cosim.observers.pods import NodeCount
 from stowplan_autoscaling.cosim.run import Run
 from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.results import NullSink
 from stowplan_autoscaling.results.levels import rounded
-from stowplan_autoscaling.results.survey import NodeBlocker, NodeState, SurveyedNode
-from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
+from stowplan_autoscaling.results.survey import SurveyedNode
 
 from .blockers import rules_of
 from .kept_nodes import HOURS_A_MONTH, DrainRound, is_timer
+from .node_ages import NodeAges
 from .sizes import Sizes
 from .what_if import WhatIf
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.assembly import Assembly
     from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.results.node_map import NodeMap
 
 _WARM_UP: Final = 5 * SECOND
 """In this time, budgets get their status and the node autoscaler sees the cluster."""
@@ -39,9 +39,9 @@ def started_cluster(snapshot: LoadedSimulation, taken: int) -> Assembly:
     return assembly
 
 
-def survey_nodes(assembly: Assembly) -> list[SurveyedNode]:
-    """Return the nodes of a `started_cluster`, which this runs for some seconds."""
-    nodes = [_described(assembly, manifest.name) for manifest in assembly.world.simulation.of("Node")]
+def survey_nodes(assembly: Assembly, node_map: NodeMap) -> list[SurveyedNode]:
+    """Return the nodes of the map of a `started_cluster`, which this runs for some seconds."""
+    nodes = _described(node_map)
     if assembly.provider is None:
         return nodes
     assembly.kernel.run(assembly.kernel.now + _WARM_UP)
@@ -51,38 +51,51 @@ def survey_nodes(assembly: Assembly) -> list[SurveyedNode]:
         return nodes
     machines = assembly.provider.machines
     drains = DrainRound(what_if, rules, machines, Sizes(), assembly.kernel.now, most_failures=len(machines))
-    blocked = {name: blockers for name, _, blockers in drains.savings()}
+    savings = {name: (hourly, blockers) for name, hourly, blockers in drains.savings()}
+    ages = NodeAges(assembly.world.simulation)
 
     def explained(node: SurveyedNode) -> SurveyedNode:
         if node.state == "not-ready" or node.name not in machines:
             return node
-        # A snapshot does not show how long a timer has been running.
-        blockers = tuple(
-            NodeBlocker(cause=blocker.cause, object=blocker.object, detail=blocker.detail)
-            for blocker in blocked.get(node.name, drains.obstacles.get(node.name, ()))
-            if not is_timer(blocker.cause)
-        )
-        state: NodeState = "replaceable" if blockers and node.name in blocked else "needed"
+        hourly, found = savings.get(node.name, (0.0, drains.obstacles.get(node.name, [])))
+        # A timer of the usual length is no fault.
+        blockers = tuple(blocker.stored for blocker in found if not (blocker.is_passing and is_timer(blocker.cause)))
+        node = msgspec.structs.replace(node, blockers=blockers)
+        saving = round(hourly * HOURS_A_MONTH, 2)
         if what_if.snapshot.get(node.name) is None:
-            state = "spare"
-        return msgspec.structs.replace(node, state=state, blockers=blockers)
+            return msgspec.structs.replace(
+                node,
+                state="spare",
+                saving=saving,
+                timer_seconds=rules.longest_wait(machines[node.name]) / SECOND,
+                calm_seconds=ages.calm_seconds(node.name),
+                spare_seconds=ages.spare_seconds(node.name, is_empty=not what_if.movable[node.name]),
+            )
+        if blockers and node.name in savings:
+            return msgspec.structs.replace(node, state="replaceable", saving=saving)
+        return msgspec.structs.replace(node, state="needed")
 
     return [explained(node) for node in nodes]
 
 
-def _described(assembly: Assembly, name: str) -> SurveyedNode:
-    node = assembly.server.all("Node")[name]
-    machine = assembly.provider.machines.get(name) if assembly.provider else None
-    offer = machine.offer if machine else assembly.world.simulation.node_offers.get(name)
-    cpu, memory, _ = allocatable_of(node)
-    requested = assembly.book.nodes.get(name) or NodeCount()
-    return SurveyedNode(
-        name=name,
-        pool=pool_name(node.metadata.labels),
-        instance_type=node.metadata.labels.get(INSTANCE_TYPE_LABEL, ""),
-        capacity_type=offer.capacity_type if offer else "",
-        cpu=rounded(requested.cpu / max(cpu, 1)),
-        memory=rounded(requested.memory / max(memory, 1)),
-        monthly=round(offer.price * HOURS_A_MONTH, 2) if offer else None,
-        state="not-ready" if state_of(node) == "NotReady" else "unmanaged",
-    )
+def _described(node_map: NodeMap) -> list[SurveyedNode]:
+    cores: dict[str, float] = defaultdict(float)
+    memory: dict[str, int] = defaultdict(int)
+    for pod in node_map.pods:
+        cores[pod.node] += pod.cpu
+        memory[pod.node] += pod.memory
+    return [
+        SurveyedNode(
+            name=node.name,
+            pool=node.pool,
+            instance_type=node.instance_type,
+            capacity_type=node.capacity_type,
+            cpu=rounded(cores[node.name] / node.cpu) if node.cpu else 0.0,
+            memory=rounded(memory[node.name] / node.memory) if node.memory else 0.0,
+            monthly=node.monthly,
+            state="not-ready" if node.state == "NotReady" else "unmanaged",
+            cores=node.cpu,
+            memory_bytes=node.memory,
+        )
+        for node in sorted(node_map.nodes, key=lambda node: node.name)
+    ]

@@ -22,7 +22,7 @@ from .asked import asked_blocks, asked_sentences
 from .explanations import cluster_explanations
 from .jobs import job_sentence
 from .narrowing import selection_sentence
-from .nodes import node_table, pool_table
+from .nodes import node_table, pool_size_table, pool_table
 from .transitions import present_cost
 
 Patches = Mapping[tuple[FixEdit, ...], str]
@@ -83,6 +83,7 @@ def cluster_answer(
         Listing("Coverage", _coverage(report)),
         Listing("Assumptions", [text for text in assumptions if text not in minor], most=3),
         Listing("Further assumptions", minor, is_folded=True),
+        pool_size_table(report),
         node_table(report),
         *(costs if with_costs else ()),
         Listing("Warnings", parts.warnings(report), is_folded=True),

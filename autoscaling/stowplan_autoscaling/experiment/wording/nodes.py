@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from stowplan_autoscaling.answers.blocks import Cell, Column, Table, bar
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.results.findings.wording import kept_because
-from stowplan_autoscaling.results.survey import NodeBlocker, NodeState, PoolSize, SurveyedNode
+from stowplan_autoscaling.results.survey import NodeBlocker, NodeState, PoolSize, SurveyedNode, surveyed_pools
 from stowplan_autoscaling.spec.errors import some_of
 
 from . import counted
@@ -28,6 +28,7 @@ _RULES: Final = {
     "anti-affinity": "the required anti-affinity of {}",
     "host-port": "the hostPort {}",
 }
+NO_POOL: Final = "(no pool)"
 _POOLS: Final = 5
 _BAR: Final = 10
 _TIMERS: Final = "the autoscaler's timers"
@@ -57,7 +58,24 @@ class _Counts(NamedTuple):
 
 
 def pool_table(report: ComparisonReport) -> Table:
-    """Return what holds each pool at its size. It is folded if the question is about some objects."""
+    """Return the nodes, the cost and the requests of each pool. It is folded if the question is about some objects."""
+    pools = surveyed_pools(report.nodes)
+    has_prices = any(pool.monthly is not None for pool in pools)
+    columns = [Column("Pool", "name", longest=30), Column("Nodes", "figure"), Column("Could go", "figure")]
+    if has_prices:
+        columns.append(Column(f"{report.currency} a month".strip(), "figure"))
+    columns.append(Column("CPU requested", "figure"))
+    rows = []
+    for pool in pools:
+        texts = [pool.name or NO_POOL, f"{pool.nodes:,}", f"{pool.spare:,}"]
+        if has_prices:
+            texts.append("-" if pool.monthly is None else f"{pool.monthly:,.0f}")
+        rows.append([Cell(text) for text in (*texts, f"{pool.cpu:.0%}")])
+    return Table("", columns, rows, most=_POOLS, is_folded=bool(report.only), keeps_columns=True, is_plain=True)
+
+
+def pool_size_table(report: ComparisonReport) -> Table:
+    """Return the folded table of what holds each pool at its size. Pools that share their pods share a row."""
     surveyed = {node.name: node for node in report.nodes}
     largest = max((len(size.nodes) for size in report.pool_sizes), default=0)
     rows = []
@@ -65,7 +83,7 @@ def pool_table(report: ComparisonReport) -> Table:
         nodes = [surveyed[name] for name in size.nodes if name in surveyed]
         total, counts = len(size.nodes), _counts(size, nodes)
         texts = (
-            some_of(size.pools, 2) or "(no pool)",
+            some_of(sorted({node.pool or NO_POOL for node in nodes}), 2),
             f"{total - size.fixed:,} + {size.fixed:,}" if 0 < size.fixed < total else f"{total:,}",
             f"{counts.needed:,}",
             _NEEDED_FOR[size.constraint].format(size.subject) if counts.needed else "-",
@@ -84,7 +102,7 @@ def pool_table(report: ComparisonReport) -> Table:
         Column("kept by", "remark"),
     ]
     title, parts = f"Why {counted(len(report.nodes), 'node')}", ("needed", "also stays", "could go")
-    return Table(title, columns, rows, most=_POOLS, is_folded=bool(report.only), keeps_columns=True, bar_parts=parts)
+    return Table(title, columns, rows, is_folded=True, keeps_columns=True, bar_parts=parts)
 
 
 def _counts(size: PoolSize, nodes: Sequence[SurveyedNode]) -> _Counts:
@@ -99,7 +117,7 @@ def _reasons(size: PoolSize, nodes: Sequence[SurveyedNode], counts: _Counts) -> 
     total = len(size.nodes)
     if spare := [node for node in nodes if node.state == "spare"]:
         yield (_main_keeper(spare) or _TIMERS).removeprefix("of ")
-    if counts.needed and size.constraint in _RULES:
+    if counts.needed > 1 and size.constraint in _RULES:
         yield _RULES[size.constraint].format(size.subject)
     if size.fixed == total:
         yield "no known autoscaler removes these"
