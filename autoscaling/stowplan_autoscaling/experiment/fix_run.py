@@ -11,7 +11,7 @@ from stowplan_autoscaling.edits.instruction import instruction
 from stowplan_autoscaling.edits.remedy import Remedy, Setting
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.results.findings import is_broken, sentence
+from stowplan_autoscaling.results.findings import is_broken, sentence, with_action
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
 
@@ -122,7 +122,7 @@ def _stating(found: Finding, result: _Result) -> Finding:
         found = replace(found, edits=_edits_of(together), fix=fix)
     if result.trial == "harmless" and result.lack:
         found = replace(found, fix=f"{found.fix}; applying it together with the other edits {result.lack}")
-    found = replace(found, trial=trial)
+    found = with_action(replace(found, trial=trial))
     return replace(found, text=sentence(found))
 
 

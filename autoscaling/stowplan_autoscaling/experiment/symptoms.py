@@ -65,4 +65,4 @@ def _with_figures(found: Finding, symptom: report.Finding) -> Finding:
     if evidence == found.evidence:
         return found
     stated = merged([replace(found, evidence=evidence)])
-    return replace(found, evidence=evidence, message=stated.message, text=sentence(stated))
+    return replace(stated, text=sentence(stated))

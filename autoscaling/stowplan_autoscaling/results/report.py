@@ -394,11 +394,23 @@ FixTrialResult = Literal["not-run", "fixed", "harmless", "failed"]
 they do not work."""
 
 
+class FindingAction(ReportPart, frozen=True, kw_only=True):
+    """The one thing to do about a finding.
+
+    "Fix" is an edit that ended the finding in a run, and "Try" any other edit. "Next" is a step that no run can take,
+    such as reading a log. Only that has a `command` here: the command of an edit is made from the finding's `edits`.
+    """
+
+    label: Literal["Fix", "Try", "Next"]
+    text: str
+    command: str = ""
+
+
 class Finding(ReportPart, frozen=True, kw_only=True):
     """A Finding is a problem that a run shows. `code` and `cause` are stable; docs/reference/findings.md lists them.
 
-    `objects` names those concerned, as in "Deployment shop/web". `message` and `fix` (the change that would address it)
-    are rendered from the other fields.
+    `objects` names those concerned, as in "Deployment shop/web". A reader sees `title`, `where`, `why`, `quote` and
+    `action`. `message` is the first three as one line, and `fix` is the action. Releases up to 0.8 stored only those.
     """
 
     code: str = ""
@@ -416,11 +428,17 @@ class Finding(ReportPart, frozen=True, kw_only=True):
     """What a run of `edits` on this cluster showed. Edits that failed are removed."""
     quote: ClusterQuote | None = None
     """What the cluster itself says about the first of `objects` that it speaks of. No other field contains it."""
+    title: str = ""
+    """What is wrong, as a sentence that stands alone and has no full stop."""
+    where: str = ""
+    why: tuple[str, ...] = ()
+    """Whole sentences, with the cause first."""
+    action: FindingAction | None = None
 
     @property
     def fix_label(self) -> str:
         """Return the word before the fix. Only an edit that has removed the symptom in a run is called a fix."""
-        return {"fixed": "Fix", "failed": "No fix"}.get(self.trial, "Try")
+        return {"fixed": "Fix", "failed": "No fix"}.get(self.trial, "Try" if self.edits else "Next")
 
 
 class WorkloadHarm(ReportPart, frozen=True, kw_only=True):

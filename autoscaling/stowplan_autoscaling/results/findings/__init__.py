@@ -15,7 +15,7 @@ from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.report import Finding, FindingCost
 
 from .causes.traits import Trait
-from .wording import all_codes, has_trait, render
+from .wording import action_of, all_codes, has_trait, rendered
 
 _Found = TypeVar("_Found", bound=Finding)
 
@@ -43,9 +43,8 @@ def finding(
 def merged(same: Sequence[Finding]) -> Finding:
     """Findings with one identity as one: the data of the costliest, and sentences with the range of each number."""
     worst = replace(min(same, key=rank), objects=tuple(dict.fromkeys(name for each in same for name in each.objects)))
-    message, fix = render(worst, same)
     involved = tuple(sorted({name for found in same for name in found.involved}))
-    return replace(worst, message=message, fix=fix, involved=involved)
+    return replace(rendered(worst, same), involved=involved)
 
 
 def identity(found: Finding) -> tuple[str, ...]:
@@ -126,4 +125,9 @@ def _follows(found: Finding, first: Finding) -> bool:
 
 def sentence(found: Finding) -> str:
     """The finding as one text."""
-    return f"{found.message}. {found.fix_label}: {found.fix}"
+    return f"{found.message}. {found.fix_label}: {found.fix}" if found.fix else found.message
+
+
+def with_action(found: _Found) -> _Found:
+    """Return a finding whose `action` matches its fix, edits and trial. Call it after changing one of those."""
+    return replace(found, action=action_of(found))

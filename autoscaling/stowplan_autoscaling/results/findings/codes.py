@@ -1,4 +1,4 @@
-"""The finding codes: each is a symptom, with its message and the stored names of its causes.
+"""The finding codes: each is a symptom, with its title and the stored names of its causes.
 
 Codes and causes are API: add, never rename. docs/reference/findings.md is generated from this file.
 """
@@ -45,21 +45,21 @@ CODES: Final[Mapping[str, Code]] = {
     "no-ready-pod": Code(
         when="Fewer pods were ready than a workload needs, however briefly. The wait for the first pod, at the start "
         "or after scaling from zero, counts if it takes ten minutes or no pod is ever ready.",
-        message="{object} had no ready pod for {seconds:duration} ({outages:outage}): {cause}",
-        quorum_message="{object} had too few ready pods for {seconds:duration} ({outages:outage}): {cause}",
+        title="{object} had no ready pod for {seconds:duration} ({outages:outage})",
+        quorum_title="{object} had too few ready pods for {seconds:duration} ({outages:outage})",
         causes=replicas.OUTAGES,
         tells_need=True,
         traits=Trait.NORMAL_FOR_PLACEHOLDERS,
     ),
     "pods-preempted": Code(
         when="Pods of a workload were preempted, and their replacements stayed Pending.",
-        message="{object} had {pods:pod} preempted, first by {by}, with a priority of {said}",
+        title="{object} had {pods:pod} preempted, first by {by}, with a priority of {said}",
         fix=f"{room.OUTRANK}; pods older than a default PriorityClass get it only when recreated",
         traits=Trait.WAITED,
     ),
     "single-replica-moved": Code(
         when="The node autoscaler evicted the only replica of workloads that have no simulated requests.",
-        message="the node autoscaler evicted the only replica of {objects}: no ready pod for up to {longest:duration} "
+        title="the node autoscaler evicted the only replica of {objects}: no ready pod for up to {longest:duration} "
         "({outages:outage})",
         fix=replicas.PROTECT,
         tells_need=True,
@@ -68,63 +68,63 @@ CODES: Final[Mapping[str, Code]] = {
     ),
     "no-pool-fits": Code(
         when="A pod waited a minute or more, and no node pool can launch a node for it.",
-        message="no node pool can run the pods of {object}{reasons: (%)}; "
-        "{pods:pod} waited for up to {longest:duration}",
+        title="no node pool can run the pods of {object}{reasons: (%)}; {pods:pod} waited for up to {longest:duration}",
         fix=room.ADD_POOL,
         traits=Trait.LACKS_NODE | Trait.LIMITS_GROWTH,
     ),
     "pods-pending": Code(
         when="Pods have been without a node for ten minutes or more at the end of the run.",
-        message="{object} has {pods:pod} still Pending at the end, for up to {longest:duration}{detail: (%)}",
+        title="{object} has {pods:pod} still Pending at the end, for up to {longest:duration}{detail: (%)}",
         fix=room.ADD_ROOM,
         traits=Trait.LACKS_NODE | Trait.LIMITS_GROWTH | Trait.NORMAL_FOR_PLACEHOLDERS,
     ),
     "gang-waited": Code(
         when="A PodGroup had Pending pods and fewer than minMember bound ones for five minutes or more at a stretch.",
-        message="{object} waited up to {longest:duration} for its minMember pods: {cause}",
+        title="{object} waited up to {longest:duration} for its minMember pods",
         causes=jobs.GANGS,
         traits=Trait.WAITED,
     ),
     "replicas-not-created": Code(
         when="Replicas have been without a pod for ten minutes or more at the end of the run.",
-        message="{object} has {replicas:replica} without a pod at the end{detail: (%)}",
+        title="{object} has {replicas:replica} without a pod at the end{detail: (%)}",
         fix="remove what keeps its controller from creating the next pod",
         traits=Trait.REFUSED | Trait.LIMITS_GROWTH,
     ),
     "rollout-stalled": Code(
         when="A Deployment was past its progressDeadlineSeconds, and still had pods of an earlier template.",
-        message="the rollout of {object} was past its progress deadline for {seconds:duration}, and old pods kept "
+        title="the rollout of {object} was past its progress deadline for {seconds:duration}, and old pods kept "
         "running{detail: (%)}",
         fix=room.ADD_ROOM,
     ),
     "replicas-not-ready": Code(
         when="Replicas were not ready for ten minutes or more at a stretch, and no other finding says why.",
-        message="{object} had replicas that were not ready for ten minutes or more, {seconds:duration} of replica time",
+        title="{object} had replicas that were not ready for ten minutes or more, {seconds:duration} of replica time",
         fix="keep spare replicas for the time that its pods take to become ready",
         traits=Trait.NOT_READY | Trait.LIMITS_GROWTH | Trait.NORMAL_FOR_PLACEHOLDERS,
     ),
     "slow-image-pull": Code(
         when="The new pods of a workload spent two minutes or more on average on pulling images, and no other finding "
         "says so.",
-        message="new pods of {object} spent {delay:duration} on average pulling their image",
+        title="new pods of {object} spent {delay:duration} on average pulling their image",
         fix=replicas.PRELOAD,
     ),
     "oom-killed": Code(
         when="Containers were OOM-killed.",
-        message="containers of {object} were OOM-killed {kills:time}",
+        title="containers of {object} were OOM-killed {kills:time}",
         fix=resources.OOM.fix,
         traits=Trait.HARM | Trait.LACKS_MEMORY | Trait.LIMITS_GROWTH,
     ),
     "pods-evicted": Code(
         when="The kubelet evicted pods because their node was short of memory.",
-        message="the kubelet evicted {pods:pod} of {object}",
+        title="the kubelet evicted {pods:pod} of {object}",
         fix=resources.RAISE_REQUEST,
         traits=Trait.HARM | Trait.LACKS_MEMORY,
     ),
     "recorded-oom-kills": Code(
         when="Prometheus or the pods' container statuses show OOM kills in the real cluster. A candidate that "
         "raises the limit and has no OOM kill does not have this finding.",
-        message="the real cluster had {kills:OOM kill}: {where}",
+        title="the real cluster had {kills:OOM kill}",
+        where="{where}",
         fix=resources.MORE_MEMORY,
         is_collective=True,
         traits=Trait.BROKEN | Trait.RECORDED,
@@ -132,7 +132,8 @@ CODES: Final[Mapping[str, Code]] = {
     "recorded-throttling": Code(
         when="In the real cluster, a container was throttled in over 25% of its CFS periods for over 5% of the time. "
         "A candidate that removes the limit, or raises it enough, does not have this finding.",
-        message="in the real cluster, the CPU limit throttled {where}",
+        title="in the real cluster, the CPU limit throttled {many:workload}",
+        where="{where}",
         fix=resources.MORE_CPU,
         is_collective=True,
         traits=Trait.HARM | Trait.RECORDED,
@@ -141,29 +142,30 @@ CODES: Final[Mapping[str, Code]] = {
         when="Prometheus or the snapshot shows pods that a kubelet evicted because their node ran short of memory, "
         "disk or process IDs. The history does not say which. A candidate that requests the memory that the pods "
         "used, and has no eviction, does not have this finding.",
-        message="kubelets in the real cluster evicted {evictions:pod}: {where}",
+        title="kubelets in the real cluster evicted {evictions:pod}",
+        where="{where}",
         fix=resources.REQUEST_USAGE,
         is_collective=True,
         traits=Trait.HARM | Trait.RECORDED,
     ),
     "pods-killed": Code(
         when="Pods that run once, such as CI runners, Spark drivers and notebooks, were killed and not retried.",
-        message="{pods:running pod} of {objects} {cause}, which lost {lost:duration} of work",
+        why=("that lost {lost:duration} of work",),
         causes=jobs.KILLS,
         is_collective=True,
         traits=Trait.HARM | Trait.CHURN,
     ),
     "gpus-fragmented": Code(
         when="A pod that needs several GPUs was Pending for over 5 minutes while its nodes together had enough free.",
-        message="{pods:pod} of {objects} waited up to {longest:duration} for {gpus:GPU} on one node, although up to "
-        "{free} were free: {cause}",
+        title="{pods:pod} of {objects} waited up to {longest:duration} for {gpus:GPU} on one node, although up to "
+        "{free} were free",
         causes=jobs.FRAGMENTS,
         is_collective=True,
         traits=Trait.WAITED,
     ),
     "jobs-failed": Code(
         when="Jobs failed, or their CronJob replaced them before they finished.",
-        message="{jobs:Job} failed or got replaced before finishing{objects: (%)}",
+        title="{jobs:Job} failed or got replaced before finishing{objects: (%)}",
         fix="raise backoffLimit, since their pods failed more often than it allows",
         is_collective=True,
         traits=Trait.BROKEN | Trait.EXPLAINS_HARM,
@@ -171,80 +173,79 @@ CODES: Final[Mapping[str, Code]] = {
     "pods-force-deleted": Code(
         when="Karpenter deleted pods that a PodDisruptionBudget or do-not-disrupt protected, because the "
         "terminationGracePeriod of their node was running out.",
-        message="Karpenter deleted {pods:protected pod} of {objects} when the terminationGracePeriod of {by} ran out, "
+        title="Karpenter deleted {pods:protected pod} of {objects} when the terminationGracePeriod of {by} ran out, "
         "during {said}",
         fix=jobs.MORE_GRACE,
         is_collective=True,
     ),
     "requests-failed": Code(
         when="At least 1% of a workload's requests failed, and no other finding accounts for most of them.",
-        message="{object} failed {share:percent} of its requests: {cause}",
-        usage_message="{object} did not serve {share:percent} of its load: {cause}",
+        title="{object} failed {share:percent} of its requests",
+        usage_title="{object} did not serve {share:percent} of its load",
         causes=replicas.FAILED_REQUESTS,
         traits=Trait.LIMITS_GROWTH,
     ),
     # ---- HPAs --------------------------------------------------------------------------------
     "hpa-at-max": Code(
         when="A metric asked for more than maxReplicas (KEDA: maxReplicaCount) for five minutes or more in total.",
-        message="{metric} ({value}{metric_unit} against a target of {target}{metric_unit}) held {object} "
-        "at maxReplicas ({replicas}) for {seconds:duration}: {cause}",
+        title="{metric} ({value}{metric_unit} against a target of {target}{metric_unit}) held {object} "
+        "at maxReplicas ({replicas}) for {seconds:duration}",
         causes=autoscalers.AT_MAXIMUM,
         traits=Trait.BROKEN | Trait.EXPLAINS_HARM | Trait.LIMITS_GROWTH,
     ),
     "replicas-reset": Code(
         when="A candidate lowers spec.replicas of a running workload that an HPA or a ScaledObject scales.",
-        message="spec.replicas in the manifest resets {object} from {before} to {after:replica} whenever it is "
+        title="spec.replicas in the manifest resets {object} from {before} to {after:replica} whenever it is "
         "applied, until {by} scales it up again",
         fix=autoscalers.NO_REPLICAS,
     ),
     "scaler-paused": Code(
         when="A ScaledObject or a ScaledJob is paused, or may not scale out.",
-        message="{object} is paused: it adds no pods, whatever the load",
+        title="{object} is paused: it adds no pods, whatever the load",
         fix=autoscalers.RESUME,
         traits=Trait.NOT_SCALING,
     ),
     "hpa-inflated": Code(
         when="Start-up CPU is above an HPA's target, and the HPA scaled up to at least 2 replicas and 30% more than "
         "the load and minReplicas need.",
-        message="{object} took the CPU of starting pods for load: it scaled to {replicas:replica} at "
+        title="{object} took the CPU of starting pods for load: it scaled to {replicas:replica} at "
         "{first:duration} into the run, where {wanted} would do",
         fix=autoscalers.WARM_UP,
         traits=Trait.CHURN,
     ),
     "hpa-at-min": Code(
         when="minReplicas is 4 or more, and for a run of 30 minutes or more the metrics asked for half of it at most.",
-        message="{object} stayed at minReplicas ({replicas}): {metric} asked for at most {wanted:replica}",
+        title="{object} stayed at minReplicas ({replicas}): {metric} asked for at most {wanted:replica}",
         fix=autoscalers.LOWER_MINIMUM,
     ),
     "hpa-held-back": Code(
         when="A rule in an HPA's `behavior` kept the replicas at least 2 and a third away from what the metrics asked "
         "for: below it for ten minutes in total, or above it for the last 20 minutes of the run.",
-        message="{object} was held at {replicas:replica} {when}: {cause}",
+        title="{object} was held at {replicas:replica} {when}",
         causes=autoscalers.BEHAVIORS,
     ),
     "vpa-and-hpa": Code(
         when="A VerticalPodAutoscaler whose mode is not Off controls a resource that an HPA of the same workload "
         "scales on.",
-        message="{vpa} and an HPA both scale {object} on {resource}: each moves what the other one measures",
+        title="{vpa} and an HPA both scale {object} on {resource}: each moves what the other one measures",
         fix="take that resource out of the VPA's controlledResources",
     ),
     "hpa-failing": Code(
         when="An HPA could not compute a replica count in at least 20 syncs and 10% of all syncs, or in every sync of "
         "two minutes or more.",
-        message="{object} failed in {failed} of {syncs:sync}: {cause}",
+        title="{object} failed in {failed} of {syncs:sync}",
         causes=autoscalers.FAILURES,
         traits=Trait.BROKEN | Trait.EXPLAINS_HARM | Trait.NOT_SCALING,
     ),
     "hpa-flapping": Code(
         when="An HPA reversed direction within 15 minutes at least 6 times, and 4 times an hour, by 15% or more of its "
         "replicas on average.",
-        message="{object} is flapping between {low} and {high:replica}, with {reversals:reversal}: {cause}",
+        title="{object} is flapping between {low} and {high:replica}, with {reversals:reversal}",
         causes=autoscalers.FLAPPING,
         traits=Trait.BROKEN | Trait.COMMON,
     ),
     "setting-without-effect": Code(
         when="A rule can never be reached, or matches nothing.",
-        message="{cause}",
         causes=autoscalers.INERT | nodes.INERT | pod_rules.INERT,
         traits=Trait.BROKEN,
     ),
@@ -252,100 +253,102 @@ CODES: Final[Mapping[str, Code]] = {
     "node-kept": Code(
         when="Nodes could be removed, or replaced by cheaper ones, but for this cause. See "
         "[Find out why a node stays](../why.md#why-a-node-stays).",
-        message="{nodes:node}{names: (%)} cannot be scaled down because {cause}",
+        title="{nodes:node} {nodes:is|are} not needed, but {nodes:stays|stay}",
+        where="{names}",
+        brief="{nodes:node}{amount: (%)} {nodes:stays|stay} because {cause}",
         causes=eviction.KEPT | pod_rules.KEPT | nodes.KEPT,
         is_collective=True,
     ),
     "node-oversized": Code(
         when="At the end, several nodes of a smaller type of the same NodePool would hold the pods of a node that is "
         "at least half full, for at most 70% of its price.",
-        message="Karpenter runs {workloads} on {nodes:node} of type {type}, where {count} of type {smaller} would do "
+        title="Karpenter runs {workloads} on {nodes:node} of type {type}, where {count} of type {smaller} would do "
         "for each: it packs Pending pods onto as few nodes as {object} allows, and never splits a node",
         fix=nodes.DROP_TYPE,
     ),
     "disruption-unbudgeted": Code(
         when="Karpenter disrupted two or more nodes with pods within a minute, while no budget applied to that reason.",
-        message="no disruption budget of {object} limited the reason {said} at {first:duration} into the run, and "
-        "{nodes:node} went at once: {cause}",
+        title="no disruption budget of {object} limited the reason {said} at {first:duration} into the run, and "
+        "{nodes:node} went at once",
         causes=nodes.UNBUDGETED,
     ),
     "no-capacity": Code(
         when="Pods waited while the provider had no capacity for any node pool.",
-        message="no node pool could launch an instance for {seconds:duration}, first at {first:duration} into the run; "
+        title="no node pool could launch an instance for {seconds:duration}, first at {first:duration} into the run; "
         "up to {pods:pod} waited, for {waited:duration}",
         fix=room.MORE_OFFERS,
         traits=Trait.LIMITS_GROWTH,
     ),
     "nodes-never-register": Code(
         when="None of the instances that a pool launched registered as a node.",
-        message="{object} launched {instances:instance} that did not register within {limit:duration}, and got no new "
+        title="{object} launched {instances:instance} that did not register within {limit:duration}, and got no new "
         "node for {seconds:duration}; up to {pods:pod} waited",
         fix="check the pool's image, bootstrap and network, and that its nodes boot within maxNodeProvisionTime",
     ),
     "group-at-maximum": Code(
         when="At the end, a node group is at its maximum, and one more of its nodes would take a Pending pod.",
-        message="{object} is at its maximum of {nodes:node}, so pods of {waiting} stay Pending",
+        title="{object} is at its maximum of {nodes:node}, so pods of {waiting} stay Pending",
         fix=room.RAISE_LIMIT,
         traits=Trait.LIMITS_GROWTH,
     ),
     "pod-limit": Code(
         when="At the end, nodes use 90% of their pod slots with less than 60% of their CPU and memory requested.",
-        message="the pod limit of {limit} fills {nodes:node}{object: of %}, with at most {share:percent} of CPU or "
+        title="the pod limit of {limit} fills {nodes:node}{object: of %}, with at most {share:percent} of CPU or "
         "memory requested",
         fix=room.MORE_PODS,
     ),
     "daemon-share": Code(
         when="At the end, DaemonSets request a quarter or more of the CPU or memory of a pool of three or more nodes.",
-        message="DaemonSets request {share:percent} of the {resource} of {nodes:node}{object: of %}: {largest}",
+        title="DaemonSets request {share:percent} of the {resource} of {nodes:node}{object: of %}: {largest}",
         fix="use fewer, larger nodes",
     ),
     "cluster-shrinks": Code(
         when="Without a history, the unchanged cluster settles on nodes that cost at least 1% less than its real ones.",
-        message="without any change, the simulated autoscaler lowers the cost from {before} to {after} a month "
+        title="without any change, the simulated autoscaler lowers the cost from {before} to {after} a month "
         "within {seconds:duration}",
         fix="if the real nodes stay, read the node autoscaler's events and logs for what keeps them",
     ),
     "node-churn": Code(
         when="Six times or more, throughout the run, a pool removed a node and launched another within ten minutes.",
-        message="{object} has node churn: {cycles:time} it removed a node and launched another within 10 min",
+        title="{object} has node churn: {cycles:time} it removed a node and launched another within 10 min",
         fix=nodes.REMOVE_LATER,
         traits=Trait.CHURN,
     ),
     "nodes-expire-early": Code(
         when="Six nodes or more, throughout the run, expired within an hour of their launch.",
-        message="{object} had {nodes:node} expire within an hour of launch, {unready} of them before becoming ready",
+        title="{object} had {nodes:node} expire within an hour of launch, {unready} of them before becoming ready",
         fix=nodes.EXPIRE_LATER,
     ),
     # ---- drills ------------------------------------------------------------------------------
     "upgrade-blocked": Code(
         when="In `stowplan drill`, an upgrade makes no more progress.",
-        message="the {operation} never ends, with {nodes:node} left: {cause}",
+        title="the {operation} never ends, with {nodes:node} left",
         causes=eviction.DRAINS,
         is_collective=True,
         traits=Trait.STOPS_UPGRADE,
     ),
     "upgrade-timed-out": Code(
         when="In `stowplan drill`, the drain of a node in an EKS managed node group takes over 15 min.",
-        message="EKS fails the upgrade, because a drain takes over 15 min: {cause}",
+        title="EKS fails the upgrade, because a drain takes over 15 min",
         causes=eviction.LATE_DRAINS,
         is_collective=True,
         traits=Trait.STOPS_UPGRADE,
     ),
     "upgrade-forced": Code(
         when="In `stowplan drill`, the drain of a GKE node is not over after 1 h.",
-        message="GKE evicts pods by force after a drain of 1 h: {cause}",
+        title="GKE evicts pods by force after a drain of 1 h",
         causes=eviction.LATE_DRAINS,
         is_collective=True,
     ),
     "upgrade-at-risk": Code(
         when="In `stowplan drill`, pods in an EKS managed node group tolerate the cordon, and the upgrade still ended.",
-        message="EKS may fail the upgrade with PodEvictionFailure: {cause}",
+        title="EKS may fail the upgrade with PodEvictionFailure",
         causes={"tolerates-cordon": eviction.DRAINS["tolerates-cordon"]},
         is_collective=True,
     ),
     "drill-not-recovered": Code(
         when="In `stowplan drill`, replicas that served before the fault do not come back.",
-        message="{pods:replica} of {objects} did not come back: {cause}",
+        title="{pods:replica} of {objects} did not come back",
         causes=_SHORTAGES,
         tells_need=True,
         for_need=needs.repair_first,
@@ -353,8 +356,8 @@ CODES: Final[Mapping[str, Code]] = {
     ),
     "drill-down": Code(
         when="In `stowplan drill`, workloads have fewer ready replicas than they need for a time, and come back.",
-        message="{objects} had no ready replica for up to {seconds:duration}: {cause}",
-        quorum_message="{objects} had too few ready replicas for up to {seconds:duration}: {cause}",
+        title="{objects} had no ready replica for up to {seconds:duration}",
+        quorum_title="{objects} had too few ready replicas for up to {seconds:duration}",
         causes=replicas.DRILL_OUTAGES,
         tells_need=True,
         for_need=needs.repair_first,
@@ -362,33 +365,33 @@ CODES: Final[Mapping[str, Code]] = {
     ),
     "drill-load-lost": Code(
         when="In `stowplan drill`, a service falls 5 s of its load behind, or a queue 2 min.",
-        message="{objects} lost load: {cause}",
+        title="{objects} lost load",
         causes=_SHORTAGES,
         is_collective=True,
     ),
     "drill-jobs-queued": Code(
         when="In `stowplan drill traffic`, pods that run once wait 5 min longer for a node than twice their recorded "
         "wait, or a quota refuses them.",
-        message="jobs of {objects} queued up: {cause}",
+        title="jobs of {objects} queued up",
         causes=_SHORTAGES,
         is_collective=True,
     ),
     "drill-jobs-killed": Code(
         when="In `stowplan drill upgrade`, pods that run once are evicted at work, and have no retry left.",
-        message="the upgrade killed {pods:running pod} of {objects}",
+        title="the upgrade killed {pods:running pod} of {objects}",
         fix="let the drain wait for them, with a PodDisruptionBudget",
         is_collective=True,
     ),
     "drill-redundancy-lost": Code(
         when="In `stowplan drill`, replicas do not come back, but their workload keeps what it needs.",
-        message="{objects} kept working without {pods:replica}, which did not come back",
+        title="{objects} kept working without {pods:replica}, which did not come back",
         fix="none is needed, unless it must survive a second fault meanwhile",
         is_collective=True,
         traits=Trait.HARMLESS,
     ),
     "upgrade-slowed": Code(
         when="In `stowplan drill`, an upgrade that ends waits for this for a quarter of its time and 5 min or more.",
-        message="the {operation} waited for {seconds:duration}: {cause}",
+        title="the {operation} waited for {seconds:duration}",
         causes=eviction.DRAINS,
         is_collective=True,
         traits=Trait.HARMLESS,
@@ -397,7 +400,7 @@ CODES: Final[Mapping[str, Code]] = {
     "no-room-after-loss": Code(
         when="At the run's highest requests, the pods of the largest node or of a zone would fit neither on the other "
         "nodes nor on nodes that a node autoscaler may launch.",
-        message="losing {cause} would leave {pods:pod} or more Pending, of {objects}",
+        where="{objects}",
         causes=room.LOSSES,
         is_collective=True,
         traits=Trait.RISK_OF_LOSS,
@@ -405,20 +408,19 @@ CODES: Final[Mapping[str, Code]] = {
     "spread-violated": Code(
         when="At the end of the run, the scheduler would refuse a running pod where it is, because of its "
         "DoNotSchedule topology spread constraint. On hostnames this counts only if one node has half of the pods.",
-        message="the topology spread constraint of {object} no longer holds: {counts} pods by {key}, against a maxSkew "
+        title="the topology spread constraint of {object} no longer holds: {counts} pods by {key}, against a maxSkew "
         "of {skew}; scale-downs and new nodes do not heed it",
         fix="restart the workload with matchLabelKeys: [pod-template-hash] in the constraint",
     ),
     "no-spare-replica": Code(
         when="In `stowplan plan --no-replay`, workloads have no more replicas than they need to serve.",
-        message="{workloads:workload} would be down while one pod moves, for lack of a spare replica: {objects}",
+        title="{workloads:workload} would be down while one pod moves, for lack of a spare replica: {objects}",
         fix=replicas.SPARE_REPLICA,
         is_collective=True,
     ),
     "replicas-not-spread": Code(
         when="At the end of the run, workloads with several replicas have all of them on one node or in one zone, "
         "although the cluster has others.",
-        message="losing {cause} would take down all replicas of {objects}",
         causes=pod_rules.NOT_SPREAD,
         is_collective=True,
         traits=Trait.RISK_OF_LOSS,
@@ -427,13 +429,13 @@ CODES: Final[Mapping[str, Code]] = {
     "replicas-held": Code(
         when="This is an explanation, and no problem: the rule that held an autoscaler's replicas at the end of the "
         "run, or that overrode its metric in a tenth of the run or more.",
-        message="{object} had {replicas:replica} {when}: {cause}",
+        title="{object} had {replicas:replica} {when}",
         causes=autoscalers.RULES,
     ),
     "node-chosen": Code(
         when="This is an explanation, and no problem: the rule by which the node autoscaler chose the type or the "
         "group of new nodes. A run has the five choices that cost most.",
-        message="{object} got {nodes:node} of type {type}{workloads: for %}: {cause}",
+        title="{object} got {nodes:node} of type {type}{workloads: for %}",
         causes=nodes.CHOICES,
     ),
     **symptoms.CODES,

@@ -26,12 +26,15 @@ and the change that would address it. With `-o json`, a run has them as data in 
 | `cost.monthly`, `cost.currency` | The most that a fix saves in 730 hours. `cost.isEstimate` marks estimated prices. |
 | `edits` | The fix as `object`, `key` and `value` of `stowplan plan --set`. |
 | `trial` | [What a run showed](rules/fixes.md): `fixed`, `harmless`, `failed` or `not-run`. |
-| `message`, `fix` | Sentences for people. Their wording may change. |
+| `title`, `where`, `why` | What a screen shows: what is wrong, in which objects, and a list of sentences. |
+| `action` | One step, as `label` (`Fix`, `Try` or `Next`), `text`, and the `command` of a `Next`. It may be null. |
+| `message`, `fix` | The same parts as one line each. All wording may change. |
 
 Findings are ranked by these costs, in this order. A comparison merges the findings of its seeds by code, cause and
 objects: the message shows the range of each number, and `evidence` and `cost` are those of the costliest seed.
 
-A fix marked "edit" becomes an edit of your objects where one applies, and its sentence then says what that edit does.
+An action marked "edit" becomes an edit of your objects where one applies, and its sentence then says what it does.
+Where none applies, the finding has no action. Any other action is a `Next`: a step that no run can take.
 A "tried edit" is chosen among several by [asking the scheduler](rules/fixes.md#how-an-edit-is-chosen).
 
 `explanations`, of a run and of each candidate, has the same fields. Its codes are `replicas-held` and `node-chosen`.
@@ -53,17 +56,20 @@ def findings_text() -> str:
 
 
 def _section(name: str, code: Code) -> Iterator[str]:
-    yield from (f"## {name}\n", f"{code.when}\n", f"Message: {_shown(code.message)}.\n")
-    if not code.causes:
-        yield f"Fix: {_fix(code.cause_named(''))}.\n"
-        return
-    yield from _table("Cause", code.causes)
+    yield from (f"## {name}\n", f"{code.when}\n")
+    if code.title:
+        yield f"Message: {_shown('; '.join(filter(None, (code.title, code.where, *code.why))))}.\n"
+    if code.causes:
+        yield from _table("Cause", code.causes)
+    elif fix := _fix(code.cause_named("")):
+        yield f"Action: {fix}.\n"
 
 
 def _table(title: str, causes: Mapping[str, Cause]) -> Iterator[str]:
-    yield f"| {title} | In the message | Fix |\n|---|---|---|"
+    yield f"| {title} | In the message | Action |\n|---|---|---|"
     for cause, texts in causes.items():
-        yield f"| `{cause}` | {_shown(texts.clause)} | {_fix(texts) or '-'} |"
+        clauses = "; ".join(filter(None, (texts.title, *texts.why, *texts.if_known)))
+        yield f"| `{cause}` | {_shown(clauses)} | {_fix(texts) or '-'} |"
     yield ""
 
 
@@ -78,7 +84,9 @@ def _shown(template: str) -> str:
     text = ""
     for literal, field, form, _ in Formatter().parse(template):
         text += literal
-        if field and form and "%" in form:
+        if form and "|" in form:
+            text += form.split("|")[-1]
+        elif field and form and "%" in form:
             text += form.replace("%", f"`{field}`")
         elif field:
             is_noun = form and not re.fullmatch("duration|percent", form)

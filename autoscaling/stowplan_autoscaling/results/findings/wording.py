@@ -1,22 +1,21 @@
-"""Renders the sentences of a finding from the templates of its code and its cause.
-
-A field of a template is a key of the evidence, `object` (the first object) or `objects` (the first few). Numbers take
-a format: `duration`, `percent`, a noun that is counted ("3 nodes"), or none. A number that differs between seeds
-becomes a range. A text with a format is optional: `{detail: (%)}` is " (the text)", or nothing if the text is empty.
-"""
+"""Render the parts of a finding from the templates of its code, its cause and its reason."""
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Mapping, Sequence
-from string import Formatter
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from stowplan_autoscaling.answers.durations import seconds
-from stowplan_autoscaling.results.report import Finding
+from msgspec.structs import replace
+
+from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.results.report import Finding, FindingAction
 from stowplan_autoscaling.spec.errors import some_of
 
+from .templates import as_sentence, capitalized, fields_of, fill, named, number_range
+
 if TYPE_CHECKING:
-    from .causes.cause import Code, Fix
+    from .causes.cause import Cause, Code, Fix
     from .causes.traits import Trait
 
 USAGE_UNIT: Final = "core-second"
@@ -26,7 +25,6 @@ _OPTIONAL: Final = {
     "bound": "limit of the node pool",
     "operation": "upgrade",
 }
-_ALSO: Final = "{also:; besides, %}"
 
 
 def all_codes() -> Mapping[str, Code]:
@@ -62,67 +60,164 @@ def reason_has(reason: str, traits: Trait) -> bool:
     return reason in REASONS and bool(REASONS[reason].traits & traits)
 
 
-def render(found: Finding, seeds: Sequence[Finding]) -> tuple[str, str]:
-    """The message and the fix. `seeds`: the same finding in each run that has it, `found` among them."""
+class _Clauses(NamedTuple):
+    """The parts of a finding before they are sentences. `cause` says why, and `more` adds reasons and figures."""
+
+    title: str
+    where: str
+    cause: list[str]
+    more: list[str]
+
+    def as_line(self) -> str:
+        """Return all of them as one line."""
+        line = self.title
+        if self.where:
+            line += f" ({self.where})" if self.cause else f": {self.where}"
+        if self.cause:
+            line += ": " + "; ".join(self.cause)
+        return "; ".join([line, *self.more])
+
+
+def rendered(found: Finding, seeds: Sequence[Finding]) -> Finding:
+    """Return a finding with its parts, its message and its fix. `seeds` has the same finding of each run."""
+    fields = _fields(found, seeds)
+    # The message is for searching, so it names more objects than a screen, and each with its kind.
+    message = _clauses(found, seeds, fields).as_line() + _worth(found, seeds)
+    parts = _clauses(found, seeds, fields | {"objects": named(found.objects)})
+    found = replace(
+        found,
+        title=capitalized(parts.title),
+        where=parts.where,
+        why=tuple(map(as_sentence, (*parts.cause, *parts.more))),
+        message=message,
+        fix=found.fix if found.edits else fields.get("advice") or usual_fix(found),
+    )
+    return replace(found, action=action_of(found))
+
+
+def _clauses(found: Finding, seeds: Sequence[Finding], fields: dict[str, Any]) -> _Clauses:
     from .codes import CONSTRAINTS, REASONS
 
-    code, fields = all_codes()[found.code], _fields(found, seeds)
+    code = all_codes()[found.code]
+    cause = code.cause_named(found.cause)
     if fields.get("reason") in CONSTRAINTS:
         # The constraint says what the controllers' own messages only hint at.
-        fields |= {"detail": "", "reasons": ""}
-    fields["cause"] = _FORMATTER.vformat(code.cause_named(found.cause).clause, (), fields)
-    is_usage = found.evidence.get("unit") == USAGE_UNIT
-    fields.setdefault("metric_unit", "" if is_usage else fields.get("unit"))  # Older runs store only `unit`.
-    template = (is_usage and code.usage_message) or code.message
-    if "needed" in fields:
-        template = code.quorum_message or template
-    message = _FORMATTER.vformat(template, (), fields)
-    if "need" in fields:
-        message += f"; {fields['need']}"
+        fields = fields | {"detail": "", "reasons": ""}
+    template = _title_template(found, code, cause)
+    title, causes = fill(template, fields), _why(cause, fields)
+    more = [fill(clause, fields) for clause in code.why]
+    more.append(fields.get("need", ""))
     if reason := REASONS.get(str(found.evidence.get("reason"))):
-        message += f"; {_FORMATTER.vformat(reason.clause + _ALSO, (), fields)}"
-    message += _real_state(found, template, fields)
-    if found.cost.unserved:
-        unit, fate = (USAGE_UNIT, "of CPU not served") if is_usage else ("request", "failed")
-        message += f"; {_range([each.cost.unserved for each in seeds], unit)} {fate}"
-    message += _worth(found, seeds, fields)
-    if found.edits:
-        return message, found.fix
-    return message, fields.get("advice") or _FORMATTER.vformat(fix_of(found).advice, (), fields)
+        more += _reason_clauses(reason, fields)
+    lasted = number_range(fields["lasted"], "duration") if "lasted" in fields else ""
+    if down := fields.get("down"):
+        # That a workload is down matters most, so its symptom becomes the first cause.
+        causes.insert(0, fill(template, fields | {"object": "it"}) if down == fields["object"] else title)
+        title = f"{down} has had no ready pod for {lasted}" if lasted else f"{down} has no ready pod"
+    elif lasted and not any(":duration}" in text for text in (template, *code.why)):
+        more.append(f"this has lasted {lasted}")
+    more += [_unserved(found, seeds), _still_kept(found, fields)]
+    return _Clauses(title, fill(code.where, fields), causes, [clause for clause in more if clause])
 
 
-def _worth(found: Finding, seeds: Sequence[Finding], fields: Mapping[str, Any]) -> str:
-    """Return the clauses on what a fix can save at most."""
-    text, shared = "", found.evidence.get("shared")
-    if shared and shared == found.evidence.get("nodes") and "also_kept" in fields:
-        return f"; removing this cause alone frees no node, because {fields['also_kept']}"
-    if shared:
-        text = f"; {_range(fields['shared'], 'node')} would still stay for another reason"
-    if not found.cost.monthly:
-        return text
-    amount = f"{_range([each.cost.monthly for each in seeds], 'money')} {found.cost.currency} a month"
+def _title_template(found: Finding, code: Code, cause: Cause) -> str:
+    if "needed" in found.evidence and code.quorum_title:
+        return code.quorum_title
+    if found.evidence.get("unit") == USAGE_UNIT and code.usage_title:
+        return code.usage_title
+    return cause.title or code.title
+
+
+def _why(cause: Cause, fields: Mapping[str, Any]) -> list[str]:
+    known = [template for template in cause.if_known if _is_known(template, fields)]
+    return [clause for template in (*cause.why, *known) if (clause := fill(template, fields))]
+
+
+def _is_known(template: str, fields: Mapping[str, Any]) -> bool:
+    return all(fields.get(name) for name in fields_of(template))
+
+
+def _reason_clauses(reason: Cause, fields: Mapping[str, Any]) -> list[str]:
+    return [*_why(reason, fields), *([f"besides, {fields['also']}"] if fields["also"] else [])]
+
+
+def _unserved(found: Finding, seeds: Sequence[Finding]) -> str:
+    if not found.cost.unserved:
+        return ""
+    amounts = [seed.cost.unserved for seed in seeds]
+    if found.evidence.get("unit") == USAGE_UNIT:
+        return f"{number_range(amounts, USAGE_UNIT)} of CPU went unserved"
+    return f"{number_range(amounts, 'request')} failed"
+
+
+def _is_kept_anyway(found: Finding) -> bool:
+    shared = found.evidence.get("shared")
+    return bool(shared) and shared == found.evidence.get("nodes") and "also_kept" in found.evidence
+
+
+def _still_kept(found: Finding, fields: Mapping[str, Any]) -> str:
+    """Return the clause on the nodes that another cause keeps too."""
+    if _is_kept_anyway(found):
+        return f"removing this cause alone frees no node, because {fields['also_kept']}"
+    return fill("{shared:node} would still stay for another reason", fields) if found.evidence.get("shared") else ""
+
+
+def _worth(found: Finding, seeds: Sequence[Finding]) -> str:
+    """Return the end of a message that has an amount. A screen shows the amount beside the title."""
+    if not found.cost.monthly or _is_kept_anyway(found):
+        return ""
+    amount = f"{number_range([seed.cost.monthly for seed in seeds], 'money')} {found.cost.currency} a month"
     if found.cost.is_estimate:
         amount += " (estimate)"
-    return f"{text}; the spare capacity costs {amount}, and a fix saves at most that, often much less"
-
-
-def _real_state(found: Finding, template: str, fields: Mapping[str, Any]) -> str:
-    """Return the clause on what the real cluster shows of a fault, unless the message's template has said it."""
-    lasted = _range(fields["lasted"], "duration") if "lasted" in fields else ""
-    if down := fields.get("down"):
-        subject = "it" if set(found.objects) == {down} else down
-        return f"; {subject} is down, with no ready pod" + (f" for {lasted}" if lasted else "")
-    return f"; this has lasted {lasted}" if lasted and ":duration}" not in template else ""
+    return f"; the spare capacity costs {amount}, and a fix saves at most that, often much less"
 
 
 def _fields(found: Finding, seeds: Sequence[Finding]) -> dict[str, Any]:
     fields: dict[str, Any] = {**_OPTIONAL, "object": next(iter(found.objects), ""), "objects": some_of(found.objects)}
+    fields["many"] = [len(found.objects)]
     for name, value in found.evidence.items():
-        fields[name] = value if isinstance(value, str) else [each.evidence.get(name, value) for each in seeds]
+        fields[name] = value if isinstance(value, str) else [seed.evidence.get(name, value) for seed in seeds]
+    # Older runs store only `unit`.
+    fields.setdefault("metric_unit", "" if fields.get("unit") == USAGE_UNIT else fields.get("unit"))
     if "lasted" in fields:
         # The real cluster's duration replaces that of the run.
         fields["seconds"] = fields["longest"] = fields["lasted"]
     return fields
+
+
+def action_of(found: Finding) -> FindingAction | None:
+    """Return the action that a finding's fix, edits and trial amount to. An edit that failed leaves none."""
+    if not found.fix or found.trial == "failed":
+        return None
+    if found.edits:
+        return FindingAction(label="Fix" if found.trial == "fixed" else "Try", text=as_sentence(found.fix))
+    return FindingAction(label="Next", text=as_sentence(found.fix), command=_next_command(found))
+
+
+def _next_command(found: Finding) -> str:
+    """Return the command of a `Next`. Besides the texts of the evidence, it may use the first object's `namespace`."""
+    code = all_codes().get(found.code)
+    if code is None or "advice" in found.evidence or (found.cause and found.cause not in code.causes):
+        return ""
+    fields = {name: shlex.quote(value) for name, value in found.evidence.items() if isinstance(value, str) and value}
+    if found.objects:
+        fields["namespace"] = shlex.quote(Key.parse(found.objects[0]).namespace or "default")
+    command = fix_of(found).command
+    return fill(command, fields) if _is_known(command, fields) else ""
+
+
+def brief_of(found: Finding) -> str:
+    """Return a finding as one sentence, for a list of small ones."""
+    code = all_codes().get(found.code)
+    if code is None or not found.title:
+        return as_sentence(found.message)
+    if not code.brief:
+        return f"{found.title}."
+    fields = _fields(found, [found]) | {"objects": named(found.objects), "amount": ""}
+    if found.cost.monthly:
+        fields["amount"] = f"{number_range([found.cost.monthly], 'money')} {found.cost.currency} a month"
+    fields["cause"] = next(iter(_why(code.cause_named(found.cause), fields)), "")
+    return as_sentence(fill(code.brief, fields))
 
 
 def fix_of(found: Finding) -> Fix:
@@ -134,19 +229,30 @@ def fix_of(found: Finding) -> Fix:
 
 def filled(template: str, found: Finding) -> str:
     """Return a template with the values of a finding."""
-    return _FORMATTER.vformat(template, (), _fields(found, [found]))
+    return fill(template, _fields(found, [found]))
 
 
 def usual_fix(found: Finding) -> str:
-    """Return the advice for a finding's cause, whatever its workloads need."""
+    """Return the words for a finding that has no edit, whatever its workloads need. Most causes have none."""
+    return edit_wording(found)
+
+
+def edit_wording(found: Finding) -> str:
+    """Return the words for an edit of a finding's cause that has none of its own."""
     return filled(fix_of(found).advice, found)
 
 
-def reason_clause(evidence: Mapping[str, float | str], *objects: str) -> str:
-    """Return the clause of the reason in some evidence about these objects."""
+def reason_clauses(evidence: Mapping[str, float | str], *objects: str) -> list[str]:
+    """Return the clauses of the reason in some evidence about these objects. `as_sentence` finishes each."""
     from .codes import REASONS
 
-    return filled(REASONS[str(evidence["reason"])].clause + _ALSO, Finding(objects=objects, evidence=dict(evidence)))
+    found = Finding(objects=objects, evidence=dict(evidence))
+    return _reason_clauses(REASONS[str(evidence["reason"])], _fields(found, [found]))
+
+
+def reason_clause(evidence: Mapping[str, float | str], *objects: str) -> str:
+    """Return the same as one line."""
+    return "; ".join(reason_clauses(evidence, *objects))
 
 
 def kept_by(cause: str, objects: Sequence[str], detail: str) -> str:
@@ -156,31 +262,5 @@ def kept_by(cause: str, objects: Sequence[str], detail: str) -> str:
 
 def kept_because(cause: str, objects: Sequence[str], detail: str) -> str:
     """Return the same as the words that follow "because"."""
-    clause = all_codes()["node-kept"].causes[cause].clause
-    return _FORMATTER.format(clause, objects=some_of(objects), detail=detail)
-
-
-class _Formatter(Formatter):
-    def format_field(self, value: Any, format_spec: str) -> str:
-        if not isinstance(value, str):
-            return _range(value, format_spec)
-        return format_spec.replace("%", value) if format_spec and value else value
-
-
-_FORMATTER = _Formatter()
-
-
-def _range(numbers: Sequence[float], form: str) -> str:
-    low, high = _number(min(numbers), form), _number(max(numbers), form)
-    text = low if low == high else f"{low} to {high}"
-    return text if form in {"", "duration", "percent", "money"} else f"{text} {form}{'s' * (high != '1')}"
-
-
-def _number(value: float, form: str) -> str:
-    if form == "duration":
-        return seconds(value)
-    if form == "percent":
-        return f"{value:.1%}" if 0 < value < 0.0995 else f"{value:.0%}"
-    if form == "money":
-        return f"{value:,.0f}" if value >= 10 else f"{value:.2f}"
-    return f"{value:,.0f}" if form or abs(value) >= 100 else f"{value:.3g}"
+    clause = all_codes()["node-kept"].causes[cause].why[0]
+    return filled(clause, Finding(objects=tuple(objects), evidence={"detail": detail}))

@@ -161,16 +161,20 @@ FLAPPING: Final = {
 
 INERT: Final = {
     "cooldown": Cause(
-        "cooldownPeriod ({cooldown:duration}) of {object} has no effect: it only delays the step to zero, and "
-        "minReplicaCount is {least}. The HPA's stabilization window of {window:duration} times each scale-down",
+        (
+            "it only delays the step to zero, and minReplicaCount is {least}",
+            "the HPA's stabilization window of {window:duration} times each scale-down",
+        ),
         Fix(
             "set the HPA's behavior.scaleDown.stabilizationWindowSeconds to {seconds} in the ScaledObject", _SET_WINDOW
         ),
+        title="cooldownPeriod ({cooldown:duration}) of {object} has no effect",
     ),
     "target-above-limit": Cause(
-        "{object} can never scale up on {metric}: with its tolerance, the target of {target}% takes over "
-        "{threshold}%, and the pods' limit is {ceiling}% of their request",
+        "with its tolerance, the target of {target}% takes over {threshold}%, and the pods' limit is {ceiling}% of "
+        "their request",
         Fix("lower the target to {reachable}%", on_objects(["HorizontalPodAutoscaler"], _reachable_target)),
+        title="{object} can never scale up on {metric}",
     ),
 }
 
@@ -222,7 +226,7 @@ RULES: Final = {
         f"{_READING}, and KEDA keeps the last replica until no trigger has been active for the cooldownPeriod "
         "of {cooldown:duration}"
     ),
-    **{name: Cause(cause.clause) for name, cause in BEHAVIORS.items()},
+    **{name: Cause(cause.why) for name, cause in BEHAVIORS.items()},
     "no-metric": Cause("its autoscaler could not read all of its metrics, and left the count as it was"),
     "inactive": Cause("no trigger was above its activation threshold, so KEDA kept it at zero"),
     "switched-off": Cause("an HPA does nothing while spec.replicas is 0"),

@@ -17,10 +17,13 @@ ForNeed = Callable[["Need"], str]
 
 
 class Fix:
-    """The edits that may remove a cause, the best one first, and the advice for where none applies.
+    """The edits that may remove a cause, the best one first.
 
-    With `is_tried`, an edit is offered only if the pods find nodes with it.
+    `advice` words an edit that has no words of its own, and is never shown in place of one. Without proposers, it is
+    a step that no run can take. With `is_tried`, an edit is offered only if the pods find nodes with it.
     """
+
+    command = ""
 
     def __init__(
         self, advice: str, *proposers: Proposer, is_tried: bool = False, for_need: ForNeed | None = None
@@ -31,8 +34,19 @@ class Fix:
         self.for_need = for_need
 
 
+class Next(Fix):
+    """A step that changes nothing. Its command is left out if the evidence lacks one of the fields."""
+
+    def __init__(self, advice: str, command: str) -> None:
+        super().__init__(advice)
+        self.command = command
+
+
 class Cause:
-    """The clause that names a cause in a message, and its fix. A text stands for a fix without an edit.
+    """The clauses that say why, and the fix. Each clause becomes a sentence, so it has a subject and one fact.
+
+    A text as `fix` is a step that no run can take. `title` replaces that of the code. A clause of `if_known` is left
+    out if the evidence lacks one of its fields.
 
     `shortage` is the cause under which a drill stores a rule that keeps pods Pending. For a symptom of the snapshot,
     `explained_by` has the traits and codes of the findings that report the same fault with its reason.
@@ -40,15 +54,19 @@ class Cause:
 
     def __init__(
         self,
-        clause: str,
+        why: str | tuple[str, ...] = (),
         fix: Fix | str = "",
         *,
+        title: str = "",
+        if_known: tuple[str, ...] = (),
         traits: Trait = Trait.NONE,
         shortage: str = "no-node",
         explained_by: tuple[Trait | str, ...] = (),
     ) -> None:
-        self.clause = clause
+        self.why = (why,) if isinstance(why, str) else why
         self.fix = Fix(fix) if isinstance(fix, str) else fix
+        self.title = title
+        self.if_known = if_known
         self.traits = traits
         self.shortage = shortage
         self.explained_by = explained_by
@@ -58,23 +76,28 @@ class Cause:
 class Code:
     """A Code is one kind of finding, with either `causes` or one `fix`. `when` is for the reference page.
 
+    `title` stands alone, and the clauses of `why` follow those of the cause. `usage_title` replaces the title for
+    recorded usage, which has no requests, and `quorum_title` for workloads that need several ready pods. `brief` is
+    the one line of a small finding, if the title does not say enough.
+
     With `is_collective`, a run has the finding once per cause, for all objects together, so seeds merge whatever their
-    objects are. `usage_message` replaces `message` for recorded usage, which has no requests, and `quorum_message` for
-    workloads that need several ready pods. With `tells_need`, the message says what its workload needs. `for_need`
-    comes before that of any cause.
+    objects are. With `tells_need`, the finding says what its workload needs. `for_need` comes before that of any cause.
     """
 
     when: str
-    message: str
+    title: str = ""
+    where: str = ""
+    why: tuple[str, ...] = ()
+    brief: str = ""
     fix: Fix | str = ""
     causes: Mapping[str, Cause] = field(default_factory=dict)
     is_collective: bool = False
-    usage_message: str = ""
-    quorum_message: str = ""
+    usage_title: str = ""
+    quorum_title: str = ""
     tells_need: bool = False
     for_need: ForNeed | None = None
     traits: Trait = Trait.NONE
 
     def cause_named(self, name: str) -> Cause:
         """Return one of its causes. A code without causes has one of the name "", with its fix."""
-        return self.causes[name] if name else Cause("", self.fix)
+        return self.causes[name] if name else Cause(fix=self.fix)

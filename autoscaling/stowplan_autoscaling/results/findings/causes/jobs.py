@@ -46,23 +46,20 @@ REASONS: Final = {
     "next-run": Cause("the next run was due, and concurrencyPolicy is Replace", "set concurrencyPolicy to Forbid"),
 }
 
+_KILLED: Final = "{pods:running pod} of {objects}"
+
 KILLS: Final = {
     "eviction": Cause(
-        "got evicted from a drained node",
-        Fix(
-            'annotate the pods with karpenter.sh/do-not-disrupt: "true" (for the Cluster Autoscaler, '
-            'cluster-autoscaler.kubernetes.io/safe-to-evict: "false")',
-            _protect,
-        ),
+        fix=Fix("annotate the pods so that the node autoscaler does not evict them", _protect),
+        title=_KILLED + " got evicted from a drained node",
     ),
-    "preemption": Cause("got preempted", OUTRANK),
-    "node-lost": Cause("went down with a failed or reclaimed node", "use on-demand nodes"),
-    "deletion": Cause(
-        "got deleted with a node that was removed or tainted",
-        "give the node more time to drain than the longest job takes",
+    "preemption": Cause(fix=OUTRANK, title=_KILLED + " got preempted"),
+    "node-lost": Cause(title=_KILLED + " went down with a failed or reclaimed node"),
+    "deletion": Cause(title=_KILLED + " got deleted with a node that was removed or tainted"),
+    "node-pressure": Cause(
+        fix=RAISE_REQUEST, title=_KILLED + " got evicted under memory pressure", traits=Trait.LACKS_MEMORY
     ),
-    "node-pressure": Cause("got evicted under memory pressure", RAISE_REQUEST, traits=Trait.LACKS_MEMORY),
-    "oom": Cause("got OOM-killed", OOM.fix, traits=Trait.LACKS_MEMORY),
+    "oom": Cause(fix=OOM.fix, title=_KILLED + " got OOM-killed", traits=Trait.LACKS_MEMORY),
 }
 
 FRAGMENTS: Final = {

@@ -204,9 +204,9 @@ REASONS: Final = {
 
 INERT: Final = {
     "expander-priorities": Cause(
-        "the priority expander has no effect: no pattern of its ConfigMap ranks one node group above another, so "
-        "the choice is left to the expander {by}",
+        "no pattern of its ConfigMap ranks one node group above another, so the choice is left to the expander {by}",
         "match the names that the provider gives the groups, such as those of the Auto Scaling groups, with a "
         "pattern like .*NAME.*",
+        title="the priority expander has no effect",
     ),
 }

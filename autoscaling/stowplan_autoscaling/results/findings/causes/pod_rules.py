@@ -248,17 +248,23 @@ KEPT: Final = {
 }
 
 NOT_SPREAD: Final = {
-    "node": Cause("one node{places: (%)}", _spreading(HOSTNAME_LABEL)),
-    "zone": Cause("one zone ({places})", _spreading(ZONE_LABEL)),
+    "node": Cause(
+        fix=_spreading(HOSTNAME_LABEL), title="losing one node{places: (%)} would take down all replicas of {objects}"
+    ),
+    "zone": Cause(
+        fix=_spreading(ZONE_LABEL), title="losing one zone ({places}) would take down all replicas of {objects}"
+    ),
 }
 
 INERT: Final = {
     "spread-selector": Cause(
-        "the topology spread constraint of {object} over {key} has no effect: its labelSelector matches no pod",
+        "its labelSelector matches no pod",
         Fix(_OWN_LABELS, on_templates(_own_labels, _OWN_LABELS), is_tried=True),
+        title="the topology spread constraint of {object} over {key} has no effect",
     ),
     "topology-key": Cause(
-        "the rule that spreads {object} over {key} has no effect: no node has that label",
+        "no node has that label",
         "set topologyKey to a label that the nodes have",
+        title="the rule that spreads {object} over {key} has no effect",
     ),
 }

@@ -347,6 +347,6 @@ SHORTAGES: Final = {
 }
 
 LOSSES: Final = {
-    "node": Cause("the largest node{place: (%)}", "add a spare node"),
-    "zone": Cause("zone {place}", "add capacity in the other zones"),
+    "node": Cause(title="losing the largest node{place: (%)} would leave {pods:pod} or more Pending"),
+    "zone": Cause(title="losing zone {place} would leave {pods:pod} or more Pending"),
 }

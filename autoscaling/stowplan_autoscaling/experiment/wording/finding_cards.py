@@ -1,0 +1,64 @@
+"""Turn a finding into the card that the terminal, Markdown and the report lay out."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Mapping, Sequence
+
+from stowplan_autoscaling.answers.blocks import FindingCard, LabelledLine
+from stowplan_autoscaling.experiment import comparison
+from stowplan_autoscaling.results.findings.templates import capitalized, number_range
+from stowplan_autoscaling.results.findings.wording import action_of
+from stowplan_autoscaling.results.report import ClusterQuote, Finding, FixEdit
+
+from . import seconds
+
+Patches = Mapping[tuple[FixEdit, ...], str]
+"""The path of a patch, by the edits that it makes."""
+
+
+def finding_card(found: Finding, command: str = "", *, seeds: int = 0) -> FindingCard:
+    """Return the card of a finding. `command` checks its edits, and `seeds` counts the runs that could have it."""
+    why = list(found.why)
+    if isinstance(found, comparison.Finding) and len(found.seeds) < seeds:
+        why.append(f"This happened in {len(found.seeds)} of {seeds} seeds.")
+    lines = [LabelledLine("Where", found.where), LabelledLine("Why", " ".join(why))]
+    if found.quote is not None:
+        lines.append(LabelledLine("Cluster", quoted(found.quote), is_private=True))
+    if action := action_of(found):
+        lines.append(LabelledLine(action.label, action.text))
+        command = command if found.edits else action.command
+    amount = f"costs {number_range([found.cost.monthly], 'money')} a month" if found.cost.monthly else ""
+    text = found.text if isinstance(found, comparison.Finding) else ""
+    return FindingCard(
+        # Results of earlier releases have only a message, or only a text.
+        title=found.title or capitalized(found.message or text),
+        amount=amount,
+        lines=[line for line in lines if line.text],
+        command=command if action else "",
+        map_key=text,
+    )
+
+
+def quoted(quote: ClusterQuote) -> str:
+    """Return the cluster's words, with how often and when it said them."""
+    facts = [f"{quote.count:,} times"] if quote.count > 1 else []
+    if quote.age_seconds is not None:
+        ago = f"{seconds(max(round(quote.age_seconds), 0))} before the snapshot"
+        facts.append(f"last {ago}" if facts else ago)
+    text = f'"{quote.text}"' if quote.text else quote.reason
+    return f"{text} ({', '.join(facts)})" if text and facts else text
+
+
+def edit_command(found: Finding, options: Sequence[str], patches: Patches | None = None) -> str:
+    """Return the command that plans a finding's edits, or "". `options` name the cluster and its history."""
+    from stowplan_autoscaling.results.findings.edits import set_argument
+
+    if not found.edits:
+        return ""
+    words = ["stowplan", "plan", *options]
+    if patches and found.edits in patches:
+        return shlex.join([*words, "--patch", patches[found.edits]])
+    for edit in found.edits:
+        words += ["--set", set_argument(edit)]
+    return shlex.join(words)

@@ -1,0 +1,84 @@
+"""Fill the templates of the catalogs, and turn their clauses into sentences.
+
+A field of a template is a key of the evidence, `object` (the first object) or `objects` (the first few). Numbers take
+a format: `duration`, `percent`, a noun that is counted ("3 nodes"), or none. A number that differs between seeds
+becomes a range. `{nodes:is|are}` agrees with a number, and `{many:is|are}` with `objects`. A text with a format is
+optional: `{detail: (%)}` is " (the text)", or nothing if the text is empty.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from string import Formatter
+from typing import Any, Final
+
+from stowplan_autoscaling.answers.durations import seconds
+from stowplan_autoscaling.inputs.keys import Key
+
+_MOST_NAMED: Final = 2
+
+
+def fill(template: str, fields: Mapping[str, Any]) -> str:
+    """Return a template with its values. Each number is a list, with its value in each seed."""
+    return _FORMATTER.vformat(template, (), fields)
+
+
+def fields_of(template: str) -> list[str]:
+    """Return the names of the fields that a template needs."""
+    return [name for _, name, _, _ in _FORMATTER.parse(template) if name]
+
+
+def capitalized(clause: str) -> str:
+    """Return a clause with a capital, unless it begins with a name such as maxReplicas or shop/web."""
+    return clause[0].upper() + clause[1:] if re.match(r"[a-z]+(-[a-z]+)?('s|,)? ", clause) else clause
+
+
+def as_sentence(clause: str) -> str:
+    """Return a clause as a sentence of its own."""
+    return f"{capitalized(clause.removesuffix('.'))}." if clause else ""
+
+
+def named(objects: Sequence[str]) -> str:
+    """Name two objects and count the others: "NodePools default and batch", "Deployments a/b, a/c and 3 more"."""
+    names, prefix = list(objects[:_MOST_NAMED]), ""
+    kinds = {Key.parse(name).kind for name in objects}
+    if len(objects) > 1 and len(kinds) == 1 and all(Key.parse(name).name for name in names):
+        kind = kinds.pop()
+        prefix = f"{kind}es " if kind.endswith("s") else f"{kind}s "
+        names = [Key.parse(name).path for name in names]
+    if len(objects) > _MOST_NAMED:
+        return f"{prefix}{', '.join(names)} and {len(objects) - _MOST_NAMED:,} more"
+    return prefix + " and ".join(names)
+
+
+def number_range(numbers: Sequence[float], form: str) -> str:
+    """Return the numbers of all seeds in a format, as one number or as a range."""
+    low, high = _number(min(numbers), form), _number(max(numbers), form)
+    text = low if low == high else f"{low} to {high}"
+    if form in {"", "duration", "percent", "money"}:
+        return text
+    return f"{text} {form}" if high == "1" else f"{text} {form}s"
+
+
+def _number(value: float, form: str) -> str:
+    if form == "duration":
+        return seconds(value)
+    if form == "percent":
+        return f"{value:.1%}" if 0 < value < 0.0995 else f"{value:.0%}"
+    if form == "money":
+        return f"{value:,.0f}" if value >= 10 else f"{value:.2f}"
+    return f"{value:,.0f}" if form or abs(value) >= 100 else f"{value:.3g}"
+
+
+class _Formatter(Formatter):
+    def format_field(self, value: Any, format_spec: str) -> str:
+        if isinstance(value, str):
+            return format_spec.replace("%", value) if format_spec and value else value
+        if "|" in format_spec:
+            singular, plural = format_spec.split("|")
+            return singular if round(max(value)) == 1 else plural
+        return number_range(value, format_spec)
+
+
+_FORMATTER: Final = _Formatter()
