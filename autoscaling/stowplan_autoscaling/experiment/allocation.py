@@ -11,7 +11,15 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.owners import at, template_of
-from stowplan_autoscaling.results.allocation import COST_POINTS, OTHERS, UNALLOCATED, Allocation, Share, sum_of
+from stowplan_autoscaling.results.allocation import (
+    COST_POINTS,
+    OTHERS,
+    UNALLOCATED,
+    Allocation,
+    Share,
+    split_bill,
+    sum_of,
+)
 from stowplan_autoscaling.results.levels import rounded
 
 from .judging.statistics import quantile
@@ -49,6 +57,7 @@ def allocation_of(
         label=label,
         by_label=_grouped(shares, by_label, baseline.by_label if baseline else None) if label else (),
         over_time=_over_time(runs),
+        bill=split_bill(shares),
     )
 
 

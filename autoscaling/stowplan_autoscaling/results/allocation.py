@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from msgspec.structs import replace
+
 from .levels import rounded
 from .report import ReportPart
 
@@ -12,6 +14,8 @@ UNALLOCATED: Final = "(unallocated)"
 """The row for the capacity that no pod requests."""
 OTHERS: Final = "(others)"
 COST_POINTS: Final = 60
+_BYTES_PER_CORE: Final = 8 * 2**30
+"""A core costs as much as this much memory."""
 
 
 class Share(ReportPart, frozen=True, kw_only=True):
@@ -32,6 +36,25 @@ class Share(ReportPart, frozen=True, kw_only=True):
     gpus_requested: float = 0.0
 
 
+class BillSplit(ReportPart, frozen=True, kw_only=True):
+    """A BillSplit says where the money of 730 hours goes. `requested` and `not_requested` add up to costPerMonth.
+
+    `used` and `idle` add up to `requested`, and are None if no usage is known. `unmeasured` is the part of `used` that
+    may be idle too: workloads without recorded usage, and those with GPUs.
+    """
+
+    requested: float
+    not_requested: float
+    used: float | None = None
+    idle: float | None = None
+    unmeasured: float = 0.0
+
+    @property
+    def total(self) -> float:
+        """Return the whole bill."""
+        return self.requested + self.not_requested
+
+
 class Allocation(ReportPart, frozen=True, kw_only=True):
     """An allocation splits costPerMonth in three ways, each with the largest row first and `UNALLOCATED` last.
 
@@ -44,6 +67,39 @@ class Allocation(ReportPart, frozen=True, kw_only=True):
     label: str = ""
     by_label: tuple[Share, ...] = ()
     over_time: dict[str, tuple[float, ...]] = {}
+    bill: BillSplit | None = None
+    """None without prices, and in results of releases up to 0.8."""
+
+
+def idle_cost(workload: Share) -> float | None:
+    """Return a workload's cost times the idle share of its requests, or None if that is not known.
+
+    A workload with GPUs pays for those, and their usage is not recorded.
+    """
+    requested = workload.cpu_requested * _BYTES_PER_CORE + workload.memory_requested
+    has_cpu = bool(workload.cpu_requested) and workload.cpu_idle is not None
+    has_memory = bool(workload.memory_requested) and workload.memory_idle is not None
+    if workload.gpus_requested or not (has_cpu or has_memory):
+        return None
+    idle = (workload.cpu_idle or 0.0) * _BYTES_PER_CORE + (workload.memory_idle or 0.0)
+    return workload.monthly * idle / requested
+
+
+def split_bill(by_workload: Sequence[Share]) -> BillSplit | None:
+    """Return the split of what these rows cost, `UNALLOCATED` among them, or None if they cost nothing."""
+    workloads = [share for share in by_workload if share.name != UNALLOCATED]
+    requested = sum(share.monthly for share in workloads)
+    not_requested = sum(share.monthly for share in by_workload if share.name == UNALLOCATED)
+    if requested + not_requested <= 0:
+        return None
+    # Rounding can leave a few cents below zero on nodes that are full.
+    bill = BillSplit(requested=round(requested, 2), not_requested=round(max(not_requested, 0.0), 2))
+    costs = [idle_cost(share) for share in workloads]
+    if all(cost is None for cost in costs):
+        return bill
+    idle = round(sum(cost or 0.0 for cost in costs), 2)
+    unmeasured = sum(share.monthly for share, cost in zip(workloads, costs, strict=True) if cost is None)
+    return replace(bill, used=round(bill.requested - idle, 2), idle=idle, unmeasured=round(unmeasured, 2))
 
 
 def sum_of(name: str, members: Sequence[Share]) -> Share:
