@@ -15,7 +15,7 @@ from stowplan_autoscaling.inputs.needs import ONE_POD, Need
 from stowplan_autoscaling.loading.needs import manager_of
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.edits import by_advice, remedies
-from stowplan_autoscaling.results.findings.wording import has_trait, usual_fix
+from stowplan_autoscaling.results.findings.wording import edit_wording, has_trait, usual_fix
 
 from .result import DrillResult, Fix
 
@@ -25,9 +25,10 @@ if TYPE_CHECKING:
 
 
 def fixes_of(drill: DrillResult, loaded: LoadedSimulation) -> list[Fix]:
-    """Return a fix for each finding of harm. One without a `change` is only advice."""
+    """Return the fixes for the findings of harm. One without a `change` is only advice."""
     fixer = _Fixer(drill, loaded)
-    return [fix for each in drill.findings if not has_trait(each, Trait.HARMLESS) for fix in fixer.fixes(each)]
+    harmful = (found for found in drill.findings if not has_trait(found, Trait.HARMLESS))
+    return [fix for found in harmful for fix in fixer.fixes(found) if fix.text]
 
 
 def with_equal_risks(drill: DrillResult, needs: Mapping[str, Need]) -> DrillResult:
@@ -70,9 +71,9 @@ class _Fixer:
                 if advice:
                     yield Fix(text=advice, objects=tuple(some))
                 elif manager:
-                    yield Fix(
-                        text=f"in {manager}, whose operator would undo an edit: {usual_fix(found)}", objects=tuple(some)
-                    )
+                    words = edit_wording(found)
+                    text = f"in {manager}, whose operator would undo an edit: {words}" if words else ""
+                    yield Fix(text=text, objects=tuple(some))
                 else:
                     yield self._fix(found, tuple(some))
 

@@ -12,6 +12,7 @@ from stowplan_autoscaling.experiment.wording import money, percent, seconds, sha
 from stowplan_autoscaling.experiment.wording.parts import cost_range
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.results.findings import sentence
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
 
@@ -307,7 +308,7 @@ def _replica_ratios(search: Search) -> dict[str, float]:
 def _caveats(search: Search, comparison: ComparisonReport) -> Iterator[str]:
     last = comparison.candidates[-1]
     if worst := next((each for each in last.findings if each.cost.unserved), None):
-        yield f"No request or limit repairs this: {worst.message}. Try: {worst.fix}."
+        yield f"No request or limit repairs this: {sentence(worst)}."
     if not _doubt_about_cost(search, comparison) and (spread := cost_range(comparison, TUNED)):
         yield spread
     for premise in comparison.premises:

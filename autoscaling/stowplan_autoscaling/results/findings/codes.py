@@ -53,14 +53,15 @@ CODES: Final[Mapping[str, Code]] = {
     ),
     "pods-preempted": Code(
         when="Pods of a workload were preempted, and their replacements stayed Pending.",
-        title="{object} had {pods:pod} preempted, first by {by}, with a priority of {said}",
-        fix=f"{room.OUTRANK}; pods older than a default PriorityClass get it only when recreated",
+        title="{object} had {pods:pod} preempted",
+        why=("the first was preempted by {by}, with a priority of {said}",),
+        fix=f"{room.OUTRANK}. Pods older than a default PriorityClass get it only when recreated",
         traits=Trait.WAITED,
     ),
     "single-replica-moved": Code(
         when="The node autoscaler evicted the only replica of workloads that have no simulated requests.",
-        title="the node autoscaler evicted the only replica of {objects}: no ready pod for up to {longest:duration} "
-        "({outages:outage})",
+        title="the node autoscaler evicted the only replica of {objects}",
+        why=("that left no ready pod for up to {longest:duration} ({outages:outage})",),
         fix=replicas.PROTECT,
         tells_need=True,
         is_collective=True,
@@ -68,14 +69,14 @@ CODES: Final[Mapping[str, Code]] = {
     ),
     "no-pool-fits": Code(
         when="A pod waited a minute or more, and no node pool can launch a node for it.",
-        title="no node pool can run the pods of {object}{reasons: (%)}; {pods:pod} waited for up to {longest:duration}",
-        fix=room.ADD_POOL,
+        title="no node pool can run the pods of {object}",
+        why=("{reasons:the pools refuse them (%)}", "{pods:pod} waited for up to {longest:duration}"),
         traits=Trait.LACKS_NODE | Trait.LIMITS_GROWTH,
     ),
     "pods-pending": Code(
         when="Pods have been without a node for ten minutes or more at the end of the run.",
-        title="{object} has {pods:pod} still Pending at the end, for up to {longest:duration}{detail: (%)}",
-        fix=room.ADD_ROOM,
+        title="{object} has {pods:pod} still Pending at the end, for up to {longest:duration}",
+        why=("{detail:the scheduler says: %}",),
         traits=Trait.LACKS_NODE | Trait.LIMITS_GROWTH | Trait.NORMAL_FOR_PLACEHOLDERS,
     ),
     "gang-waited": Code(
@@ -86,20 +87,19 @@ CODES: Final[Mapping[str, Code]] = {
     ),
     "replicas-not-created": Code(
         when="Replicas have been without a pod for ten minutes or more at the end of the run.",
-        title="{object} has {replicas:replica} without a pod at the end{detail: (%)}",
-        fix="remove what keeps its controller from creating the next pod",
+        title="{object} has {replicas:replica} without a pod at the end",
+        why=("{detail:the API server says: %}",),
         traits=Trait.REFUSED | Trait.LIMITS_GROWTH,
     ),
     "rollout-stalled": Code(
         when="A Deployment was past its progressDeadlineSeconds, and still had pods of an earlier template.",
-        title="the rollout of {object} was past its progress deadline for {seconds:duration}, and old pods kept "
-        "running{detail: (%)}",
-        fix=room.ADD_ROOM,
+        title="the rollout of {object} was past its progress deadline for {seconds:duration}",
+        why=("old pods kept running{detail: (%)}",),
     ),
     "replicas-not-ready": Code(
         when="Replicas were not ready for ten minutes or more at a stretch, and no other finding says why.",
-        title="{object} had replicas that were not ready for ten minutes or more, {seconds:duration} of replica time",
-        fix="keep spare replicas for the time that its pods take to become ready",
+        title="{object} had replicas that were not ready for ten minutes or more",
+        why=("that adds up to {seconds:duration} of replica time",),
         traits=Trait.NOT_READY | Trait.LIMITS_GROWTH | Trait.NORMAL_FOR_PLACEHOLDERS,
     ),
     "slow-image-pull": Code(
@@ -157,8 +157,8 @@ CODES: Final[Mapping[str, Code]] = {
     ),
     "gpus-fragmented": Code(
         when="A pod that needs several GPUs was Pending for over 5 minutes while its nodes together had enough free.",
-        title="{pods:pod} of {objects} waited up to {longest:duration} for {gpus:GPU} on one node, although up to "
-        "{free} were free",
+        title="{pods:pod} of {objects} waited up to {longest:duration} for {gpus:GPU} on one node",
+        why=("up to {free} were free meanwhile",),
         causes=jobs.FRAGMENTS,
         is_collective=True,
         traits=Trait.WAITED,
@@ -166,15 +166,14 @@ CODES: Final[Mapping[str, Code]] = {
     "jobs-failed": Code(
         when="Jobs failed, or their CronJob replaced them before they finished.",
         title="{jobs:Job} failed or got replaced before finishing{objects: (%)}",
-        fix="raise backoffLimit, since their pods failed more often than it allows",
         is_collective=True,
         traits=Trait.BROKEN | Trait.EXPLAINS_HARM,
     ),
     "pods-force-deleted": Code(
         when="Karpenter deleted pods that a PodDisruptionBudget or do-not-disrupt protected, because the "
         "terminationGracePeriod of their node was running out.",
-        title="Karpenter deleted {pods:protected pod} of {objects} when the terminationGracePeriod of {by} ran out, "
-        "during {said}",
+        title="Karpenter deleted {pods:protected pod} of {objects}",
+        why=("the terminationGracePeriod of {by} ran out, during {said}",),
         fix=jobs.MORE_GRACE,
         is_collective=True,
     ),
@@ -188,34 +187,36 @@ CODES: Final[Mapping[str, Code]] = {
     # ---- HPAs --------------------------------------------------------------------------------
     "hpa-at-max": Code(
         when="A metric asked for more than maxReplicas (KEDA: maxReplicaCount) for five minutes or more in total.",
-        title="{metric} ({value}{metric_unit} against a target of {target}{metric_unit}) held {object} "
-        "at maxReplicas ({replicas}) for {seconds:duration}",
+        title="{object} stayed at maxReplicas ({replicas}) for {seconds:duration}",
         causes=autoscalers.AT_MAXIMUM,
         traits=Trait.BROKEN | Trait.EXPLAINS_HARM | Trait.LIMITS_GROWTH,
     ),
     "replicas-reset": Code(
         when="A candidate lowers spec.replicas of a running workload that an HPA or a ScaledObject scales.",
-        title="spec.replicas in the manifest resets {object} from {before} to {after:replica} whenever it is "
-        "applied, until {by} scales it up again",
+        title="spec.replicas in the manifest resets {object} from {before} to {after:replica}",
+        why=("that happens whenever it is applied, and lasts until {by} scales it up again",),
         fix=autoscalers.NO_REPLICAS,
     ),
     "scaler-paused": Code(
         when="A ScaledObject or a ScaledJob is paused, or may not scale out.",
-        title="{object} is paused: it adds no pods, whatever the load",
+        title="{object} is paused",
+        why=("it adds no pods, whatever the load",),
         fix=autoscalers.RESUME,
         traits=Trait.NOT_SCALING,
     ),
     "hpa-inflated": Code(
         when="Start-up CPU is above an HPA's target, and the HPA scaled up to at least 2 replicas and 30% more than "
         "the load and minReplicas need.",
-        title="{object} took the CPU of starting pods for load: it scaled to {replicas:replica} at "
-        "{first:duration} into the run, where {wanted} would do",
+        title="{object} took the CPU of starting pods for load",
+        why=("it scaled to {replicas:replica} at {first:duration} into the run, where {wanted} would do",),
         fix=autoscalers.WARM_UP,
         traits=Trait.CHURN,
     ),
     "hpa-at-min": Code(
         when="minReplicas is 4 or more, and for a run of 30 minutes or more the metrics asked for half of it at most.",
-        title="{object} stayed at minReplicas ({replicas}): {metric} asked for at most {wanted:replica}",
+        title="{object} stayed at minReplicas ({replicas})",
+        why=("{metric} asked for at most {wanted:replica}",),
+        brief="{object} stayed at minReplicas ({replicas}), while {metric} asked for at most {wanted:replica}",
         fix=autoscalers.LOWER_MINIMUM,
     ),
     "hpa-held-back": Code(
@@ -227,7 +228,8 @@ CODES: Final[Mapping[str, Code]] = {
     "vpa-and-hpa": Code(
         when="A VerticalPodAutoscaler whose mode is not Off controls a resource that an HPA of the same workload "
         "scales on.",
-        title="{vpa} and an HPA both scale {object} on {resource}: each moves what the other one measures",
+        title="{vpa} and an HPA both scale {object} on {resource}",
+        why=("each moves what the other one measures",),
         fix="take that resource out of the VPA's controlledResources",
     ),
     "hpa-failing": Code(
@@ -262,27 +264,30 @@ CODES: Final[Mapping[str, Code]] = {
     "node-oversized": Code(
         when="At the end, several nodes of a smaller type of the same NodePool would hold the pods of a node that is "
         "at least half full, for at most 70% of its price.",
-        title="Karpenter runs {workloads} on {nodes:node} of type {type}, where {count} of type {smaller} would do "
-        "for each: it packs Pending pods onto as few nodes as {object} allows, and never splits a node",
+        title="Karpenter runs {workloads} on {nodes:node} of type {type}",
+        why=(
+            "{count} of type {smaller} would do for each",
+            "Karpenter packs Pending pods onto as few nodes as {object} allows, and never splits a node",
+        ),
+        brief="Karpenter runs {nodes:node} of type {type}, where {count} of type {smaller} would do for each",
         fix=nodes.DROP_TYPE,
     ),
     "disruption-unbudgeted": Code(
         when="Karpenter disrupted two or more nodes with pods within a minute, while no budget applied to that reason.",
-        title="no disruption budget of {object} limited the reason {said} at {first:duration} into the run, and "
-        "{nodes:node} went at once",
+        title="no disruption budget of {object} limited the reason {said}",
+        why=("{nodes:node} went at once, at {first:duration} into the run",),
         causes=nodes.UNBUDGETED,
     ),
     "no-capacity": Code(
         when="Pods waited while the provider had no capacity for any node pool.",
-        title="no node pool could launch an instance for {seconds:duration}, first at {first:duration} into the run; "
-        "up to {pods:pod} waited, for {waited:duration}",
-        fix=room.MORE_OFFERS,
+        title="no node pool could launch an instance for {seconds:duration}, first at {first:duration} into the run",
+        why=("up to {pods:pod} waited, for {waited:duration}",),
         traits=Trait.LIMITS_GROWTH,
     ),
     "nodes-never-register": Code(
         when="None of the instances that a pool launched registered as a node.",
-        title="{object} launched {instances:instance} that did not register within {limit:duration}, and got no new "
-        "node for {seconds:duration}; up to {pods:pod} waited",
+        title="{object} launched {instances:instance} that did not register within {limit:duration}",
+        why=("it got no new node for {seconds:duration}", "up to {pods:pod} waited"),
         fix="check the pool's image, bootstrap and network, and that its nodes boot within maxNodeProvisionTime",
     ),
     "group-at-maximum": Code(
@@ -295,12 +300,17 @@ CODES: Final[Mapping[str, Code]] = {
         when="At the end, nodes use 90% of their pod slots with less than 60% of their CPU and memory requested.",
         title="the pod limit of {limit} fills {nodes:node}{object: of %}, with at most {share:percent} of CPU or "
         "memory requested",
-        fix=room.MORE_PODS,
     ),
     "daemon-share": Code(
         when="At the end, DaemonSets request a quarter or more of the CPU or memory of a pool of three or more nodes.",
-        title="DaemonSets request {share:percent} of the {resource} of {nodes:node}{object: of %}: {largest}",
-        fix="use fewer, larger nodes",
+        title="DaemonSets request {share:percent} of the {resource} of {nodes:node}{object: of %}",
+        where="{largest}",
+    ),
+    "idle-requests": Code(
+        when="In `stowplan plan`, what pods request and do not use costs a fifth of the bill or more.",
+        where="{largest}",
+        causes=resources.IDLE,
+        is_collective=True,
     ),
     "cluster-shrinks": Code(
         when="Without a history, the unchanged cluster settles on nodes that cost at least 1% less than its real ones.",
@@ -310,7 +320,8 @@ CODES: Final[Mapping[str, Code]] = {
     ),
     "node-churn": Code(
         when="Six times or more, throughout the run, a pool removed a node and launched another within ten minutes.",
-        title="{object} has node churn: {cycles:time} it removed a node and launched another within 10 min",
+        title="{object} has node churn",
+        why=("{cycles:time} it removed a node and launched another within 10 min",),
         fix=nodes.REMOVE_LATER,
         traits=Trait.CHURN,
     ),
@@ -385,7 +396,7 @@ CODES: Final[Mapping[str, Code]] = {
     "drill-redundancy-lost": Code(
         when="In `stowplan drill`, replicas do not come back, but their workload keeps what it needs.",
         title="{objects} kept working without {pods:replica}, which did not come back",
-        fix="none is needed, unless it must survive a second fault meanwhile",
+        why=("that matters only if a second fault comes meanwhile",),
         is_collective=True,
         traits=Trait.HARMLESS,
     ),
@@ -408,13 +419,16 @@ CODES: Final[Mapping[str, Code]] = {
     "spread-violated": Code(
         when="At the end of the run, the scheduler would refuse a running pod where it is, because of its "
         "DoNotSchedule topology spread constraint. On hostnames this counts only if one node has half of the pods.",
-        title="the topology spread constraint of {object} no longer holds: {counts} pods by {key}, against a maxSkew "
-        "of {skew}; scale-downs and new nodes do not heed it",
+        title="the topology spread constraint of {object} no longer holds",
+        why=("it has {counts} pods by {key}, against a maxSkew of {skew}", "scale-downs and new nodes do not heed it"),
+        brief="the pods of {object} are spread unevenly over {key}",
         fix="restart the workload with matchLabelKeys: [pod-template-hash] in the constraint",
     ),
     "no-spare-replica": Code(
         when="In `stowplan plan --no-replay`, workloads have no more replicas than they need to serve.",
-        title="{workloads:workload} would be down while one pod moves, for lack of a spare replica: {objects}",
+        title="{workloads:workload} would be down while one pod moves, for lack of a spare replica",
+        where="{objects}",
+        brief="{objects} {many:has|have} no spare replica, and {many:is|are} down while a pod moves",
         fix=replicas.SPARE_REPLICA,
         is_collective=True,
     ),

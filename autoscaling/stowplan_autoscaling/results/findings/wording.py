@@ -234,7 +234,7 @@ def filled(template: str, found: Finding) -> str:
 
 def usual_fix(found: Finding) -> str:
     """Return the words for a finding that has no edit, whatever its workloads need. Most causes have none."""
-    return edit_wording(found)
+    return "" if fix_of(found).proposers else edit_wording(found)
 
 
 def edit_wording(found: Finding) -> str:
@@ -255,12 +255,10 @@ def reason_clause(evidence: Mapping[str, float | str], *objects: str) -> str:
     return "; ".join(reason_clauses(evidence, *objects))
 
 
-def kept_by(cause: str, objects: Sequence[str], detail: str) -> str:
-    """Return what keeps a node, for a cause of the finding node-kept."""
-    return kept_because(cause, objects, detail).removeprefix("of ")
-
-
 def kept_because(cause: str, objects: Sequence[str], detail: str) -> str:
-    """Return the same as the words that follow "because"."""
+    """Return the clause that follows "because", for a cause of the finding node-kept."""
     clause = all_codes()["node-kept"].causes[cause].why[0]
     return filled(clause, Finding(objects=tuple(objects), evidence={"detail": detail}))
+
+
+kept_by = kept_because

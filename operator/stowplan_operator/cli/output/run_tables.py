@@ -80,8 +80,10 @@ def _findings(report: RunReport) -> Table:
 
 def _finding(finding: Finding) -> Text:
     code = f"{finding.code}/{finding.cause}" if finding.cause else finding.code
-    label = (f"\n{finding.fix_label}: ", "bold")
-    return Text.assemble(one_line(finding.message), (f"  [{code}]", "dim"), label, one_line(finding.fix))
+    text = Text.assemble(one_line(finding.message), (f"  [{code}]", "dim"))
+    if finding.fix:
+        text.append(f"\n{finding.fix_label}: ", "bold").append(one_line(finding.fix))
+    return text
 
 
 def _title(report: RunReport) -> str:

@@ -93,13 +93,11 @@ REASONS: Final = {
     "priority-class": Cause(
         "the PriorityClass {said} does not exist{meant: (the cluster has %)}", "add the PriorityClass {said}"
     ),
-    "limit-range": Cause("{by} refuses them ({said})", Fix("keep its requests and limits within {by}", _higher_bounds)),
-    "refused": Cause("the API server refuses them ({said})", "make the pods meet that rule"),
+    "limit-range": Cause("{by} refuses them ({said})", Fix("raise the maximum of {by}", _higher_bounds)),
+    "refused": Cause("the API server refuses them ({said})"),
 }
 
 SHORTAGES: Final = {
     "quota": Cause("a ResourceQuota refuses more pods{detail: (%)}", _RAISE_QUOTA, traits=Trait.REFUSED),
-    "not-created": Cause(
-        "no pod can be created{detail: (%)}", "make its pods meet the rule that refuses them", traits=Trait.REFUSED
-    ),
+    "not-created": Cause("no pod can be created{detail: (%)}", traits=Trait.REFUSED),
 }

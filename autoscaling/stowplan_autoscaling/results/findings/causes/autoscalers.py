@@ -119,23 +119,27 @@ REASONS: Final = {
     ),
 }
 
+_READING: Final = "{metric} read {value}{metric_unit} against a target of {target}{metric_unit}"
+
 AT_MAXIMUM: Final = {
-    "load": Cause("the load asked for up to {wanted:replica}", RAISE_MAXIMUM),
+    "load": Cause((_READING, "the load asked for up to {wanted:replica}"), RAISE_MAXIMUM),
     "not-falling": Cause(
-        "it does not fall with more replicas", Fix("raise the target above what an idle pod shows", _DROP_METRIC)
+        (_READING, "that metric does not fall with more replicas"), Fix("remove that metric from the HPA", _DROP_METRIC)
     ),
     "modelled-flat": Cause(
-        "the run assumes that it does not fall with more replicas, as no dependence on the load is known",
-        Fix("if that is true, raise the target; otherwise set usage.memoryPerCore", _DROP_METRIC),
+        (
+            _READING,
+            "no dependence on the load is known, so the run assumes that it does not fall with more replicas",
+        ),
+        Fix("remove that metric from the HPA", _DROP_METRIC),
     ),
     "pods-not-ready": Cause(
-        "more replicas would not help, since not all of these are ready",
+        (_READING, "more replicas would not help, since not all of these are ready"),
         "get its pods ready before raising maxReplicas",
         traits=Trait.NOT_READY | Trait.KNOCK_ON,
     ),
     "downstream": Cause(
-        "more replicas would not help, since a downstream limit leaves work for only {useful}",
-        "raise the downstream limit",
+        (_READING, "more replicas would not help, since a downstream limit leaves work for only {useful}"),
     ),
 }
 
@@ -171,48 +175,54 @@ INERT: Final = {
         title="cooldownPeriod ({cooldown:duration}) of {object} has no effect",
     ),
     "target-above-limit": Cause(
-        "with its tolerance, the target of {target}% takes over {threshold}%, and the pods' limit is {ceiling}% of "
-        "their request",
+        (
+            "with its tolerance, the target of {target}% takes over {threshold}%",
+            "the pods' limit is {ceiling}% of their request",
+        ),
         Fix("lower the target to {reachable}%", on_objects(["HorizontalPodAutoscaler"], _reachable_target)),
         title="{object} can never scale up on {metric}",
     ),
 }
 
-_READING: Final = "{metric} read {value}{metric_unit} against a target of {target}{metric_unit}"
 _ASKED: Final = f"{_READING} and asked for {{wanted}}"
+_COOLING: Final = (
+    "KEDA keeps the last replica until no trigger has been active for the cooldownPeriod of {cooldown:duration}"
+)
 _DOUBLING: Final = {"type": "Percent", "value": 100, "periodSeconds": 15}
 _FOUR_PODS: Final = {"type": "Pods", "value": 4, "periodSeconds": 15}
 
 BEHAVIORS: Final = {
     "down-window": Cause(
-        f"{_ASKED}, but the scale-down stabilization window keeps the highest count of {{window:duration}}",
+        (_ASKED, "the scale-down stabilization window keeps the highest count of {window:duration}"),
         _default("scaleDown.stabilizationWindowSeconds", "300"),
     ),
     "up-window": Cause(
-        f"{_ASKED}, but the scale-up stabilization window keeps the lowest count of {{window:duration}}",
+        (_ASKED, "the scale-up stabilization window keeps the lowest count of {window:duration}"),
         _default("scaleUp.stabilizationWindowSeconds", "0"),
     ),
     "down-policy": Cause(
-        f"{_ASKED}, but the scale-down policy allows no larger step{{policies: than %}}",
+        (_ASKED, "the scale-down policy allows no larger step{policies: than %}"),
         _default("scaleDown.policies", as_value([_DOUBLING])),
     ),
     "up-policy": Cause(
-        f"{_ASKED}, but the scale-up policy allows no larger step{{policies: than %}}",
+        (_ASKED, "the scale-up policy allows no larger step{policies: than %}"),
         _default("scaleUp.policies", as_value([_FOUR_PODS, _DOUBLING])),
     ),
-    "down-disabled": Cause(f"{_ASKED}, but scale-down is disabled", _default("scaleDown.selectPolicy", "Max")),
-    "up-disabled": Cause(f"{_ASKED}, but scale-up is disabled", _default("scaleUp.selectPolicy", "Max")),
+    "down-disabled": Cause((_ASKED, "scale-down is disabled"), _default("scaleDown.selectPolicy", "Max")),
+    "up-disabled": Cause((_ASKED, "scale-up is disabled"), _default("scaleUp.selectPolicy", "Max")),
 }
 
 RULES: Final = {
     "target": Cause(f"{_READING}, and the replicas follow it", traits=Trait.FOLLOWS_METRIC),
     "rounding": Cause(
-        f"{_READING}, and the count is rounded up: one replica fewer would read {{fewer}}{{metric_unit}}",
+        (_READING, "the count is rounded up: one replica fewer would read {fewer}{metric_unit}"),
         traits=Trait.FOLLOWS_METRIC,
     ),
     "tolerance": Cause(
-        f"{_READING}, which is within the tolerance of {{tolerance:percent}}, so the autoscaler acts only "
-        "beyond {threshold}{metric_unit}",
+        (
+            f"{_READING}, which is within the tolerance of {{tolerance:percent}}",
+            "the autoscaler acts only beyond {threshold}{metric_unit}",
+        ),
         traits=Trait.FOLLOWS_METRIC,
     ),
     "unready-pods": Cause(
@@ -223,8 +233,10 @@ RULES: Final = {
     "at-max": Cause(f"{_READING}, and {{maximum}} allows no more", traits=Trait.FOLLOWS_METRIC),
     "at-min": Cause(f"{_READING}, which asks for this many", traits=Trait.FOLLOWS_METRIC),
     "cooldown": Cause(
-        f"{_READING}, and KEDA keeps the last replica until no trigger has been active for the cooldownPeriod "
-        "of {cooldown:duration}"
+        (
+            _READING,
+            _COOLING,
+        )
     ),
     **{name: Cause(cause.why) for name, cause in BEHAVIORS.items()},
     "no-metric": Cause("its autoscaler could not read all of its metrics, and left the count as it was"),

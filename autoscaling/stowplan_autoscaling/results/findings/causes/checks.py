@@ -7,7 +7,6 @@ from typing import Final
 from stowplan_autoscaling.inputs.needs import MIN_READY
 
 from .cause import Cause
-from .room import ADD_ROOM
 
 _IF_MEANT: Final = f'annotate it with {MIN_READY}: "0"'
 _RECREATE: Final = "recreate the object to change this"
@@ -17,14 +16,14 @@ _STEP_FIRST: Final = "since Argo Rollouts removes old pods only after a step's n
 REASONS: Final = {
     "pod-security": Cause("its namespace enforces the Pod Security level {by}", "{said}"),
     "absent-object": Cause("{by} does not exist", "add the {kind} that {said} names"),
-    "daemon-too-large": Cause("its pod requests more {resource} than the node has", "lower its {resource} request"),
+    "daemon-too-large": Cause("its pod requests more {resource} than the node has"),
     "daemon-unmatched": Cause(
         "none matches its node selector, affinity and tolerations",
-        f"make them match a node again; if this is meant, {_IF_MEANT}",
+        f"make them match a node again. If this is meant, {_IF_MEANT}",
     ),
     # These quote a controller or the scheduler, where a rehearsal has found no rule that binds.
-    "unplaced": Cause("{said}", ADD_ROOM),
-    "not-admitted": Cause("{said}", "let admission accept its pods"),
+    "unplaced": Cause("{said}"),
+    "not-admitted": Cause("{said}"),
     "surge-pod": Cause("{said}", f"{_MAKE_ROOM} one more pod"),
     # The strategy of an Argo Rollout decides the fix, whichever rule keeps its new pods out.
     "canary-step": Cause("{said}", f"{_MAKE_ROOM} {{pods:more pod}}, {_STEP_FIRST}"),
@@ -42,16 +41,16 @@ REASONS: Final = {
         "{object} leaves {by} without an endpoint: it has no port named {said}", "make targetPort match a port's name"
     ),
     "stopped-backend": Cause(
-        "{object} leaves {by} without an endpoint", f"keep a replica; if this is meant, {_IF_MEANT}"
+        "{object} leaves {by} without an endpoint", f"keep a replica. If this is meant, {_IF_MEANT}"
     ),
     "deleted-backend": Cause(
         "{object} is deleted and leaves {by} without an endpoint",
-        f"delete the Service too; if it is meant to stay, {_IF_MEANT}",
+        f"delete the Service too. If it is meant to stay, {_IF_MEANT}",
     ),
     "absent-node-class": Cause("{object} can launch no node: {by} does not exist", "add {by}"),
     "immutable": Cause("{object} cannot be applied: {said}", _RECREATE),
     "immutable-stateful-set": Cause(
-        "{object} cannot be applied: {said}", f"{_RECREATE}; kubectl delete --cascade=orphan keeps its pods"
+        "{object} cannot be applied: {said}", f"{_RECREATE}. With --cascade=orphan, kubectl delete keeps its pods"
     ),
     "stops-all-pods": Cause(
         "leaves {object} without a ready pod during each rollout",
@@ -60,6 +59,6 @@ REASONS: Final = {
     "replicas-dropped": Cause(
         "cuts {object} from {said} replicas to 1 until its autoscaler acts, if Helm or a client-side apply removes "
         "spec.replicas",
-        "first remove spec.replicas with `kubectl apply edit-last-applied`; a server-side apply needs no such step",
+        "first remove spec.replicas with `kubectl apply edit-last-applied`. A server-side apply needs no such step",
     ),
 }

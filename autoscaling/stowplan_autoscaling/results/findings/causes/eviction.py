@@ -76,7 +76,7 @@ def _allow_drift(_: Problem, pool: Manifest) -> Values:
 
 
 OPEN_BUDGET: Final = Fix("let the budget allow one eviction", _allow_eviction, for_need=needs.instead_of_opening_budget)
-_BUDGET: Final = Cause("{objects} allows no eviction{detail: of %}", OPEN_BUDGET)
+_BUDGET: Final = Cause("{objects} {many:allows|allow} no eviction{detail: of %}", OPEN_BUDGET)
 _UNPROTECT: Final = f"remove the annotation karpenter.sh/do-not-disrupt, {_MAY_LOSE_WORK}"
 
 KEPT: Final = {
@@ -86,17 +86,17 @@ KEPT: Final = {
         "change the selectors so that one PDB selects each pod",
     ),
     "do-not-disrupt": Cause(
-        "of the annotation karpenter.sh/do-not-disrupt on {objects}", Fix(_UNPROTECT, _allow_disruption)
+        "the annotation karpenter.sh/do-not-disrupt protects {objects}", Fix(_UNPROTECT, _allow_disruption)
     ),
     "safe-to-evict": Cause(
         "the annotation cluster-autoscaler.kubernetes.io/safe-to-evict forbids evicting {objects}",
         Fix(f"remove the annotation, {_MAY_LOSE_WORK}", on_templates({_SAFE_TO_EVICT: NULL})),
     ),
     "scale-down-disabled": Cause(
-        "of the annotation cluster-autoscaler.kubernetes.io/scale-down-disabled on {objects}", "remove the annotation"
+        "the annotation cluster-autoscaler.kubernetes.io/scale-down-disabled is set on {objects}"
     ),
     "local-storage": Cause(
-        "of local storage (emptyDir or hostPath) in {objects}",
+        "pods of {objects} have local storage (emptyDir or hostPath)",
         Fix(
             _MAY_LOSE_DATA,
             on_templates({_SAFE_TO_EVICT: "true"}, _MAY_LOSE_DATA),
@@ -104,34 +104,37 @@ KEPT: Final = {
         ),
     ),
     "kube-system-pod": Cause(
-        "of kube-system pods without a PDB: {objects}",
-        Fix("add a PodDisruptionBudget for them", flag("skip-nodes-with-system-pods", "false")),
+        "no PDB allows evicting the kube-system pods of {objects}",
+        Fix("set --skip-nodes-with-system-pods=false", flag("skip-nodes-with-system-pods", "false")),
     ),
     "no-controller": Cause("no built-in controller would recreate {objects}", GIVE_CONTROLLER),
     "min-replica-count": Cause(
-        "of too few replicas in {objects}", Fix("lower --min-replica-count", flag("min-replica-count", "0"))
+        "{objects} {many:has|have} fewer replicas than --min-replica-count",
+        Fix("lower --min-replica-count", flag("min-replica-count", "0")),
     ),
 }
 
 DRAINS: Final = {
     "tolerates-cordon": Cause(
-        "{objects} tolerates the cordon, so its pods can return to a drained node", TOLERATE_LESS
+        "{objects} {many:tolerates|tolerate} the cordon, so {many:its|their} pods can return to a drained node",
+        TOLERATE_LESS,
     ),
     "pdb": _BUDGET,
     "pdb-waits": Cause(
-        "{objects} allows the next eviction only when a replacement is ready",
-        Fix("raise maxUnavailable", for_need=needs.instead_of_faster_drains),
+        "{objects} {many:allows|allow} the next eviction only when a replacement is ready",
+        Fix("", for_need=needs.instead_of_faster_drains),
     ),
     "pdb-unhealthy": Cause(
-        "{objects} has too few healthy pods, because some are broken already",
+        "{objects} {many:has|have} too few healthy pods, because some are broken already",
         Fix(
-            "repair the pods",
+            "let the budget evict unhealthy pods",
             on_objects(["PodDisruptionBudget"], {"spec.unhealthyPodEvictionPolicy": "AlwaysAllow"}),
             for_need=needs.instead_of_evicting_unhealthy,
         ),
     ),
     "pdb-uncounted": Cause(
-        "{objects} allows no eviction, because it also selects pods whose controller has no scale",
+        "{objects} {many:allows|allow} no eviction, because {many:it also selects|they also select} pods whose "
+        "controller has no scale",
         "leave the pods of Jobs and DaemonSets out of the selector",
     ),
     "pdb-overlap": KEPT["pdb-overlap"],
@@ -155,11 +158,10 @@ DRAINS: Final = {
     ),
     "no-replacement": Cause(
         "no node that fits the pods can be launched, or NotReady nodes use up the disruption budgets",
-        "allow the pool one more node of a type that fits the pods, and remove NotReady nodes",
     ),
 }
 
 LATE_DRAINS: Final = {
     **DRAINS,
-    "slow-stop": Cause("pods take that long to stop", "shorten terminationGracePeriodSeconds"),
+    "slow-stop": Cause("pods take that long to stop, and their terminationGracePeriodSeconds allows it"),
 }

@@ -42,7 +42,7 @@ REASONS: Final = {
     "pods-evicted": Cause(
         "their pods were evicted ({said})", "add a podFailurePolicy that ignores the condition DisruptionTarget"
     ),
-    "deadline": Cause("activeDeadlineSeconds had passed", "raise activeDeadlineSeconds"),
+    "deadline": Cause("activeDeadlineSeconds had passed"),
     "next-run": Cause("the next run was due, and concurrencyPolicy is Replace", "set concurrencyPolicy to Forbid"),
 }
 
@@ -65,16 +65,16 @@ KILLS: Final = {
 FRAGMENTS: Final = {
     "spread": Cause(
         "the scheduler does not pack pods by GPU",
-        Fix("fill one node's GPUs first, with a profile that packs them; it moves no running pod", _pack_gpus),
+        Fix("fill one node's GPUs first, with a profile that packs them", _pack_gpus),
     ),
-    "packed": Cause("smaller jobs hold a part of each node", "give large jobs a node pool of their own"),
+    "packed": Cause("smaller jobs hold a part of each node"),
 }
 
 GANGS: Final = {
-    "no-room": Cause("they were not all there, or did not all fit", "add capacity"),
+    "no-room": Cause("they were not all there, or did not all fit"),
     "partial": Cause(
         "some of them held nodes meanwhile",
-        "enable the Coscheduling plugin in their profile; if it is on, add capacity",
+        "enable the Coscheduling plugin in their profile, if it is off",
     ),
     "no-pod-group": Cause("the PodGroup does not exist", "add the PodGroup"),
 }

@@ -24,9 +24,9 @@ def repair_first(need: Need) -> str:
 def instead_of_replicas(need: Need) -> str:
     """Return the advice for downtime that a second replica does not cure."""
     if need.singleton and not need.peers:
-        return f'accept the downtime with the annotation {MIN_READY}: "0"; {_ONLY_ONE[need.singleton]}'
+        return f'accept the downtime with the annotation {MIN_READY}: "0", since {_ONLY_ONE[need.singleton]}'
     if need.has_data and need.replicas <= 1:
-        return f"turn on replication in {need.manager or 'its configuration'}; more pods alone do not share its state"
+        return f"turn on replication in {need.manager or 'its configuration'}. More pods alone do not share its state"
     return _SPARE if need.ready >= max(need.replicas, 2) else ""
 
 
@@ -50,12 +50,12 @@ def instead_of_spread(need: Need) -> str:
     """Return the advice for a lost node that a spread constraint does not cure."""
     if (advice := instead_of_second_replica(need)) or not need.has_data:
         return advice
-    return "spread the members over nodes and zones; one that changes its zone needs a new volume"
+    return "spread the members over nodes and zones. One that changes its zone needs a new volume"
 
 
 def instead_of_scaling_out(need: Need) -> str:
     """Return the advice for an overloaded workload that may have only one pod."""
-    return f"give its pod more CPU; {_ONLY_ONE[need.singleton]}" if need.singleton else ""
+    return f"give its pod more CPU, since {_ONLY_ONE[need.singleton]}" if need.singleton else ""
 
 
 def instead_of_replication(need: Need) -> str:
@@ -84,10 +84,10 @@ def instead_of_opening_budget(need: Need) -> str:
     """Return the advice for a workload that needs a budget which allows no eviction."""
     if need.operator:
         if need.unhealthy and OPERATORS[need.operator].role_labels:
-            return f"repair the unhealthy instance; until then {need.operator} does not switch over"
+            return f"repair the unhealthy instance. Until then {need.operator} does not switch over"
         return OPERATORS[need.operator].unblock
     if need.manager:
-        return f"allow for maintenance in {need.manager}; its operator would undo an edit"
+        return f"allow for maintenance in {need.manager}, since its operator would undo an edit"
     if _cannot_spare_a_pod(need):
         return "no pod can go without downtime, so keep the budget and delete the pod by hand in a maintenance window"
     if need.has_data:
@@ -105,4 +105,4 @@ def instead_of_faster_drains(need: Need) -> str:
 def instead_of_evicting_unhealthy(need: Need) -> str:
     """Return the advice for a workload whose drain would still be blocked, or unsafe, without its unhealthy pods."""
     is_enough = need.unhealthy >= need.replicas and not need.has_data and not need.manager
-    return "" if is_enough else "repair the unhealthy pods; the budget protects those that are left"
+    return "" if is_enough else "repair the unhealthy pods. The budget protects those that are left"

@@ -73,9 +73,8 @@ def _tolerate(problem: Problem, pod: Object) -> Values:
 
 
 _DROP_LABEL: Final = on_pods(_without_label, "stop requiring the label {label}, unless a node is meant to have it")
-_ADD_NODE: Final = "add a node with the label {said}, unless the nodeSelector is mistyped"
 _OTHER_VALUES: Final = Cause(
-    "no node has the label {said} of its nodeSelector, only {present}", _ADD_NODE, traits=Trait.LABEL_RULE
+    "no node has the label {said} of its nodeSelector, only {present}", traits=Trait.LABEL_RULE
 )
 
 REASONS: Final = {
@@ -83,23 +82,22 @@ REASONS: Final = {
     "selector-unmet": _OTHER_VALUES,
     "selector-key": Cause(
         "no node has the label {said} of its nodeSelector{meant: (nodes have the key %)}",
-        _ADD_NODE,
         traits=Trait.LABEL_RULE,
     ),
     "node-selector": Cause(
         "no node has the label {said} of its nodeSelector{present: (nodes have %)}",
-        Fix("add a node with the label {said}", _DROP_LABEL, is_tried=True),
+        Fix("stop requiring the label", _DROP_LABEL, is_tried=True),
         traits=Trait.LABEL_RULE,
     ),
     "selector-conflict": Cause(
         "no node has {said} together",
-        Fix("add a node with {said}", _DROP_LABEL, is_tried=True),
+        Fix("stop requiring one of the labels", _DROP_LABEL, is_tried=True),
         traits=Trait.LABEL_RULE,
     ),
     "node-affinity": Cause(
-        "no node meets its required node affinity ({said}{present:; nodes have %})",
+        "no node meets its required node affinity ({said}{present:, and nodes have %})",
         Fix(
-            "add a node that meets the node affinity, unless that is mistyped",
+            "stop requiring the label",
             _DROP_LABEL,
             is_tried=True,
         ),
@@ -109,16 +107,16 @@ REASONS: Final = {
         "no node with {said} takes another pod, and no node pool launches such a node{present: (only %)}",
         Fix("let a node pool launch nodes with {said}", _label_pool, _DROP_LABEL, is_tried=True),
     ),
-    "pinned": Cause("no other node meets the {said} of {object}", "add such a node elsewhere"),
+    "pinned": Cause("no other node meets the {said} of {object}"),
     "taint": Cause(
         "it does not tolerate the taint {said} of the nodes that it could use",
         Fix(
-            "add a node without that taint, unless it is meant to run there",
+            "tolerate the taint",
             on_pods(_tolerate, "tolerate {said}"),
             is_tried=True,
         ),
     ),
-    "windows-only": Cause("the nodes that it could use run Windows, which it does not select", "add Linux nodes"),
+    "windows-only": Cause("the nodes that it could use run Windows, which it does not select"),
     "stray-taint": Cause(
         "the nodes that could take it ({by}) have the taint {said}, which others of their kind lack",
         "remove the taint {said} from {by}, if it is no longer needed",
@@ -140,7 +138,6 @@ REASONS: Final = {
     "node-not-ready": Cause("the nodes that could take it are NotReady ({said})", "bring back {said}"),
     "volume": Cause(
         "no node that it could use can have its volume{claims: %}: {said}",
-        "provide a volume for the claim where a node can attach it",
         traits=Trait.HOLDS_ON_NEW_NODES,
         shortage="volume",
     ),

@@ -29,7 +29,6 @@ from stowplan_autoscaling.spec.values import parse_duration
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
 
 from .cause import Cause, Fix
-from .room import MORE_PODS
 from .traits import Trait
 
 
@@ -113,7 +112,7 @@ REMOVE_LATER: Final = Fix(
 )
 
 KEPT: Final = {
-    "pod-limit": Cause("of the limit{detail: of %} pods per node in {objects}", MORE_PODS),
+    "pod-limit": Cause("the nodes of {objects} reach the limit{detail: of %} pods per node (maxPods)"),
     "disruption-budget": Cause(
         "a disruption budget of {objects} allows 0 nodes",
         Fix("let the budget allow at least one node", _on_pools(_open_budgets)),
@@ -123,25 +122,30 @@ KEPT: Final = {
         Fix("set consolidateAfter to a duration", _on_pools(lambda _: {"consolidateAfter": "5m"})),
     ),
     "spot-to-spot-off": Cause(
-        "Karpenter's feature gate SpotToSpotConsolidation is off, so that no spot node of {objects} is replaced "
-        "by a cheaper one",
+        (
+            "Karpenter's feature gate SpotToSpotConsolidation is off",
+            "no spot node of {objects} is replaced by a cheaper one",
+        ),
         "set SpotToSpotConsolidation=true in Karpenter's FEATURE_GATES",
     ),
-    "min-values": Cause("fewer cheaper instance types fit than minValues of {objects} asks for", "lower minValues"),
-    "static-pool": Cause("{objects} is a static pool{detail: of % nodes}", "lower the pool's replicas"),
+    "min-values": Cause("fewer cheaper instance types fit than minValues of {objects} asks for"),
+    "static-pool": Cause("{objects} {many:is a static pool|are static pools}{detail: of % nodes}"),
     "spot-too-few-types": Cause(
-        "Karpenter replaces a spot node only if 15 cheaper instance types fit, and {objects} allows {detail}",
-        "allow more instance types in the NodePool",
+        "Karpenter replaces a spot node only if 15 cheaper instance types fit, "
+        "and {objects} {many:allows|allow} {detail}",
     ),
     "when-empty": Cause(
-        "consolidationPolicy is WhenEmpty in {objects}",
+        "consolidationPolicy is WhenEmpty in {objects}, so only empty nodes are removed",
         Fix(
             "set consolidationPolicy to WhenEmptyOrUnderutilized",
             _on_pools(lambda _: {"consolidationPolicy": "WhenEmptyOrUnderutilized"}),
         ),
     ),
     "consolidate-after": Cause(
-        "of consolidateAfter{detail: (%)} in {objects}, which restarts whenever a pod comes or goes",
+        (
+            "consolidateAfter{detail: (%)} has not passed in {objects}",
+            "that timer restarts whenever a pod comes or goes",
+        ),
         Fix("lower consolidateAfter", _on_pools(_consolidate_sooner)),
         traits=Trait.TIMER,
     ),
@@ -149,7 +153,8 @@ KEPT: Final = {
         "scale-down is disabled for {objects}", Fix("set --scale-down-enabled=true", flag("scale-down-enabled", "true"))
     ),
     "pool-minimum": Cause(
-        "of the minimum size{detail: (%)} of {objects}", Fix("lower the pool's minimum", _lower_minimum)
+        "{objects} {many:is at its|are at their} minimum size{detail: (%)}",
+        Fix("lower the pool's minimum", _lower_minimum),
     ),
     "utilization-threshold": Cause(
         "requests are above the scale-down utilization threshold{detail: (%)} in {objects}",
@@ -176,9 +181,8 @@ KEPT: Final = {
 UNBUDGETED: Final = {
     "schedule": Cause(
         "a budget limits nothing outside its schedule",
-        'add a budget without a schedule; to forbid disruption at some times, give that one nodes: "0"',
     ),
-    "reason": Cause("no budget names that reason", "add a budget without reasons"),
+    "reason": Cause("no budget names that reason"),
 }
 
 CHOICES: Final = {
@@ -197,16 +201,17 @@ CHOICES: Final = {
 REASONS: Final = {
     "pool-weight": Cause("NodePool {others} suits them too, and lost by its weight ({said}), whatever its prices"),
     "pool-name": Cause(
-        "NodePool {others} suits them too, and lost by its name: at equal weights, Karpenter takes the last pool in "
-        "the alphabet, whatever its prices"
+        (
+            "NodePool {others} suits them too, and lost by its name",
+            "at equal weights, Karpenter takes the last pool in the alphabet, whatever its prices",
+        )
     ),
 }
 
 INERT: Final = {
     "expander-priorities": Cause(
         "no pattern of its ConfigMap ranks one node group above another, so the choice is left to the expander {by}",
-        "match the names that the provider gives the groups, such as those of the Auto Scaling groups, with a "
-        "pattern like .*NAME.*",
+        "match the provider's names of the groups, such as those of Auto Scaling groups, with a pattern like .*NAME.*",
         title="the priority expander has no effect",
     ),
 }

@@ -143,7 +143,7 @@ def _spread_first(topology: str, problem: Problem) -> Remedy:
 
 
 def _spreading(topology: str) -> Fix:
-    advice = f"add a topologySpreadConstraint on {topology}, with room for its pods in another such domain"
+    advice = f"add a topologySpreadConstraint on {topology}"
     return Fix(advice, partial(_spread_first, topology), is_tried=True)
 
 
@@ -156,18 +156,24 @@ _SOFT_SPREAD: Final = on_pods(_schedule_anyway)
 _USE_SERVICE: Final = "use a Service instead of the hostPort"
 _NO_HOST_PORT: Final = on_pods(_without_host_ports, _USE_SERVICE)
 _OWN_LABELS: Final = "set the labelSelector to the labels of its own pods"
-_EVEN_ROOM: Final = "add room in the domains that have the fewest of its pods"
+_SOFTEN: Final = "relax the topology spread constraint"
 _BETWEEN_PODS: Final = Trait.POD_RULE | Trait.HOLDS_ON_NEW_NODES
 
 REASONS: Final = {
     "host-port": Cause(
         "its hostPort {said} is taken on every node with room",
-        Fix("add a node for each Pending pod", old_pod_first, *GROW_GROUP, _NO_HOST_PORT, is_tried=True),
+        Fix(
+            "let an old pod go first, grow a node group of fixed size, or drop the hostPort",
+            old_pod_first,
+            *GROW_GROUP,
+            _NO_HOST_PORT,
+            is_tried=True,
+        ),
     ),
     "anti-affinity": Cause(
         "its required pod anti-affinity rules out each {said} that has a matching pod, and no other has room",
         Fix(
-            "add a node in a further {said} for each Pending pod",
+            "let an old pod go first, or make the anti-affinity preferred",
             old_pod_first,
             on_pods(partial(_preferred, "podAntiAffinity"), "make the anti-affinity preferred"),
             *GROW_GROUP,
@@ -179,14 +185,13 @@ REASONS: Final = {
     ),
     "others-anti-affinity": Cause(
         "the required anti-affinity of other pods keeps it off every node with room",
-        "add a node apart from those pods",
         traits=_BETWEEN_PODS,
         shortage="constraints",
     ),
     "pod-affinity": Cause(
         "its required pod affinity finds no pod{present: with %} in the {said} of a node with room",
         Fix(
-            "make room beside a matching pod",
+            "let an old pod go first, or make the pod affinity preferred",
             old_pod_first,
             on_pods(partial(_preferred, "podAffinity"), "make the pod affinity preferred"),
             is_tried=True,
@@ -196,14 +201,14 @@ REASONS: Final = {
     ),
     "spread": Cause(
         "its topology spread constraint ({said}) rules out every node with room",
-        Fix(_EVEN_ROOM, old_pod_first, on_pods(_without_min_domains), _SOFT_SPREAD, is_tried=True),
+        Fix(_SOFTEN, old_pod_first, on_pods(_without_min_domains), _SOFT_SPREAD, is_tried=True),
         traits=_BETWEEN_PODS,
         shortage="constraints",
     ),
     "spread-taints": Cause(
         "its topology spread constraint ({said}) counts tainted or lost nodes as places to spread to",
         Fix(
-            _EVEN_ROOM,
+            _SOFTEN,
             on_pods(_honor_taints, "set nodeTaintsPolicy: Honor in the constraint"),
             _SOFT_SPREAD,
             is_tried=True,
@@ -213,7 +218,7 @@ REASONS: Final = {
     ),
     "spread-label": Cause(
         "the nodes with room lack the label {said} of its topology spread constraint{meant: (they have %)}",
-        Fix("give the nodes the label {said}", on_pods(_without_unknown_topology), is_tried=True),
+        Fix(_SOFTEN, on_pods(_without_unknown_topology), is_tried=True),
         traits=_BETWEEN_PODS,
         shortage="constraints",
     ),
@@ -237,14 +242,13 @@ KEPT: Final = {
         traits=Trait.KEEPS_APART,
     ),
     "required-affinity": Cause(
-        "of the required pod anti-affinity or affinity of {objects}",
-        "replace the rule with a topology spread constraint that lets pods share a node",
+        "a required pod anti-affinity or affinity ties down the pods of {objects}",
     ),
     "required-spread": Cause(
-        "of the DoNotSchedule topology spread constraint of {objects}",
+        "the DoNotSchedule topology spread constraint of {objects} allows no other node",
         Fix("raise maxSkew", on_templates(partial(_wider_spread, "DoNotSchedule"))),
     ),
-    "host-port": Cause("of the hostPort of {objects}", Fix(_USE_SERVICE, _NO_HOST_PORT)),
+    "host-port": Cause("the hostPort of {objects} is taken on the other nodes", Fix(_USE_SERVICE, _NO_HOST_PORT)),
 }
 
 NOT_SPREAD: Final = {

@@ -117,9 +117,7 @@ _SPREAD: Final = Fix(
 )
 _PROTECT: Final = "run at least 2 replicas and add a PodDisruptionBudget that keeps one available"
 PROTECT: Final = Fix(_PROTECT, _protect, for_need=needs.instead_of_budget)
-SPARE_REPLICA: Final = _keeping_replicas(
-    "if that matters and the program allows it, add a replica and a PodDisruptionBudget"
-)
+SPARE_REPLICA: Final = _keeping_replicas("")
 FREE_VOLUME: Final = Fix(
     "give each pod a claim of its own, as a StatefulSet does",
     on_objects(["Deployment"], _recreate, "set the strategy to Recreate, which stops the old pod first"),
@@ -132,9 +130,7 @@ TOLERATE_LESS: Final = "replace the toleration of all taints by tolerations of t
 REASONS: Final = {
     "on-lost-node": Cause("{by} is not replaced while it is bound to the lost node {said}", _OUT_OF_SERVICE),
     "image-pull": Cause("new pods spent {delay:duration} pulling their image", PRELOAD),
-    "slow-start": Cause(
-        "new pods took {delay:duration} to become ready", "keep spare replicas for that time, with a higher minReplicas"
-    ),
+    "slow-start": Cause("new pods took {delay:duration} to become ready"),
     "volume-in-use": Cause(
         "a new pod cannot attach the ReadWriteOnce volume of {claims}, which a pod of {by} has on another node",
         FREE_VOLUME,
@@ -188,10 +184,8 @@ OUTAGES: Final = {
         _keeping_replicas(ROLL_GENTLY),
         traits=Trait.PLANNED,
     ),
-    "unschedulable": Cause("its pods were Pending{detail: (%)}", room.ADD_ROOM, traits=Trait.LACKS_NODE),
-    "not-created": Cause(
-        "no pod could be created{detail: (%)}", "make its pods meet the rule that refuses them", traits=Trait.REFUSED
-    ),
+    "unschedulable": Cause("its pods were Pending{detail: (%)}", traits=Trait.LACKS_NODE),
+    "not-created": Cause("no pod could be created{detail: (%)}", traits=Trait.REFUSED),
     "not-started": Cause(
         "its pods did not finish starting{detail: (%)}",
         "check the image, the init containers and the start-up time",
@@ -228,7 +222,7 @@ DRILL_OUTAGES: Final = {
 SHORTAGES: Final = {
     "node-start-up": Cause(
         "node start-up is too slow",
-        Fix(room.PLACEHOLDERS, _TWICE, for_need=needs.instead_of_scaling_out),
+        Fix("run more replicas", _TWICE, for_need=needs.instead_of_scaling_out),
         traits=Trait.LAG,
     ),
     "pod-start-up": Cause("pod start-up is too slow", _SPARE_REPLICAS, traits=Trait.LAG),
@@ -246,7 +240,7 @@ SHORTAGES: Final = {
             for_need=needs.instead_of_scaling_out,
         ),
     ),
-    "downstream": Cause("a downstream limit is reached{detail: (%)}", "raise the downstream limit"),
+    "downstream": Cause("a downstream limit is reached{detail: (%)}"),
     "not-evicted": Cause(
         "the pods on the lost nodes are not evicted",
         "tolerate node.kubernetes.io/unreachable only with tolerationSeconds",
@@ -263,7 +257,7 @@ SHORTAGES: Final = {
 FAILED_REQUESTS: Final = {
     "cold-start": Cause(
         "they arrived before its first pod was serving",
-        "keep one replica running; if this was the start of the run, set spec.settle",
+        "if this was the start of the run, set spec.settle",
     ),
     "no-readiness-probe": Cause("pods were Ready and got traffic before they could answer", "add a readiness probe"),
     "oom": resources.OOM,
@@ -272,7 +266,7 @@ FAILED_REQUESTS: Final = {
     ),
     "overloaded": Cause(
         "more arrived than its ready pods could serve in time",
-        Fix("keep more replicas ready (minReplicas under an HPA)", for_need=needs.instead_of_scaling_out),
+        Fix("", for_need=needs.instead_of_scaling_out),
         traits=Trait.OVERLOAD | Trait.KNOCK_ON,
     ),
 }

@@ -17,7 +17,7 @@ from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.spec.recording import Incident
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
-from .cause import Cause, Fix
+from .cause import Cause, Fix, Next
 from .constraint import MemoryNeed
 from .room import quantity
 from .traits import Trait
@@ -98,7 +98,7 @@ OOM: Final = Cause(
 )
 RAISE_REQUEST: Final = "raise the memory requests on that node to what the pods use"
 MORE_MEMORY: Final = Fix(
-    "raise the memory limit, unless the program leaks; the history cannot show how much more it needs",
+    "raise the memory limit, unless the program leaks",
     on_templates(_more_memory),
 )
 REQUEST_USAGE: Final = Fix(
@@ -120,4 +120,11 @@ REASONS: Final = {
         Fix("raise the memory request of {by} to {enough}", on_templates(_enough_request)),
         traits=Trait.OF_ANOTHER,
     ),
+}
+
+_TUNE: Final = Next("find out which requests are safe to lower, and what that saves", "stowplan tune --quick")
+
+IDLE: Final = {
+    "cpu": Cause(fix=_TUNE, title="pods use {used:percent} of the CPU that they request"),
+    "memory": Cause(fix=_TUNE, title="pods use {used:percent} of the memory that they request"),
 }

@@ -216,12 +216,8 @@ def _allow_on_demand(problem: Problem) -> Remedy:
 GROW_GROUP: Final = [partial(_larger_group, nodes) for nodes in (1, 2, 3, 4, 6, 10, 20)]
 _SMALLER: Final = [partial(_smaller_request, share) for share in _SHARES]
 _REPLICATE: Final = "replicate the data to another node and zone"
-ADD_ROOM: Final = "keep room for its pods on the nodes that they may use"
-ADD_POOL: Final = "add a node pool that meets the pod's requests and constraints"
-MORE_OFFERS: Final = "allow more instance types, zones and capacity types"
-MORE_PODS: Final = "raise maxPods, with an IP address for each further pod"
+ADD_ROOM: Final = ""
 OUTRANK: Final = "give it a PriorityClass at least as high as that of the other pods"
-PLACEHOLDERS: Final = "keep spare nodes with placeholder pods"
 RAISE_LIMIT: Final = Fix(
     "raise the {bound}",
     *(partial(higher, factor) for higher in (_higher_total, _higher_limits) for factor in _FACTORS),
@@ -230,21 +226,21 @@ RAISE_LIMIT: Final = Fix(
 
 REASONS: Final = {
     "no-room": Cause(
-        "a pod requests {asked} {resource}, and the nearest node that it could use has {room} free"
-        "{claims:; the nodes with room cannot attach its volume %}",
+        "a pod requests {asked} {resource}, and the nearest node that it could use has {room} free",
         Fix(
-            "add nodes that have {asked} {resource} free for each Pending pod",
+            "let an old pod go first, or grow a node group of fixed size",
             old_pod_first,
             *GROW_GROUP,
             is_tried=True,
         ),
+        if_known=("the nodes with room cannot attach its volume {claims}",),
         shortage="no-room",
         traits=Trait.NEEDS_MORE_NODES,
     ),
     "too-large": Cause(
         "a pod requests {asked} {resource}, and the largest node that it could use has {room}",
         Fix(
-            "add a node that has {asked} {resource}, since more nodes of this size do not help",
+            "lower the request",
             *_SMALLER,
             is_tried=True,
         ),
@@ -252,20 +248,18 @@ REASONS: Final = {
     ),
     "no-type-fits": Cause(
         "no type of NodePool {pool} holds a pod{said: (%)}",
-        Fix("allow a larger instance type in NodePool {pool}", *_SMALLER, is_tried=True),
+        Fix("lower the request", *_SMALLER, is_tried=True),
     ),
     "no-resource": Cause(
         "a pod requests {asked} {resource}, and no node that it could use has any",
-        "add a node that has {resource}",
         shortage="no-room",
     ),
     "daemon-no-room": Cause(
-        "its pods do not fit on their nodes ({said}), and with their priority of {priority} they cannot preempt enough",
-        "give the DaemonSet a PriorityClass above that of the other pods; more nodes do not help a DaemonSet",
+        ("its pods do not fit on their nodes ({said})", "with their priority of {priority} they cannot preempt enough"),
+        "give the DaemonSet a PriorityClass above that of the other pods, since more nodes do not help a DaemonSet",
     ),
     "max-pods": Cause(
-        "the nodes with room have reached their limit of {said} pods",
-        MORE_PODS,
+        "the nodes with room have reached their limit of {said} pods (maxPods)",
         shortage="max-pods",
         traits=Trait.NEEDS_MORE_NODES,
     ),
@@ -274,7 +268,6 @@ REASONS: Final = {
     "volume-lost": Cause("no other node can attach the volume of {claims}", _REPLICATE),
     "min-values": Cause(
         "Karpenter launches no node, because fewer instance types fit the pods than minValues asks for",
-        "lower minValues",
         traits=Trait.POOL_RULE,
     ),
     "gpu-slices": Cause(
@@ -282,12 +275,12 @@ REASONS: Final = {
         "state the slices in the capacity of a NodeOverlay",
         traits=Trait.POOL_RULE,
     ),
-    "out-of-stock": Cause("the provider had {said}", MORE_OFFERS),
-    "no-node": Cause("the node autoscaler adds no node: {said}", ADD_POOL),
-    "node-launch": Cause("new pods waited {delay:duration} for a node", PLACEHOLDERS),
+    "out-of-stock": Cause("the provider had {said}"),
+    "no-node": Cause("the node autoscaler adds no node: {said}"),
+    "node-launch": Cause("new pods waited {delay:duration} for a node"),
     "scheduling-gate": Cause("its pods have the scheduling gate {said}", "have the gate's controller remove it"),
     "no-scheduler": Cause("no scheduler is named {said}", "set schedulerName to a scheduler that runs"),
-    "filter": Cause("{by} rejects every node with room: {said}", "give the pod what {by} asks for"),
+    "filter": Cause("{by} rejects every node with room: {said}"),
 }
 
 SHORTAGES: Final = {
@@ -299,17 +292,14 @@ SHORTAGES: Final = {
     ),
     "no-node": Cause(
         "no node takes the pods{detail: (%)}",
-        Fix("add a node elsewhere that the pods may use", for_need=needs.instead_of_node),
+        Fix("", for_need=needs.instead_of_node),
         traits=Trait.LACKS_CAPACITY | Trait.NEEDS_ANY_NODE | Trait.HAS_RULE,
     ),
     "constraints": Cause(
         "topology spread constraints or pod affinity rule out the nodes that are left{detail: (%)}",
-        "add a node elsewhere that the pods may use",
         traits=Trait.OWN_DESIGN | Trait.HAS_RULE,
     ),
-    "max-pods": Cause(
-        "the nodes have no pod slots or IPs left", MORE_PODS, traits=Trait.LACKS_CAPACITY | Trait.NEEDS_MORE_NODES
-    ),
+    "max-pods": Cause("the nodes have no pod slots or IPs left", traits=Trait.LACKS_CAPACITY | Trait.NEEDS_MORE_NODES),
     "volume": Cause(
         "their volumes are tied to a node or zone",
         Fix(_REPLICATE, for_need=needs.instead_of_replication),

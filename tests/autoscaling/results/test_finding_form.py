@@ -1,0 +1,119 @@
+"""Every code, cause and reason renders as a card that is read at a glance."""
+
+import re
+from string import Formatter
+
+import pytest
+from msgspec.structs import replace
+
+from stowplan_autoscaling.experiment import comparison
+from stowplan_autoscaling.experiment.wording.finding_cards import finding_card
+from stowplan_autoscaling.results.findings import finding, sentence, with_action
+from stowplan_autoscaling.results.findings.codes import CODES, REASONS
+from stowplan_autoscaling.results.findings.templates import as_sentence, named
+from stowplan_autoscaling.results.findings.wording import brief_of
+from stowplan_autoscaling.results.report import ClusterQuote, FindingCost, FixEdit
+
+OBJECTS = ["Deployment shop/web", "Deployment shop/api", "Deployment shop/cart"]
+MOST_WORDS = 25
+EDIT = FixEdit(object=OBJECTS[0], key="replicas", value="2")
+
+
+def evidence_for(code, *causes):
+    """Return a value for each field of the templates: a number where one of them formats it as such."""
+    templates = [code.title, code.where, code.brief, *code.why]
+    for cause in causes:
+        templates += [cause.title, *cause.why, *cause.if_known, cause.fix.advice, cause.fix.command]
+    evidence = {}
+    for template in templates:
+        for _, name, form, _ in Formatter().parse(template):
+            if name and form and "%" not in form:
+                evidence[name] = 3
+            elif name:
+                evidence.setdefault(name, "Some-value")
+    own = {"object", "objects", "many", "cause", "amount", "namespace"}
+    return {name: value for name, value in evidence.items() if name not in own}
+
+
+def every_finding():
+    for name, code in CODES.items():
+        for cause in code.causes or [""]:
+            yield finding(name, OBJECTS, cause=cause, **evidence_for(code, code.cause_named(cause)))
+    for name, reason in REASONS.items():
+        yield finding("pods-pending", OBJECTS, reason=name, **evidence_for(CODES["pods-pending"], reason))
+
+
+def faults_of(found):
+    card = finding_card(found)
+    if not card.title or card.title.endswith(".") or re.match(r"[a-z]+ ", card.title):
+        yield f"no title: {card.title}"
+    for text in (card.title, brief_of(found), *(line.text for line in card.lines)):
+        for part in re.split(r"(?<=\.) ", text):
+            if len(part.split()) > MOST_WORDS or ";" in part or "{" in part:
+                yield part
+    yield from (why for why in found.why if why.startswith("Of ") or not why.endswith("."))
+
+
+def test_every_code_cause_and_reason_keeps_the_form():
+    assert [(found.code, found.cause, fault) for found in every_finding() for fault in faults_of(found)] == []
+
+
+def test_the_message_and_the_fix_are_made_from_the_parts():
+    found = finding("broken-in-snapshot", OBJECTS[:1], cause="gated", pods=2, detail="quota")
+    assert found.title == "Deployment shop/web has 2 pods stuck in Pending"
+    assert found.why == ("The pods wait behind the scheduling gate quota.",)
+    assert found.message == f"{found.title}: the pods wait behind the scheduling gate quota"
+    assert (found.action.label, found.action.text) == ("Next", as_sentence(found.fix))
+
+
+def test_a_workload_that_is_down_says_so_first_and_has_the_command_for_its_log():
+    evidence = {"detail": "container app: Error", "pods": 1, "pod": "web-0", "container": "app", "restarts": 63}
+    found = finding("broken-in-snapshot", OBJECTS[:1], cause="crash", down=OBJECTS[0], lasted=14400, **evidence)
+    quote = ClusterQuote(text="Liveness probe failed", count=190, age_seconds=120)
+    card = finding_card(replace(found, quote=quote))
+    assert card.title == "Deployment shop/web has had no ready pod for 4 h"
+    assert [line.label for line in card.lines] == ["Why", "Cluster", "Next"]
+    assert "restarted 63 times" in card.lines[0].text
+    assert card.lines[1].text == '"Liveness probe failed" (190 times, last 2 min before the snapshot)'
+    assert [line.label for line in card.public_lines] == ["Why", "Next"]
+    assert card.command == "kubectl logs -n shop web-0 -c app --previous"
+
+
+@pytest.mark.parametrize(("trial", "labels"), [("fixed", ["Fix"]), ("harmless", ["Try"]), ("failed", [])])
+def test_only_an_edit_that_ended_the_finding_is_a_fix(trial, labels):
+    found = with_action(replace(finding("oom-killed", OBJECTS[:1], kills=2), edits=(EDIT,), fix="do it", trial=trial))
+    card = finding_card(found, "stowplan plan")
+    assert [line.label for line in card.lines] == labels
+    assert bool(card.command) == bool(found.action) == bool(labels)
+
+
+def test_a_finding_may_have_no_action():
+    found = finding("broken-in-snapshot", OBJECTS[:1], cause="pending", pods=1)
+    assert (found.action, found.fix, sentence(found)) == (None, "", found.message)
+
+
+def test_a_result_of_an_earlier_release_still_prints():
+    cost = FindingCost(monthly=140.0)
+    stored = comparison.Finding(code="gone", message="a node stays", fix="remove it", cost=cost, text="", seeds=(1,))
+    card = finding_card(stored)
+    assert (card.title, card.amount, card.lines[0].text) == ("A node stays", "costs 140 a month", "Remove it.")
+    assert finding_card(comparison.Finding(text="only a text", seeds=(1,))).title == "Only a text"
+
+
+@pytest.mark.parametrize(
+    ("objects", "text"),
+    [
+        (["NodePool a"], "NodePool a"),
+        (["NodePool a", "NodePool b"], "NodePools a and b"),
+        (OBJECTS, "Deployments shop/web, shop/api and 1 more"),
+        (["Job a/b", "Node c"], "Job a/b and Node c"),
+    ],
+)
+def test_two_objects_are_named_and_the_others_counted(objects, text):
+    assert named(objects) == text
+
+
+def test_a_name_keeps_its_case_at_the_start_of_a_sentence():
+    assert as_sentence("maxReplicas is 4") == "maxReplicas is 4."
+    assert as_sentence("shop/web waits") == "shop/web waits."
+    assert as_sentence("the pod waits") == "The pod waits."
