@@ -13,7 +13,7 @@ from stowplan_autoscaling.edits.origins import rollouts_of
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.pools.group_objects import added_groups, group_names
 from stowplan_autoscaling.results.backtest import Backtest
-from stowplan_autoscaling.results.survey import SurveyedNode, read_pool_sizes, read_survey
+from stowplan_autoscaling.results.survey import SurveyedNode, read_pool_sizes
 from stowplan_autoscaling.results.undo import read_undo
 from stowplan_autoscaling.spec.candidates import Goal
 from stowplan_autoscaling.spec.measures import (
@@ -49,6 +49,7 @@ from .comparison import (
 )
 from .coverage import changes_of, coverage_of
 from .findings import explanations_of, findings_of
+from .idle_autoscaler import nodes_of_today
 from .judging.case import case_of, rescaled
 from .judging.judge import Decision, judge
 from .judging.outcomes import BILLS, COSTS, FOOTPRINT, with_workloads
@@ -64,7 +65,7 @@ from .pricing.choice import Prices
 from .quoting import with_quotes
 from .reviewing import rehearsal_gaps, review_of, rulings_of, with_rollouts
 from .settings import Settings, changes, effects_of, settings_of_all, settings_report
-from .symptoms import with_symptoms
+from .today import findings_of_today
 from .unknown_effects import UnknownEffects
 from .wording.sizes import requests_sentence
 from .wording.summary import verdict
@@ -151,7 +152,7 @@ def report_of(
     footprints = {name: [run.footprints or {} for run in own] for name, own in runs.items()}
     coverage = coverage_of(whole, changed, backtest, saving, of_runs, footprints=footprints)
     of_changes = list(change_assumptions(whole, changed, bands, runs))
-    nodes = read_survey(plan.source) if spec.recording else ()
+    nodes = nodes_of_today(plan) if spec.recording else ()
     report = ComparisonReport(
         schema=SCHEMA,
         name=plan.name,
@@ -453,7 +454,7 @@ def _candidate(
     if candidate.name == plan.baseline and plan.first.recording is None:
         findings = (*findings, *shrinkage(by_seed))
     if candidate.name == plan.baseline and plan.first.spec.recording is not None and runs:
-        findings = with_quotes(with_symptoms(findings, plan), plan.whole.source)
+        findings = with_quotes(findings_of_today(findings, plan, by_seed), plan.whole.source)
     return CandidateReport(
         name=candidate.name,
         description=candidate.description,

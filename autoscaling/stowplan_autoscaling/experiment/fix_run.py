@@ -14,9 +14,13 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.findings import is_broken, sentence, with_action
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
+from stowplan_autoscaling.results.records import TABLES, PodRecord
 
 from .edit_effect import EditEffect, RunState, effect_on
+from .idle_autoscaler import is_idle_autoscaler
+from .run_tables import read_rows
 from .short_runs import EDITED, ShortRun, ShortRuns
+from .spare_replicas import spare_replica_findings
 from .wording.answer import causes_of
 from .wording.growth import first_limits
 from .wording.narrowing import narrowed
@@ -225,14 +229,25 @@ class _Trial:
         """Return whether the run with the edits ends a finding, and the real cluster would do the same."""
         if has_trait(found, _NOT_SHOWN | Trait.TIMER):
             return False
+        if any(map(is_idle_autoscaler, self._findings)) and _needs_autoscaler(found, after):
+            return False
         return self._effect_on(found, after).outcome == "fixed"
+
+
+def _needs_autoscaler(found: Finding, run: ShortRun) -> bool:
+    """Return whether a finding ends only if nodes go, or whether its pods are on nodes that the run launched."""
+    real = {"", *(node.name for node in run.loaded.of("Node"))}
+    workloads = {*found.objects, *found.involved}
+    pods = read_rows(run.folder, TABLES[PodRecord], "workload", "node")
+    return bool(found.cost.monthly) or any(workload in workloads and node not in real for workload, node in pods)
 
 
 def _state_of(run: ShortRun) -> RunState:
     """Return what a short run shows. Its timers begin with it, so they say nothing about an edit."""
     report = run.report
+    lasting = [found for found in report.finding_details if not has_trait(found, Trait.TIMER)]
     return RunState(
-        findings=[found for found in report.finding_details if not has_trait(found, Trait.TIMER)],
+        findings=[*lasting, *spare_replica_findings(run.loaded)],
         cost=None if report.cost is None else report.cost.total,
         pending={workload.workload for workload in report.workloads if workload.pending.final},
     )

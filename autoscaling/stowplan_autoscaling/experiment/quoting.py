@@ -44,6 +44,7 @@ _TOPICS_OF_SYMPTOMS: Final = {
     **dict.fromkeys(("image", "crash", "unready", "volume-in-use"), (Topic.CONTAINERS,)),
     **dict.fromkeys(("autoscaler", "no-request", "at-max"), (Topic.SCALING,)),
     **dict.fromkeys(("drain", "drain-unhealthy", "cordoned"), (Topic.SCALE_DOWN, Topic.BUDGET)),
+    "no-scale-up": (Topic.PENDING, Topic.SCALE_UP),
     "not-created": (Topic.WORKLOAD,),
     "rollout": _OF_WORKLOADS,
 }

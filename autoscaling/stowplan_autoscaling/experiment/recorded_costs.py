@@ -88,6 +88,10 @@ class RecordedCosts:
         }
         return with_unallocated(curves, total)
 
+    def monthly_price(self, workload: str) -> float:
+        """Return what one pod of a workload costs a month, as a share of its nodes."""
+        return self._pod_price(workload, self._cluster.requested[workload].pod) * HOURS_PER_MONTH
+
     def _placed_pods(self, workload: str) -> Floats:
         return self._usage.pods(workload).clip(max=self._placed.get(workload, np.inf))
 

@@ -1,4 +1,4 @@
-"""Find the HPAs that the recording shows flapping, or held at one of their bounds by CPU utilization."""
+"""Find the HPAs that the recording shows flapping, held at a bound or by memory, or misled by a release."""
 
 from __future__ import annotations
 
@@ -20,15 +20,26 @@ from stowplan_autoscaling.results.hpa_history import (
     calming_window,
     is_flapping,
     is_minimum_idle,
+    is_target_low,
 )
-from stowplan_autoscaling.results.report import Finding
+from stowplan_autoscaling.results.report import Finding, FindingCost
+from stowplan_autoscaling.spec.timeline import Rollout
 
-from .pricing.placement import CPU, Placement
+from .pricing.placement import CPU, MEMORY, Placement
 from .pricing.recorded import RecordedCluster
+from .recorded_costs import RecordedCosts
 from .recorded_usage import RecordedUsage, UsageSeries
-from .run_tables import Held
+from .run_tables import Floats, Held
 
 _TOLERANCE: Final = 1.1
+_LEAST_IDLE: Final = 4
+"""Memory holds idle replicas if there are this many times as many as the CPU asks for."""
+_RELEASE_LAG: Final = 180.0
+"""Recorded CPU is a mean over some minutes, so it moves within this many seconds of a release."""
+_WARM_UP: Final = 900.0
+_STEADY: Final = 600.0
+"""The load is read for this many seconds before a release, and after its pods have had `_WARM_UP` seconds."""
+_JUMP: Final = 1.5
 
 
 class _Step(NamedTuple):
@@ -47,7 +58,7 @@ class _Step(NamedTuple):
 def recorded_hpa_findings(loaded: LoadedSimulation) -> Iterator[Finding]:
     """Yield a finding for each such HPA."""
     hpas = loaded.of("HorizontalPodAutoscaler")
-    if loaded.recording is None or not hpas:
+    if not hpas:
         return
     cluster = RecordedCluster(Placement(loaded))
     usage, period = RecordedUsage(cluster), loaded.spec.sampling.period / SECOND
@@ -55,8 +66,61 @@ def recorded_hpa_findings(loaded: LoadedSimulation) -> Iterator[Finding]:
     edited = {manifest.described: seconds for seconds, manifest in loaded.timeline.edits}
     for hpa in hpas:
         if requested := cluster.requested.get(target_of(hpa)):
-            yield from _at_bounds(hpa, usage.of(target_of(hpa)), float(requested.pod[CPU]), period)
-            yield from _flapping(hpa, requested.pods, edited.get(hpa.described, 0.0), loaded)
+            series = usage.of(target_of(hpa))
+            yield from _held_by_memory(hpa, series, requested.pod, cluster)
+            if loaded.recording is not None:
+                yield from _at_bounds(hpa, series, float(requested.pod[CPU]), period)
+                yield from _flapping(hpa, requested.pods, edited.get(hpa.described, 0.0), loaded)
+                yield from _inflated(hpa, series, usage.seconds, loaded)
+
+
+def _utilization_target(hpa: Manifest, resource: str) -> int | None:
+    sources = (metric.resource for metric in default_hpa(autoscaler_of(hpa)).spec.metrics if metric.resource)
+    return next((source.target.average_utilization for source in sources if source.name == resource), None)
+
+
+def _held_by_memory(hpa: Manifest, series: UsageSeries, pod: Floats, cluster: RecordedCluster) -> Iterator[Finding]:
+    """Yield a finding if pods with next to no load stay, because their idle size is at the HPA's memory target."""
+    spec = default_hpa(autoscaler_of(hpa)).spec
+    on_cpu, on_memory = _utilization_target(hpa, "cpu"), _utilization_target(hpa, "memory")
+    replicas = int(series.pods.min())
+    if not (on_cpu and on_memory and pod[CPU] and pod[MEMORY] and series.cpu.any()) or len(spec.metrics) != 2:
+        return
+    wanted = max(math.ceil(series.cpu.max() / (pod[CPU] * on_cpu / 100)), spec.min_replicas or 1)
+    if not _LEAST_IDLE * wanted <= replicas < spec.max_replicas:
+        return
+    used = float((100 * series.memory / (series.pods * pod[MEMORY])).min())
+    if used >= on_memory:
+        monthly = RecordedCosts(cluster, {}, {}).monthly_price(target_of(hpa)) * (replicas - wanted)
+        yield finding(
+            "hpa-held-by-memory", (hpa.described, target_of(hpa)),
+            FindingCost(monthly=monthly, currency=cluster.placement.loaded.prices.currency), metric="memory",
+            replicas=replicas, wanted=wanted, value=round(used), target=on_memory,
+        )  # fmt: skip
+
+
+def _inflated(hpa: Manifest, series: UsageSeries, seconds: Floats, loaded: LoadedSimulation) -> Iterator[Finding]:
+    """Yield a finding if a release made the CPU and the replicas jump, and both then fell back to where they were."""
+    releases = (change for change in loaded.timeline.changes if isinstance(change, Rollout))
+    moments = [release.at for release in releases if release.workload == target_of(hpa)]
+    for began in moments if _utilization_target(hpa, "cpu") else ():
+        before = (seconds >= began - _STEADY - _RELEASE_LAG) & (seconds < began - _RELEASE_LAG)
+        during = (seconds >= began) & (seconds < began + _WARM_UP)
+        after = (seconds >= began + _WARM_UP) & (seconds < began + _WARM_UP + _STEADY)
+        if not (before.any() and after.any()):
+            continue
+        usual, most = int(series.pods[before].max()), int(series.pods[during].max())
+        load = float(series.cpu[before].mean())
+        burning = seconds[during & (series.cpu > _JUMP * load)]
+        is_sudden = len(burning) > 0 and burning[0] <= began + _RELEASE_LAG
+        is_over = series.cpu[after].mean() <= _TOLERANCE**2 * load and series.pods[after].min() <= usual + 1
+        if is_sudden and is_over and most >= max(usual + 2, 1.3 * usual):
+            yield finding(
+                "hpa-inflated", (hpa.described, target_of(hpa)), FindingCost(), cause="release", replicas=most,
+                wanted=usual, first=float(began), seconds=60 * math.ceil((burning[-1] - began) / 60),
+                is_peak=int(series.cpu[during].max() == series.cpu.max()),
+            )  # fmt: skip
+            return
 
 
 def _flapping(hpa: Manifest, replicas: Held, since: float, loaded: LoadedSimulation) -> Iterator[Finding]:
@@ -87,16 +151,16 @@ def _flapping(hpa: Manifest, replicas: Held, since: float, loaded: LoadedSimulat
 def _at_bounds(hpa: Manifest, series: UsageSeries, request: float, period: float) -> Iterator[Finding]:
     """Yield the findings of one HPA, whose pods request so many cores and are sampled every `period` seconds."""
     spec, objects = default_hpa(autoscaler_of(hpa)).spec, (hpa.described, target_of(hpa))
-    on_cpu = (metric.resource for metric in spec.metrics if metric.resource and metric.resource.name == "cpu")
-    target = next((resource.target.average_utilization for resource in on_cpu), None)
+    target = _utilization_target(hpa, "cpu")
     if not target or not request or not series.cpu.any():
         return
     needed = series.cpu / (request * target / 100)
     least, most, peak = spec.min_replicas or 1, spec.max_replicas, float(needed.max())
     seconds = period * int(((series.pods == most) & (needed > _TOLERANCE * most)).sum())
     if seconds >= SECONDS_AT_MAX:
+        cause = "low-target" if is_target_low(target, target * peak / most) else "load"
         yield finding(
-            "hpa-at-max", objects, cause="load", metric="cpu", value=round(target * peak / most), target=target,
+            "hpa-at-max", objects, cause=cause, metric="cpu", value=round(target * peak / most), target=target,
             unit="%", metric_unit="%", replicas=most, useful=most, seconds=seconds, wanted=math.ceil(peak),
             lasted=seconds,
         )  # fmt: skip

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.loading.rebuilding import replicas_of
+from stowplan_autoscaling.results.findings import finding
 
 from .placeholders import placeholders_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.results.report import Finding
 
 
 def without_spare_replica(loaded: LoadedSimulation) -> list[str]:
@@ -22,3 +25,9 @@ def without_spare_replica(loaded: LoadedSimulation) -> list[str]:
             if 0 < replicas <= need.at(replicas):
                 names.append(name)
     return sorted(names)
+
+
+def spare_replica_findings(loaded: LoadedSimulation, broken: Container[str] = ()) -> list[Finding]:
+    """Return the one finding about these workloads, if there are any. A further replica helps no `broken` one."""
+    single = [name for name in without_spare_replica(loaded) if name not in broken]
+    return [finding("no-spare-replica", single, workloads=len(single))] if single else []

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -11,12 +12,12 @@ import msgspec
 from stowplan_autoscaling.ecosystem.clouds import is_serverless
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.results import RunReport, UnfinishedError
-from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.causes.traits import Trait
-from stowplan_autoscaling.results.findings.edits import respecting
+from stowplan_autoscaling.results.findings.edits import Fixes
 from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.levels import rounded
-from stowplan_autoscaling.results.survey import read_survey, summed, surveyed_pools
+from stowplan_autoscaling.results.node_map import read_node_map
+from stowplan_autoscaling.results.survey import read_survey, read_symptoms, summed, surveyed_pools
 
 from .assembling import report_of
 from .comparison import ComparisonReport, Scope
@@ -25,10 +26,12 @@ from .pricing.placement import Placement
 from .pricing.recorded import RecordedCluster
 from .recorded_costs import Capacity, RecordedCosts
 from .runner import RunFailedError
-from .spare_replicas import without_spare_replica
+from .spare_replicas import spare_replica_findings
+from .today import NODE_KEPT
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.results.report import Finding
 
     from .plan import Plan
     from .short_runs import ShortRuns
@@ -58,6 +61,24 @@ def describe_cluster(plan: Plan, runs: ShortRuns, capacities: Mapping[str, Capac
     )
 
 
+def _without_inventions(findings: Sequence[Finding], whole: LoadedSimulation) -> list[Finding]:
+    """Return a short run's findings without its own kept nodes, and without harm to pods that are really Ready."""
+    node_map = read_node_map(Path(whole.source).parent)
+    if node_map is None:
+        return list(findings)
+    troubled = {pod.owner for pod in node_map.pods if not pod.node}
+    troubled.update(name for symptom in read_symptoms(whole.source) for name in symptom.objects)
+    troubled.update(incident.workload for incident in (whole.spec.recording.incidents if whole.spec.recording else ()))
+    healthy = {pod.owner for pod in node_map.pods} - troubled
+
+    def is_invented(found: Finding) -> bool:
+        is_preempted = found.code == "pods-preempted" or found.evidence.get("reason") == "preempted"
+        ends_pods = is_preempted or found.cost.outage_seconds > 0 or has_trait(found, Trait.LACKS_MEMORY)
+        return ends_pods and healthy.issuperset(found.objects)
+
+    return [found for found in findings if found.code != NODE_KEPT and not is_invented(found)]
+
+
 def _with_survey(metrics: Mapping[str, float], whole: LoadedSimulation) -> dict[str, float]:
     """Return the metrics with the node-hours of each pool, and without a history with the shares of the survey."""
     values, nodes = dict(metrics), read_survey(whole.source)
@@ -79,13 +100,14 @@ def _measures(
     cluster = RecordedCluster(Placement(whole))
     # Within minutes, it is chance which pods lose their node. Such findings are left to the replay.
     findings = [found for found in short.finding_details if not has_trait(found, Trait.CHURN)]
+    findings = _without_inventions(findings, whole)
     # Replicas that are Pending or refused pay for no node.
     unplaced = (found for found in findings if has_trait(found, Trait.LACKS_NODE | Trait.REFUSED))
     lacking = {name for found in unplaced for name in found.objects}
     hosts = Placement(today).hosts
     costs = RecordedCosts(cluster, capacities, {name: hosts[name].total() for name in lacking})
-    if single := without_spare_replica(today):
-        findings.append(respecting(finding("no-spare-replica", single, workloads=len(single)), today.needs))
+    down = {str(symptom.evidence.get("down")) for symptom in read_symptoms(whole.source)}
+    findings += map(Fixes(today).added_to, spare_replica_findings(today, lacking | down))
     return Measures(
         schema=SCHEMA,
         version=short.inputs.version,

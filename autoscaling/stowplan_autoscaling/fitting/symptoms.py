@@ -118,6 +118,7 @@ class _Snapshot:
             evidence: dict[str, float | str] = {"detail": detail, "pods": len(pods)}
             if by := broken[kinds.index((cause, detail))][1].by:
                 evidence["by"] = by
+            evidence |= _attempts(broken[kinds.index((cause, detail))][0])
             if len(broken) == len(live) and _runs_for_good(pods[0]):
                 # The workload has been down since its last pod broke.
                 evidence["down"] = str(workload)
@@ -225,6 +226,21 @@ class _Snapshot:
 
 def _condition(value: Object, name: str) -> Object:
     return next((found for found in entries(at(value, "status"), "conditions") if found.get("type") == name), {})
+
+
+def _attempts(pod: Object) -> dict[str, float | str]:
+    """Return the evidence of a broken pod: its name, and how often and how its failing container has ended."""
+    evidence: dict[str, float | str] = {"pod": key_of(pod).name}
+    failure, status = container_failure(pod), at(pod, "status")
+    for container in (*entries(status, "initContainerStatuses"), *entries(status, "containerStatuses")):
+        if failure is not None and container.get("name") == failure.container:
+            evidence["container"] = failure.container
+            if isinstance(restarts := container.get("restartCount"), int):
+                evidence["restarts"] = restarts
+            ended = at(container, "state", "terminated") or at(container, "lastState", "terminated")
+            if isinstance(code := ended.get("exitCode"), int):
+                evidence["exit_code"] = str(code)
+    return evidence
 
 
 def _broken_since(pod: Object) -> object:

@@ -48,7 +48,7 @@ def resumed(objects: Sequence[Manifest]) -> tuple[list[Manifest], list[str]]:
     for each in left:
         if each.kind in {"Pod", "Node"}:
             _times(each)
-    unready = sorted(each.described for each in left if each.dumped and each.kind == "Node" and _is_unready(each))
+    unready = sorted(each.described for each in left if each.dumped and each.kind == "Node" and is_unready(each))
     warning = (
         f"snapshot: nodes that are not ready stay so, {some_of(unready)}: they use up Karpenter's disruption budgets"
     )
@@ -210,5 +210,6 @@ def _priority_classes(objects: Sequence[Manifest]) -> Iterator[Manifest]:
             )
 
 
-def _is_unready(node: Manifest) -> bool:
+def is_unready(node: Manifest) -> bool:
+    """Return whether a node's condition Ready is False or Unknown."""
     return any(each.type == "Ready" and each.status != "True" for each in _outline(node).status.conditions)

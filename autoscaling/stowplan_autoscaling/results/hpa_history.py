@@ -18,6 +18,9 @@ SECONDS_AT_MAX: Final = 300.0
 REVERSAL_WITHIN: Final = 900.0
 """Scaling one way within so many seconds of scaling the other way is a reversal."""
 USUAL_WINDOW: Final = 300.0
+USUAL_TARGET: Final = 60
+"""Pods that use up to this percentage of their CPU request need no further replica."""
+_LOW_TARGET: Final = 30
 _LONGEST_WINDOW: Final = 3600
 
 FAILURES: Final = ("FailedGet", "Invalid", "Ambiguous")
@@ -28,6 +31,11 @@ _STATE: Final = attrgetter("current", "proposed", "desired", "metric", "reason")
 def is_at_max(row: AutoscalerSample) -> bool:
     """Return whether maxReplicas denied a sync the replicas that its metric asked for."""
     return row.reason == AT_MAX and (row.proposed or 0) > row.desired
+
+
+def is_target_low(target: float, peak: float) -> bool:
+    """Return whether an HPA is at its maximum only for its CPU target. `peak` is the utilization with all replicas."""
+    return target <= _LOW_TARGET and peak <= USUAL_TARGET
 
 
 def is_minimum_idle(least: int, wanted: int, seconds: float) -> bool:

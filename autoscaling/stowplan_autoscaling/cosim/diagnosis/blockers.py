@@ -7,10 +7,12 @@ from collections.abc import Iterator
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
+from stowplan_autoscaling.cosim.observers.node_pools import pool_name
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import cause_has
 from stowplan_autoscaling.results.survey import NodeBlocker
+from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.values import format_duration
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import DOWN_IN_COOLDOWN
 from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import GroupConfig
@@ -23,7 +25,7 @@ from stowplan_autoscaling.supply.karpenter.disruption.candidates import Candidat
 from stowplan_autoscaling.supply.karpenter.disruption.commands import EMPTY, UNDERUTILIZED
 from stowplan_autoscaling.supply.karpenter.disruption.consolidation import MIN_TYPES_FOR_SPOT_TO_SPOT, may_consolidate
 from stowplan_autoscaling.supply.karpenter.disruption.simulation import Scene
-from stowplan_autoscaling.supply.karpenter.labels import CAPACITY_TYPE, DO_NOT_DISRUPT, TRUE
+from stowplan_autoscaling.supply.karpenter.labels import CAPACITY_TYPE, DO_NOT_DISRUPT, INITIALIZED, TRUE
 from stowplan_autoscaling.supply.karpenter.node_pools import WHEN_EMPTY
 from stowplan_autoscaling.supply.karpenter.pods import is_disruptable, is_evictable
 from stowplan_autoscaling.supply.karpenter.requirement import one_of
@@ -41,11 +43,12 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.assembly import Assembly
     from stowplan_autoscaling.cosim.world import World
     from stowplan_autoscaling.supply.machines import Machine
+    from stowplan_autoscaling.supply.pools import Pool
     from stowplan_scheduler.framework.pod_info import PodInfo, PodShape
 
     from .what_if import WhatIf
 
-_USUAL_TIMER: Final = 10 * MINUTE
+USUAL_TIMER: Final = 10 * MINUTE
 """This is the Cluster Autoscaler's default. A timer up to this long counts as a transient blocker."""
 
 _BY_DRAIN_RULE: Final = {
@@ -93,6 +96,9 @@ class Rules(Protocol):
 
     def may_replace(self, machine: Machine) -> bool:
         """Return whether the autoscaler would replace the node with a cheaper one."""
+
+    def outweighed(self, machine: Machine) -> list[Pool]:
+        """Return the pools that the autoscaler tries only after that of the node, because of their weight."""
 
     def refused_replacement(self, machine: Machine) -> tuple[float, list[Blocker]]:
         """Return what a cheaper node would save per hour, and the rules by which the autoscaler does not launch it."""
@@ -148,8 +154,18 @@ class KarpenterRules:
         self._now = world.kernel.now
         self._what_if = what_if
         self._loop = loop
+        self._pools = world.simulation.pools
         self._budgets = _Budgets(world, what_if)
         self.heeds_preferences = not loop.engine.options.ignore_preferences
+        self._sizes = Counter[str]()
+        self._unready: dict[str, list[str]] = {}
+        """By pool, these nodes were not ready in the snapshot. They stay so, and count against its budgets."""
+        dumped = {node.name for node in world.simulation.of("Node") if node.dumped}
+        for name, node in sorted(world.server.all("Node").items()):
+            pool = pool_name(node.metadata.labels)
+            self._sizes[pool] += 1
+            if name in dumped and name not in what_if.nodes and node.metadata.labels.get(INITIALIZED) == TRUE:
+                self._unready.setdefault(pool, []).append(name)
 
     def blockers(self, machine: Machine) -> Iterator[Blocker]:
         """See Rules."""
@@ -178,9 +194,13 @@ class KarpenterRules:
         elif pool.disruption.policy == WHEN_EMPTY and not is_empty:
             yield Blocker("when-empty", name)
         elif since is None:
-            yield Blocker("consolidate-after", name, format_duration(after), is_passing=after <= _USUAL_TIMER)
-        if not allowed(pool, 1, EMPTY if is_empty else UNDERUTILIZED, self._now):
+            yield Blocker("consolidate-after", name, format_duration(after), is_passing=after <= USUAL_TIMER)
+        unready = self._unready.get(pool.name, [])
+        at_once = allowed(pool, max(self._sizes[pool.name], 1), EMPTY if is_empty else UNDERUTILIZED, self._now)
+        if not at_once:
             yield Blocker("disruption-budget", name)
+        elif at_once <= len(unready):
+            yield Blocker("budget-used-up", name, some_of([f"Node {node}" for node in unready], 2))
 
     def minimum(self, machine: Machine) -> int:
         """See Rules."""
@@ -193,6 +213,14 @@ class KarpenterRules:
     def may_replace(self, machine: Machine) -> bool:
         """See Rules. Spot nodes are left out: their replacement has conditions of its own."""
         return machine.offer.capacity_type != SPOT
+
+    def outweighed(self, machine: Machine) -> list[Pool]:
+        """See Rules."""
+        own = self._loop.node_pools[machine.pool.name]
+        lower = {
+            pool.name for pool in self._loop.node_pools.values() if pool.weight < own.weight and pool.replicas is None
+        }
+        return [pool for pool in self._pools if pool.name in lower]
 
     def refused_replacement(self, machine: Machine) -> tuple[float, list[Blocker]]:
         """See Rules. Karpenter's own scheduler finds the replacement."""
@@ -305,7 +333,7 @@ class AutoscalerRules:
             cause, length = "scale-down-delay", self._autoscaler.options.scale_down_delay_after_add
         else:
             return
-        yield Blocker(cause, pool, format_duration(length), is_passing=length <= _USUAL_TIMER)
+        yield Blocker(cause, pool, format_duration(length), is_passing=length <= USUAL_TIMER)
 
     def minimum(self, machine: Machine) -> int:
         """See Rules."""
@@ -319,6 +347,10 @@ class AutoscalerRules:
     def may_replace(self, machine: Machine) -> bool:
         """See Rules."""
         return False
+
+    def outweighed(self, machine: Machine) -> list[Pool]:
+        """See Rules."""
+        return []
 
     def refused_replacement(self, machine: Machine) -> tuple[float, list[Blocker]]:
         """See Rules."""

@@ -148,7 +148,8 @@ class Diagnosis:
         requested = sum(count.cpu for count in assembly.book.nodes.values())
         if requested > _GROWTH * self._requested:
             self._requested = requested
-            pools = () if rules is None else world.simulation.pools
+            working = [pool for pool in world.simulation.pools if pool.name not in world.simulation.failing_pools]
+            pools = [] if rules is None else working
             provided = {
                 name for gap in world.simulation.gaps if gap.code == "nodes-on-demand" for name in gap.workloads
             }

@@ -87,6 +87,7 @@ class FixTrial:
         if edit is not None:
             sample = _edited(sample, edit)
         pools = [_edited_pool(pool, edits, origins) for pool in placement.launches.pools]
+        pools = [pool for pool in pools if pool.name not in self._assembly.world.simulation.failing_pools]
         with self._what_if.trial() as snapshot:
             for name in filter(placement.leaving.__contains__, self._what_if.nodes):
                 snapshot.remove(name)

@@ -21,6 +21,7 @@ from stowplan_autoscaling.results.hpa_history import (
     is_at_max,
     is_flapping,
     is_minimum_idle,
+    is_target_low,
 )
 from stowplan_autoscaling.results.report import AutoscalerReport, Finding, FindingCost
 from stowplan_scheduler.quantity import NANOS, parse_quantity
@@ -196,6 +197,9 @@ class HpaDiagnosis:
             cause = "downstream"
         elif history.at_max.is_open and self._workload is not None and self._workload.states["ready"] < row.desired:
             cause = "pods-not-ready"
+        elif row.metric == "cpu" and is_percent and row.target:
+            peak = row.target * history.most_proposed / row.desired
+            cause = "low-target" if is_target_low(row.target, peak) else cause
         return finding(
             "hpa-at-max",
             self._objects,

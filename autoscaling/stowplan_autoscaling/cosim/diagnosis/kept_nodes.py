@@ -25,6 +25,7 @@ from .what_if import WhatIf, empty_node, fullness
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.supply.machines import Machine
+    from stowplan_autoscaling.supply.pools import Pool
     from stowplan_scheduler.cache.node_info import NodeInfo
     from stowplan_scheduler.framework.pod_info import PodInfo
 
@@ -39,6 +40,8 @@ _MOST_TYPES: Final = 3
 _MOST_REPLACED: Final = 50
 _HALF_EMPTY: Final = 0.5
 """Refused replacements are examined for at most `_MOST_REPLACED` nodes, each with less than this share requested."""
+_WORTH_MOVING: Final = 0.15
+"""Weights are deliberate, so another pool is named only if it is cheaper by this share."""
 _NEARLY_EMPTY: Final = 0.25
 """A required rule is deliberate, so it is a finding only if it keeps a node with less than this share requested."""
 _ENOUGH_NODES: Final = 3
@@ -133,11 +136,14 @@ class DrainRound:
                 rules.append(Blocker("pool-minimum", f"NodePool {machine.pool.name}", str(least)))
             yield name, machine.offer.price, list(dict.fromkeys([*blockers, *rules]))
         for name in staying:
-            if blocked[name] and (saving := self._cheaper(self._machines[name])):
+            if blocked[name] and (saving := self._cheaper(self._machines[name], self._machines[name].pool)[0]):
                 yield name, saving, blocked[name]
-        free = [name for name in staying if not blocked[name] and self._fullness[name] < _HALF_EMPTY]
-        for name in free[:_MOST_REPLACED]:
-            saving, blockers = self._rules.refused_replacement(self._machines[name])
+        free = [name for name in staying if not blocked[name]]
+        half_empty = [name for name in free if self._fullness[name] < _HALF_EMPTY][:_MOST_REPLACED]
+        for name in free:
+            saving, blockers = self._in_lighter_pool(self._machines[name])
+            if not blockers and name in half_empty:
+                saving, blockers = self._rules.refused_replacement(self._machines[name])
             if blockers:
                 yield name, saving, blockers
 
@@ -246,19 +252,27 @@ class DrainRound:
                         lost.append(cause)
         return lost
 
-    def _cheaper(self, machine: Machine) -> float:
-        """Return the hourly saving of the cheapest instance type that holds the node's pods."""
+    def _cheaper(self, machine: Machine, pool: Pool) -> tuple[float, str]:
+        """Return the hourly saving and the name of a pool's cheapest instance type that holds the node's pods."""
         if not self._rules.may_replace(machine):
-            return 0.0
+            return 0.0, ""
         what_if, name = self._what_if, machine.node
         info = what_if.info(name)
-        for kind, offer in self._sizes.cheaper(machine, info.requested)[:_MOST_TYPES]:
+        for kind, offer in self._sizes.cheaper(machine, info.requested, pool)[:_MOST_TYPES]:
             pods = what_if.unbound(info.pods)
             with what_if.trial() as snapshot:
-                snapshot.rewrite(name, empty_node(node_of(machine.pool, kind, offer, name, ready=True)))
+                snapshot.rewrite(name, empty_node(node_of(pool, kind, offer, name, ready=True)))
                 if all(snapshot.schedule(pod, name).is_success for pod in pods):
-                    return machine.offer.price - offer.price
-        return 0.0
+                    return machine.offer.price - offer.price, kind.name
+        return 0.0, ""
+
+    def _in_lighter_pool(self, machine: Machine) -> tuple[float, list[Blocker]]:
+        """Return what a node of a pool with a lower weight would save, if the node's own pool has none as cheap."""
+        for pool in self._rules.outweighed(machine):
+            saving, kind = self._cheaper(machine, pool)
+            if saving and saving - self._cheaper(machine, machine.pool)[0] >= _WORTH_MOVING * machine.offer.price:
+                return saving, [Blocker("pool-weight", f"NodePool {pool.name}", kind)]
+        return 0.0, []
 
 
 def _has_room(what_if: WhatIf, pod: PodInfo, node: str) -> bool:

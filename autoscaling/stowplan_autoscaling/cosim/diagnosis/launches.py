@@ -78,6 +78,12 @@ class Launches:
                 found = replace(found, said=said, resource=resource, asked=asked, room=room)
         return found
 
+    def failing(self, pod: Pod) -> str:
+        """Name the pools that suit a pod, if the scale-ups of all of them fail in the real cluster."""
+        failing = self._assembly.world.simulation.failing_pools
+        suitable = [pool.name for pool in self.pools if failing and any(self.types_for(pod, pool))]
+        return some_of(suitable) if failing.issuperset(suitable) else ""
+
     def limit(self, pod: Pod, *, is_reached: bool) -> Constraint | None:
         """Return the limit of a pool that suits the pod. Unless one `is_reached` for sure, all must be at theirs."""
         suitable = [pool for pool in self.pools if any(self.types_for(pod, pool))]

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.loading.checks.pool_use import problem_of
+from stowplan_autoscaling.loading.pools.failing_pools import held_pools
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.report import FindingCost
 from stowplan_autoscaling.spec.errors import some_of
@@ -60,11 +61,14 @@ class NodeChoices:
     def __init__(self, assembly: Assembly, sizes: Sizes) -> None:
         self._assembly = assembly
         self._sizes = sizes
+        self._held = held_pools(assembly.world.simulation)
         self._purchases: dict[tuple[str, str, str], _Purchases] = defaultdict(_Purchases)
         if assembly.supply is not None:
             assembly.supply.on_launch = self._launched
 
     def _launched(self, launch: Launch) -> None:
+        if launch.pool in self._held:
+            return
         lives = self._assembly.book.lives
         purchases = self._purchases[launch.pool, launch.instance_type, launch.rule]
         if not purchases.nodes:

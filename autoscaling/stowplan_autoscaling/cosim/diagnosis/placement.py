@@ -19,7 +19,8 @@ from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.results.findings.causes.admission import quota_evidence, refusal_evidence
 from stowplan_autoscaling.results.findings.causes.constraint import Cap, Constraint, Evidence, Shortfall
 from stowplan_autoscaling.results.findings.causes.traits import Trait
-from stowplan_autoscaling.results.findings.wording import reason_has
+from stowplan_autoscaling.results.findings.wording import reason_clause, reason_has
+from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.supply.loops.karpenter_setup import BLACKLISTED
 from stowplan_autoscaling.supply.refusals import Stop
 from stowplan_scheduler.objects import Pod, key_of
@@ -92,13 +93,24 @@ class Placement:
         """Return the rule of the scheduler or the node autoscaler that binds a pod, which need not exist yet."""
         found = self.on_present_nodes(pod)
         life = self.assembly.book.lives.get(pod.key)
+        if found is not None and found.rule == "host-port":
+            found = replace(found, by=self._port_holders(workload, pod))
         if life is not None and life.is_own:
+            if found is not None and found.rule == "host-port":
+                return replace(found, rule="daemon-host-port")
             if isinstance(found, Shortfall):
                 said = f"Insufficient {found.resource}" if found.resource else "Too many pods"
                 return Shortfall("daemon-no-room", said=said, priority=pod.spec.priority or 0)
         elif self.launches.pools and (life is None or life.attempts):
             found = self._why_no_new_node(pod, found, is_real=life is not None)
         return found and replace(found, running=len(self.lives(workload, READY, STARTING)))
+
+    def _port_holders(self, workload: str, pod: Pod) -> str:
+        """Name the other workloads whose running pods have a host port of this pod."""
+        wanted, pods = _host_ports(pod), self.assembly.server.all("Pod")
+        running = (life for life in self.assembly.book.lives.values() if life.state in {READY, STARTING})
+        holders = {owner_name(life) for life in running if wanted & _host_ports(pods[life.key])}
+        return some_of(sorted(holders - {workload}), 2)
 
     def _why_no_new_node(self, pod: ClusterPod, present: Constraint | None, *, is_real: bool) -> Constraint | None:
         """Return why the node autoscaler does not help a pod that `present` keeps off the present nodes."""
@@ -114,6 +126,8 @@ class Placement:
             return misfit
         # What else the present nodes lack, a new one may have.
         present = present and replace(present, also="")
+        if present and (failing := self.launches.failing(pod)):
+            return Constraint("scale-up-fails", pool=failing, also=reason_clause(present.evidence))
         if not is_real:
             return self.launches.limit(pod, is_reached=False) or present
         if refusal and present and reason_has(present.rule, Trait.HOLDS_ON_NEW_NODES):
@@ -208,6 +222,11 @@ class Placement:
         return _Charge(per_pod, missing)
 
 
+def _host_ports(pod: Pod) -> set[tuple[int, str]]:
+    containers = (*pod.spec.containers, *pod.spec.init_containers)
+    return {(port.host_port, port.protocol) for container in containers for port in container.ports if port.host_port}
+
+
 def refusal_of(assembly: Assembly, pod: ClusterPod) -> Constraint | None:
     """Return why the node autoscaler last launched no node for a pod, if it has said so."""
     world = assembly.world
@@ -224,5 +243,7 @@ def refusal_of(assembly: Assembly, pod: ClusterPod) -> Constraint | None:
         return Constraint("gpu-slices")
     sold_out = world.recorder.clues.out_of_stock
     if sold_out is not None and (Stop.BACKOFF in refusal.stops or world.seconds - sold_out.seconds <= _SOLD_OUT):
+        if sold_out.pool in world.simulation.failing_pools:
+            return Constraint("scale-up-fails", pool=sold_out.pool)
         return Constraint("out-of-stock", said=sold_out.message)
     return Constraint("no-node", said=refusal.message) if refusal.message else None

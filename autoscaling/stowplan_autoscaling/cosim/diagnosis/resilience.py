@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.cosim.observers.node_pools import pool_name
-from stowplan_autoscaling.ecosystem.clouds import is_serverless
+from stowplan_autoscaling.ecosystem.clouds import group_of, is_serverless
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.loading.checks.pool_use import problem_of
 from stowplan_autoscaling.results.findings import finding
@@ -122,9 +122,10 @@ def losses(what_if: WhatIf, pools: Sequence[Pool], sizes: Sizes, real: Collectio
         for objects in by_rule.values():
             named = place if cause == "zone" or place in real else ""
             pods, tie = sum(stranded[place][name] for name in objects), tried[place].ties[objects[0]]
-            yield finding(
-                "no-room-after-loss", objects, FindingCost(), cause=cause, place=named, pods=pods, **tie.evidence
-            )
+            evidence = tie.evidence
+            if cause == "node" and (group := group_of(what_if.nodes[place].metadata.labels)):
+                evidence = {"pool": group, **evidence}
+            yield finding("no-room-after-loss", objects, FindingCost(), cause=cause, place=named, pods=pods, **evidence)
 
 
 def _zones(what_if: WhatIf) -> dict[str, str]:

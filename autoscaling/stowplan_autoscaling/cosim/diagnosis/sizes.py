@@ -34,12 +34,12 @@ class Sizes:
             known = self._known[pool.name] = pool, [Size(*amounts(each.allocatable), each) for each in pool.types]
         return known[1]
 
-    def cheaper(self, machine: Machine, requested: Resource) -> list[tuple[MachineType, Offer]]:
-        """Return the cheaper offers that hold `requested`, in the same zone and capacity type, cheapest first."""
+    def cheaper(self, machine: Machine, requested: Resource, pool: Pool) -> list[tuple[MachineType, Offer]]:
+        """Return a pool's cheaper offers that hold `requested`, in the same zone and capacity type, cheapest first."""
         own = machine.offer
         found = [
             (size.type, offer)
-            for size in self.of(machine.pool)
+            for size in self.of(pool)
             if size.cpu >= requested.milli_cpu and size.memory >= requested.memory
             for offer in size.type.offers
             if offer.price < own.price and (offer.zone, offer.capacity_type) == (own.zone, own.capacity_type)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
@@ -13,8 +14,9 @@ from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.results import NullSink
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.survey import SurveyedNode
+from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
 
-from .blockers import rules_of
+from .blockers import USUAL_TIMER, rules_of
 from .kept_nodes import HOURS_A_MONTH, DrainRound, is_timer
 from .node_ages import NodeAges
 from .sizes import Sizes
@@ -24,6 +26,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.assembly import Assembly
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.results.node_map import NodeMap
+    from stowplan_autoscaling.supply.machines import Machine
 
 _WARM_UP: Final = 5 * SECOND
 """In this time, budgets get their status and the node autoscaler sees the cluster."""
@@ -45,6 +48,8 @@ def survey_nodes(assembly: Assembly, node_map: NodeMap) -> list[SurveyedNode]:
     if assembly.provider is None:
         return nodes
     assembly.kernel.run(assembly.kernel.now + _WARM_UP)
+    if isinstance(assembly.supply, KarpenterLoop):
+        _end_short_timers(assembly.supply, assembly.provider.machines, assembly.kernel.now)
     what_if = WhatIf(assembly.world, assembly.book, assembly.stores)
     rules = rules_of(assembly, what_if)
     if rules is None:
@@ -76,6 +81,14 @@ def survey_nodes(assembly: Assembly, node_map: NodeMap) -> list[SurveyedNode]:
         return msgspec.structs.replace(node, state="needed")
 
     return [explained(node) for node in nodes]
+
+
+def _end_short_timers(loop: KarpenterLoop, machines: Mapping[str, Machine], now: int) -> None:
+    """Let Karpenter consider the nodes whose consolidateAfter is of the usual length. A run starts it anew."""
+    for name, machine in machines.items():
+        after, state = loop.node_pools[machine.pool.name].disruption.consolidate_after, loop.state.claim(name)
+        if after is not None and after <= USUAL_TIMER and state is not None and state.claim is not None:
+            loop.state.update_claim(msgspec.structs.replace(state.claim, consolidatable=now), now)
 
 
 def _described(node_map: NodeMap) -> list[SurveyedNode]:

@@ -210,7 +210,16 @@ CODES: Final[Mapping[str, Code]] = {
         title="{object} took the CPU of starting pods for load",
         why=("it scaled to {replicas:replica} at {first:duration} into the run, where {wanted} would do",),
         fix=autoscalers.WARM_UP,
+        causes=autoscalers.INFLATED,
         traits=Trait.CHURN,
+    ),
+    "hpa-held-by-memory": Code(
+        when="An HPA has a CPU and a memory target. Memory never fell below its target, while CPU asked for a quarter "
+        "of the replicas at most. Only a question without a change has this finding.",
+        title="memory holds {object} at {replicas:replica}, where its CPU needs {wanted}",
+        why=("its pods use {value}% of their memory request while they are idle", "the memory target is {target}%"),
+        fix=autoscalers.DROP_MEMORY,
+        traits=Trait.RECORDED,
     ),
     "hpa-at-min": Code(
         when="minReplicas is 4 or more, and for a run of 30 minutes or more the metrics asked for half of it at most.",
@@ -258,6 +267,7 @@ CODES: Final[Mapping[str, Code]] = {
         title="{nodes:node} {nodes:is|are} not needed, but {nodes:stays|stay}",
         where="{names}",
         brief="{nodes:node}{amount: (%)} {nodes:stays|stay} because {cause}",
+        why=("{seen:the % shows this, but not the snapshot}",),
         causes=eviction.KEPT | pod_rules.KEPT | nodes.KEPT,
         is_collective=True,
     ),
@@ -422,7 +432,7 @@ CODES: Final[Mapping[str, Code]] = {
         title="the topology spread constraint of {object} no longer holds",
         why=("it has {counts} pods by {key}, against a maxSkew of {skew}", "scale-downs and new nodes do not heed it"),
         brief="the pods of {object} are spread unevenly over {key}",
-        fix="restart the workload with matchLabelKeys: [pod-template-hash] in the constraint",
+        fix=pod_rules.SPREAD_ANEW,
     ),
     "no-spare-replica": Code(
         when="In `stowplan plan --no-replay`, workloads have no more replicas than they need to serve.",

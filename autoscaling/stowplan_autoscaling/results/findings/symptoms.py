@@ -10,8 +10,6 @@ from .causes.traits import Trait
 from .symptom_code import SYMPTOM, TARGET_MISSING
 
 _PODS: Final = "{object} has {pods:pod}"
-_PENDING: Final = (Trait.LACKS_NODE | Trait.WAITED,)
-_NOT_CREATED: Final = (Trait.REFUSED, "rollout-stalled")
 _NO_DRAIN: Final = "Node {node} is cordoned and cannot be drained"
 _NO_EVICTION: Final = "{object} allows no eviction of {by}"
 _CONDITION: Final = "{many:its|their} condition {detail}"
@@ -19,15 +17,20 @@ _CONDITION: Final = "{many:its|their} condition {detail}"
 CODES: Final = {
     SYMPTOM: Code(
         when="The snapshot of `stowplan plan` shows a failing container, a pod that has been unready for 20 minutes, "
-        "or another of these states that has lasted ten minutes, and no finding of the run explains it. Only the "
+        "or another of these states that has lasted ten minutes, and no run finds its cause. Only the "
         "baseline has this finding.",
         causes={
-            "pending": Cause(title=_PODS + " stuck in Pending", explained_by=_PENDING),
+            "pending": Cause(title=_PODS + " stuck in Pending"),
+            "no-scale-up": Cause(
+                ("a new node of {pool} would take {pods:it|them}", "the node autoscaler has added none"),
+                "read the log of the node autoscaler",
+                title=_PODS + " stuck in Pending",
+                traits=Trait.AUTOSCALER_IDLE,
+            ),
             "scheduler": Cause(
                 "{pods:the pod has|the pods have} the schedulerName {detail}",
                 "check that a scheduler of that name is running",
                 title=_PODS + " stuck in Pending",
-                explained_by=_PENDING,
             ),
             "gated": Cause(
                 "{pods:the pod waits|the pods wait} behind the scheduling gate {detail}",
@@ -37,7 +40,6 @@ CODES: Final = {
             "claim": Cause(
                 "the PersistentVolumeClaim {detail} is not bound",
                 title=_PODS + " stuck in Pending",
-                explained_by=_PENDING,
             ),
             "image": Cause(
                 fix="check the image's name and the pull secret",
@@ -49,26 +51,18 @@ CODES: Final = {
                 ),
                 title=_PODS + " with a failing container ({detail})",
                 if_known=("that container has restarted {restarts:time}", "its last exit code was {exit_code}"),
-                explained_by=("recorded-oom-kills",),
             ),
             "unready": Cause(
                 fix=Next("read the log of such a pod", "kubectl logs -n {namespace} {pod} --all-containers"),
                 title=_PODS + " stuck without becoming Ready",
             ),
-            "not-created": Cause(
-                _CONDITION, title="the API server refuses the pods of {object}", explained_by=_NOT_CREATED
-            ),
+            "not-created": Cause(_CONDITION, title="the API server refuses the pods of {object}"),
             "rollout": Cause(
                 title="the rollout of {object} is past its progress deadline",
-                explained_by=(*_PENDING, *_NOT_CREATED),
             ),
-            "autoscaler": Cause(
-                "its condition {detail}", title="{object} does not scale", explained_by=(Trait.NOT_SCALING,)
-            ),
-            "no-request": Cause(
-                "{detail}", title="{object} cannot compute a utilization", explained_by=("hpa-failing",)
-            ),
-            "at-max": Cause(title="{object} asks for more than its maxReplicas", explained_by=("hpa-at-max",)),
+            "autoscaler": Cause("its condition {detail}", title="{object} does not scale"),
+            "no-request": Cause("{detail}", title="{object} cannot compute a utilization"),
+            "at-max": Cause(title="{object} asks for more than its maxReplicas"),
             "budget": Cause(_CONDITION, title="{object} cannot count its pods, and so allows no eviction"),
             "pool": Cause(_CONDITION, title="{objects} cannot launch nodes"),
             "launch": Cause(_CONDITION, title="{objects} did not become {many:a usable node|usable nodes}"),
@@ -77,7 +71,6 @@ CODES: Final = {
                 "a pod of {by} has that volume on another node",
                 replicas.FREE_VOLUME,
                 title=_PODS + " waiting for the ReadWriteOnce volume of {detail}",
-                explained_by=(Trait.NOT_READY, "rollout-stalled"),
             ),
             "drain": Cause(_NO_EVICTION, eviction.OPEN_BUDGET, title=_NO_DRAIN),
             "drain-unhealthy": Cause(

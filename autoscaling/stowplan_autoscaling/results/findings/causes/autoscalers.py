@@ -18,6 +18,7 @@ from stowplan_autoscaling.edits.remedy import (
 from stowplan_autoscaling.keda.objects import PAUSE, PAUSE_REPLICAS, PAUSE_SCALE_OUT
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
+from stowplan_autoscaling.results.hpa_history import USUAL_TARGET
 
 from .cause import Cause, Fix
 from .traits import Trait
@@ -43,6 +44,10 @@ def _higher_maximum(problem: Problem) -> Remedy:
     return on_objects(_KINDS, {"max": str(wanted)})(problem) if wanted else Remedy()
 
 
+def _usual_target(problem: Problem, _: Manifest) -> Values:
+    return {f"target@{problem.evidence['metric']}": str(USUAL_TARGET)}
+
+
 def _lower_minimum(problem: Problem) -> Remedy:
     lowered = on_objects(_KINDS, {"min": str(max(int(problem.evidence["wanted"]), 2))})(problem)
     return Remedy(settings=lowered.settings, caveat="unless it is headroom for load that this run does not have")
@@ -60,6 +65,13 @@ def _behavior(autoscaler: Manifest) -> str:
 
 def _window(problem: Problem, autoscaler: Manifest) -> Values:
     return {f"{_behavior(autoscaler)}.scaleDown.stabilizationWindowSeconds": str(problem.evidence.get("seconds", 300))}
+
+
+def _wait_for_start(problem: Problem) -> Remedy:
+    def window(_: Problem, autoscaler: Manifest) -> Values:
+        return {f"{_behavior(autoscaler)}.scaleUp.stabilizationWindowSeconds": str(problem.evidence["seconds"])}
+
+    return Remedy(settings=on_objects(_KINDS, window)(problem).settings, caveat="if real load can wait that long")
 
 
 def _default(field: str, value: str) -> Fix:
@@ -121,7 +133,20 @@ REASONS: Final = {
 
 _READING: Final = "{metric} read {value}{metric_unit} against a target of {target}{metric_unit}"
 
+DROP_MEMORY: Final = Fix("remove memory from the metrics", _DROP_METRIC)
+INFLATED: Final = {
+    "release": Cause(
+        ("this followed a release", "the load was the same before and after it"),
+        Fix("let scale-ups wait until new pods have started", _wait_for_start),
+        traits=Trait.RECORDED,
+    ),
+}
+
 AT_MAXIMUM: Final = {
+    "low-target": Cause(
+        "its pods are far from busy, so the target is too low",
+        Fix("raise the target", on_objects(_KINDS, _usual_target)),
+    ),
     "load": Cause((_READING, "the load asked for up to {wanted:replica}"), RAISE_MAXIMUM),
     "not-falling": Cause(
         (_READING, "that metric does not fall with more replicas"), Fix("remove that metric from the HPA", _DROP_METRIC)

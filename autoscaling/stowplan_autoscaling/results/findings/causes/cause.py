@@ -48,8 +48,7 @@ class Cause:
     A text as `fix` is a step that no run can take. `title` replaces that of the code. A clause of `if_known` is left
     out if the evidence lacks one of its fields.
 
-    `shortage` is the cause under which a drill stores a rule that keeps pods Pending. For a symptom of the snapshot,
-    `explained_by` has the traits and codes of the findings that report the same fault with its reason.
+    `shortage` is the cause under which a drill stores a rule that keeps pods Pending.
     """
 
     def __init__(
@@ -61,7 +60,6 @@ class Cause:
         if_known: tuple[str, ...] = (),
         traits: Trait = Trait.NONE,
         shortage: str = "no-node",
-        explained_by: tuple[Trait | str, ...] = (),
     ) -> None:
         self.why = (why,) if isinstance(why, str) else why
         self.fix = Fix(fix) if isinstance(fix, str) else fix
@@ -69,7 +67,6 @@ class Cause:
         self.if_known = if_known
         self.traits = traits
         self.shortage = shortage
-        self.explained_by = explained_by
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterator
 from copy import deepcopy
 from math import ceil, inf
 from typing import Final
 
+from stowplan_autoscaling.cluster.int_or_percent import scaled_value
 from stowplan_autoscaling.edits.edit import ObjectEdit
 from stowplan_autoscaling.edits.groups.offers import offer_for
 from stowplan_autoscaling.edits.remedy import (
@@ -20,16 +22,20 @@ from stowplan_autoscaling.edits.remedy import (
 )
 from stowplan_autoscaling.edits.setters import set_key
 from stowplan_autoscaling.kernel import MINUTE
+from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.dumps import is_unready
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, AUTOSCALER_NAME, GROUP
 from stowplan_autoscaling.spec.node_pools import NodePool
 from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec
 from stowplan_autoscaling.spec.values import parse_duration
-from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
+from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, KARPENTER_POOL_LABEL
 
 from .cause import Cause, Fix
 from .traits import Trait
+
+_MOST_WEIGHT: Final = 100
 
 
 def _is_offered(problem: Problem, setting: Setting) -> bool:
@@ -83,6 +89,33 @@ def _open_budgets(pool: Manifest) -> Values:
     }
 
 
+def _wider_budgets(problem: Problem, pool: Manifest) -> Values:
+    """Let a tenth of a pool's nodes go at once, besides those that are not ready."""
+    nodes = [
+        node
+        for node in problem.origins.loaded.of("Node")
+        if labels_of_node(node).get(KARPENTER_POOL_LABEL) == pool.name
+    ]
+    unready = sum(map(is_unready, nodes))
+    wider = str(unready + ceil(len(nodes) / 10))
+    budgets = entries(at(pool.value, "spec", "disruption"), "budgets")
+    if not budgets:
+        return {"spec.disruption.budgets": as_value([{"nodes": wider}])}
+    values = {}
+    for index, budget in enumerate(budgets):
+        text = str(budget.get("nodes", "10%"))
+        allowed = scaled_value(int(text) if text.isdecimal() else text, len(nodes), round_up=True)
+        if 0 < allowed <= unready:
+            values[f"spec.disruption.budgets[{index}].nodes"] = json.dumps(wider)
+    return values
+
+
+def _highest_weight(problem: Problem, pool: Manifest) -> Values:
+    others = (other for other in problem.origins.loaded.pool_objects if other.kind == pool.kind)
+    weight = 1 + max(at(other.value, "spec").get("weight") or 0 for other in others)
+    return {"spec.weight": str(weight)} if weight <= _MOST_WEIGHT else {}
+
+
 def _consolidate_after(pool: Manifest) -> float:
     text = at(pool.value, "spec", "disruption").get("consolidateAfter") or "0s"
     return inf if text == "Never" else parse_duration(text)
@@ -112,6 +145,23 @@ REMOVE_LATER: Final = Fix(
 )
 
 KEPT: Final = {
+    "autoscaler-idle": Cause(
+        (
+            "the node autoscaler does not act on {objects}",
+            "{nodes:the node has|the nodes have} been spare for much longer than all its timers",
+        ),
+        "check that the node autoscaler runs, and read its log",
+        traits=Trait.AUTOSCALER_IDLE,
+    ),
+    "budget-used-up": Cause(
+        "nodes that are NotReady{detail: (%)} use up the disruption budget of {objects}",
+        Fix("raise the budget", on_objects(["NodePool"], _wider_budgets)),
+    ),
+    "pool-weight": Cause(
+        "{objects}, whose cheaper type{detail: %} would do, has a lower weight",
+        Fix("raise its weight", on_objects(["NodePool"], _highest_weight)),
+        title="{nodes:node} could be cheaper in another pool",
+    ),
     "pod-limit": Cause("the nodes of {objects} reach the limit{detail: of %} pods per node (maxPods)"),
     "disruption-budget": Cause(
         "a disruption budget of {objects} allows 0 nodes",

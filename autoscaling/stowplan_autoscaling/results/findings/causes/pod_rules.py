@@ -27,7 +27,7 @@ from stowplan_scheduler.names import ZONE_LABEL
 
 from .cause import Cause, Fix
 from .constraint import Constraint
-from .room import GROW_GROUP, old_pod_first
+from .room import ADD_NODE, GROW_GROUP, old_pod_first
 from .traits import Trait
 
 _MORE_SKEW: Final = 2
@@ -79,6 +79,16 @@ def _own_labels(problem: Problem, workload: Manifest) -> Values:
         f"spec.template.spec.topologySpreadConstraints[{index}].labelSelector": selector
         for index, rule in enumerate(rules)
         if rule.get("topologyKey") == problem.evidence["key"]
+    }
+
+
+def _per_revision(problem: Problem, workload: Manifest) -> Values:
+    """Count only the pods of one revision. The rollout that this starts also spreads the pods anew."""
+    label = traits_of(workload.kind).revision_label
+    return {
+        f"spec.template.spec.{path}.matchLabelKeys": as_value([label])
+        for path, rule in _hard_spreads(at(workload.value, "spec", "template", "spec"))
+        if label and rule.get("topologyKey") == problem.evidence["key"] and not rule.get("matchLabelKeys")
     }
 
 
@@ -152,6 +162,8 @@ def _without_preference(field: str) -> Fix:
     return Fix(text, on_templates({f"spec.template.spec.affinity.{field}.{_PREFERRED}": NULL}, text))
 
 
+_PER_REVISION: Final = "add matchLabelKeys to the constraint, which also restarts the pods"
+SPREAD_ANEW: Final = Fix(_PER_REVISION, on_templates(_per_revision, _PER_REVISION))
 _SOFT_SPREAD: Final = on_pods(_schedule_anyway)
 _USE_SERVICE: Final = "use a Service instead of the hostPort"
 _NO_HOST_PORT: Final = on_pods(_without_host_ports, _USE_SERVICE)
@@ -160,8 +172,9 @@ _SOFTEN: Final = "relax the topology spread constraint"
 _BETWEEN_PODS: Final = Trait.POD_RULE | Trait.HOLDS_ON_NEW_NODES
 
 REASONS: Final = {
+    "daemon-host-port": Cause("its hostPort {said} is taken on its nodes{by: by %}"),
     "host-port": Cause(
-        "its hostPort {said} is taken on every node with room",
+        "its hostPort {said} is taken on every node with room{by: by %}",
         Fix(
             "let an old pod go first, grow a node group of fixed size, or drop the hostPort",
             old_pod_first,
@@ -185,6 +198,7 @@ REASONS: Final = {
     ),
     "others-anti-affinity": Cause(
         "the required anti-affinity of other pods keeps it off every node with room",
+        ADD_NODE,
         traits=_BETWEEN_PODS,
         shortage="constraints",
     ),

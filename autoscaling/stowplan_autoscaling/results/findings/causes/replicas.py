@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from math import ceil
 from typing import Final
 
 from stowplan_autoscaling.ecosystem.workloads import traits_of
@@ -93,6 +94,28 @@ def _double_replicas(problem: Problem) -> Remedy:
     return Remedy(settings=settings, text="run twice the replicas (minReplicas under an HPA)")
 
 
+def _one_more(problem: Problem) -> Remedy:
+    """Give the first stateless workload a spare replica. Those of kube-system belong to the cluster's provider."""
+    for workload in problem.objects:
+        if traits_of(workload.kind).is_stateless and workload.namespace != "kube-system":
+            replicas = replicas_of(workload) + 1
+            text = f"run {replicas} replicas of {workload.described}"
+            return Remedy(settings=at_least(workload, replicas, problem.origins), text=text, caveat="if it allows that")
+    return Remedy()
+
+
+def _enough_replicas(problem: Problem) -> Remedy:
+    """Add replicas for the share of the load that was not served. Under an autoscaler, other findings have the edit."""
+    served = 1 - float(problem.evidence.get("share", 1))
+    fixed = [workload for workload in problem.objects if problem.origins.scaler_of(workload) is None]
+    settings = [
+        Setting(workload.described, "replicas", str(ceil(replicas_of(workload) / served)))
+        for workload in fixed
+        if served > 0 and traits_of(workload.kind).is_stateless
+    ]
+    return Remedy(settings=settings)
+
+
 def _recreate(problem: Problem, workload: Manifest) -> Values:
     """Stop the old pod first, if that is the only other one that needs the volume."""
     is_alone = problem.evidence["by"] == workload.described and replicas_of(workload) == 1
@@ -117,7 +140,7 @@ _SPREAD: Final = Fix(
 )
 _PROTECT: Final = "run at least 2 replicas and add a PodDisruptionBudget that keeps one available"
 PROTECT: Final = Fix(_PROTECT, _protect, for_need=needs.instead_of_budget)
-SPARE_REPLICA: Final = _keeping_replicas("")
+SPARE_REPLICA: Final = Fix("add a replica", _one_more, for_need=needs.instead_of_replicas)
 FREE_VOLUME: Final = Fix(
     "give each pod a claim of its own, as a StatefulSet does",
     on_objects(["Deployment"], _recreate, "set the strategy to Recreate, which stops the old pod first"),
@@ -266,7 +289,7 @@ FAILED_REQUESTS: Final = {
     ),
     "overloaded": Cause(
         "more arrived than its ready pods could serve in time",
-        Fix("", for_need=needs.instead_of_scaling_out),
+        Fix("add replicas", _enough_replicas, for_need=needs.instead_of_scaling_out),
         traits=Trait.OVERLOAD | Trait.KNOCK_ON,
     ),
 }

@@ -31,7 +31,7 @@ from stowplan_scheduler.quantity import NANOS, format_quantity, parse_quantity
 from stowplan_scheduler.resources import pod_requests
 
 from . import needs
-from .cause import Cause, Fix
+from .cause import Cause, Fix, Next
 from .constraint import Cap, Constraint, Shortfall
 from .traits import Trait
 
@@ -214,6 +214,7 @@ def _allow_on_demand(problem: Problem) -> Remedy:
 
 
 GROW_GROUP: Final = [partial(_larger_group, nodes) for nodes in (1, 2, 3, 4, 6, 10, 20)]
+ADD_NODE: Final = Fix("grow a node group of fixed size", *GROW_GROUP, is_tried=True)
 _SMALLER: Final = [partial(_smaller_request, share) for share in _SHARES]
 _REPLICATE: Final = "replicate the data to another node and zone"
 ADD_ROOM: Final = ""
@@ -225,6 +226,10 @@ RAISE_LIMIT: Final = Fix(
 )
 
 REASONS: Final = {
+    "scale-up-fails": Cause(
+        "the scale-ups of node group {pool} fail, as the Cluster Autoscaler's status shows",
+        Next("read the provider's error", "kubectl get configmap -n kube-system cluster-autoscaler-status -o yaml"),
+    ),
     "no-room": Cause(
         "a pod requests {asked} {resource}, and the nearest node that it could use has {room} free",
         Fix(
@@ -260,6 +265,7 @@ REASONS: Final = {
     ),
     "max-pods": Cause(
         "the nodes with room have reached their limit of {said} pods (maxPods)",
+        ADD_NODE,
         shortage="max-pods",
         traits=Trait.NEEDS_MORE_NODES,
     ),
@@ -337,6 +343,9 @@ SHORTAGES: Final = {
 }
 
 LOSSES: Final = {
-    "node": Cause(title="losing the largest node{place: (%)} would leave {pods:pod} or more Pending"),
+    "node": Cause(
+        fix=Fix("grow a node group of fixed size", partial(_larger_group, 1)),
+        title="losing the largest node{place: (%)} would leave {pods:pod} or more Pending",
+    ),
     "zone": Cause(title="losing zone {place} would leave {pods:pod} or more Pending"),
 }

@@ -43,6 +43,8 @@ class Trait(Flag):
     """The ready pods were too few or too small for their load."""
     NOT_SCALING = auto()
     """An autoscaler does not act."""
+    AUTOSCALER_IDLE = auto()
+    """The real node autoscaler does not do what it does in a run, so no edit that needs it is a fix."""
     LIMITS_GROWTH = auto()
     """More load runs into it."""
     KNOCK_ON = auto()

@@ -1,0 +1,131 @@
+"""An answer about today has the cluster's facts, and a run adds only causes and edits."""
+
+import json
+
+import pytest
+
+from support.drill_clusters import Cluster
+from support.eks_dump import stored
+from support.priced_clusters import NODE, candidates, grouped, plan
+
+LONG_AGO = "2026-01-04T09:00:00Z"
+
+
+def findings(folder, cluster, *options, candidate=0):
+    plan(folder, cluster, *options, "-o", "json")
+    return {(found["code"], found["cause"]): found for found in candidates(folder)[candidate]["findings"]}
+
+
+def with_pending_pod(cluster):
+    """Add a pod that fits on no present node, and has waited for a day."""
+    cluster.deployment("web", 1, "3").deployment("orders", 1, "3")
+    pod = cluster.of("Pod")[-1]
+    del pod["spec"]["nodeName"]
+    pod["metadata"]["creationTimestamp"] = LONG_AGO
+    pod["status"] = {"phase": "Pending"}
+    return cluster
+
+
+def in_backoff(cluster):
+    (config_map,) = cluster.of("ConfigMap")
+    status = json.loads(config_map["data"]["status"])
+    status["nodeGroups"][0]["scaleUp"] = {"status": "Backoff", "backoffInfo": {"errorMessage": "no addresses"}}
+    config_map["data"]["status"] = json.dumps(status)
+    return cluster
+
+
+def one_node_group():
+    return grouped([("work", 1, 1, 5)], flags=None)
+
+
+def with_pod_on_absent_node():
+    cluster = Cluster().deployment("web", 3).deployment("disks", 1, nodeSelector={"role": "storage"})
+    cluster.of("Pod")[-1]["spec"]["nodeName"] = "storage-7"
+    return cluster
+
+
+def test_a_pod_on_a_node_that_the_dump_lacks_stays_ready(tmp_path):
+    assert "the snapshot lacks Node storage-7" in plan(tmp_path, with_pod_on_absent_node())
+    assert [found["code"] for found in candidates(tmp_path)[0]["findings"]] == []
+
+
+def test_a_change_that_needs_the_absent_node_is_not_evaluated(tmp_path):
+    cluster = with_pod_on_absent_node()
+    assert "Not evaluated" in plan(tmp_path, cluster, "--set=deploy/disks:replicas=2")
+    assert [ruling for ruling in rulings(tmp_path) if ruling["kind"] == "harm"] == []
+    plan(tmp_path, cluster, "--set=deploy/web:replicas=4", "--fail-on=harm,not-evaluated")
+
+
+def rulings(folder):
+    return json.loads((folder / "out/comparison.json").read_text())["rulings"]
+
+
+def test_a_group_in_backoff_is_the_cause_and_launches_nothing(tmp_path):
+    found = findings(tmp_path, in_backoff(with_pending_pod(one_node_group())), "--no-replay")
+    (outage,) = [one for one in found.values() if one["objects"] == ["Deployment shop/orders"]]
+    assert outage["evidence"]["reason"] == "scale-up-fails"
+    assert not outage["edits"]
+
+
+@pytest.mark.parametrize(
+    ("setting", "is_evaluated"),
+    [("deploy/web:replicas=4", False), ("nodegroup/work:min=2", False), ("deploy/web:replicas=2", True)],
+)
+def test_only_a_change_that_needs_a_node_of_a_failing_group_is_not_evaluated(tmp_path, setting, is_evaluated):
+    cluster = in_backoff(one_node_group().deployment("web", 1, "1200m"))
+    assert ("Not evaluated" not in plan(tmp_path, cluster, f"--set={setting}")) == is_evaluated
+    assert [ruling for ruling in rulings(tmp_path) if ruling["kind"] == "harm"] == []
+
+
+def test_a_pod_that_a_run_gets_a_node_for_shows_that_the_autoscaler_does_not_act(tmp_path):
+    found = findings(tmp_path, with_pending_pod(one_node_group()), "--no-replay")
+    assert found["broken-in-snapshot", "no-scale-up"]["objects"] == ["Deployment shop/orders"]
+    assert all(one["trial"] != "fixed" for one in found.values())
+
+
+@pytest.mark.parametrize(("budget", "is_used_up"), [(None, True), ("1", True), ("2", False)])
+def test_a_node_that_is_not_ready_uses_up_the_budget(tmp_path, budget, is_used_up):
+    budgets = {"budgets": [{"nodes": budget}]} if budget else {}
+    cluster = Cluster(4, karpenter=["on-demand"], disruption={"consolidateAfter": "30s", **budgets})
+    for node in cluster.of("Node"):
+        node["metadata"]["labels"]["karpenter.sh/initialized"] = "true"
+    cluster.of("Node")[-1]["status"]["conditions"][0]["status"] = "Unknown"
+    kept = findings(tmp_path, cluster, "--no-replay").get(("node-kept", "budget-used-up"))
+    assert (kept is not None) == is_used_up
+    if kept:
+        assert (kept["evidence"]["nodes"], kept["cost"]["monthly"], kept["trial"]) == (3, 3 * NODE, "fixed")
+
+
+@pytest.mark.parametrize(("last_event", "is_idle"), [(LONG_AGO, True), (None, False)])
+def test_an_empty_node_waits_for_timers_only_while_one_can_be_running(tmp_path, last_event, is_idle):
+    cluster = Cluster(2, karpenter=["on-demand"]).deployment("web", 1)
+    empty = cluster.of("Node")[0]
+    empty["metadata"]["creationTimestamp"] = LONG_AGO
+    claim = stored("NodeClaim", "claim", {}, namespace="") | {"apiVersion": "karpenter.sh/v1"}
+    claim["metadata"]["labels"] = empty["metadata"]["labels"]
+    cluster.add(claim | {"status": {"nodeName": empty["metadata"]["name"], "lastPodEventTime": last_event}})
+    assert (("node-kept", "autoscaler-idle") in findings(tmp_path, cluster, "--no-replay")) == is_idle
+
+
+@pytest.mark.parametrize(("target", "used", "key"), [(5, "75m", "target@cpu"), (50, "450m", "max")])
+def test_the_fix_for_an_hpa_at_its_maximum_depends_on_its_target(tmp_path, target, used, key):
+    cluster = Cluster().deployment("web", 3).hpa("web", 3, used, 3)
+    (hpa,) = cluster.of("HorizontalPodAutoscaler")
+    hpa["spec"]["minReplicas"] = 1
+    hpa["spec"]["metrics"][0]["resource"]["target"] = {"type": "Utilization", "averageUtilization": target}
+    (found,) = [one for (code, _), one in findings(tmp_path, cluster, "--no-replay").items() if code == "hpa-at-max"]
+    assert ([edit["key"] for edit in found["edits"]], found["trial"]) == ([key], "fixed")
+
+
+def test_a_replica_more_is_an_edit_that_has_run(tmp_path):
+    found = findings(tmp_path, Cluster().deployment("web", 1), "--no-replay")["no-spare-replica", ""]
+    assert (found["edits"], found["trial"]) == (
+        [{"object": "Deployment shop/web", "key": "replicas", "value": "2"}],
+        "fixed",
+    )
+
+
+def test_the_node_hours_of_the_pools_add_up_without_a_replay(tmp_path):
+    plan(tmp_path, grouped([("work", 2, 2, 5), ("batch", 1, 1, 5)], flags=None).deployment("web", 3), "--no-replay")
+    hours = {name: band["median"] for name, band in candidates(tmp_path)[0]["metrics"].items() if "nodeHours" in name}
+    assert hours == {"nodeHours": 3, "nodeHours.work": 2, "nodeHours.batch": 1}
