@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import codecs
+import re
 from typing import Final
 
 from .errors import InputError
@@ -13,6 +14,19 @@ _BYTE_ORDER_MARKS: Final = (
     (codecs.BOM_UTF16_LE, "utf-16"),
     (codecs.BOM_UTF16_BE, "utf-16"),
 )
+_SPREADSHEETS: Final = (".xlsx", ".xlsm", ".ods")
+"""These are zip archives too, and nobody should unpack them."""
+_ARCHIVES: Final = {
+    "a tar archive": rb"(?s:.{257})ustar(\x00|  \x00)",
+    "a zip archive": rb"PK\x03\x04|PK\x05\x06",
+    "a 7z archive": rb"7z\xbc\xaf\x27\x1c",
+    "a RAR archive": rb"Rar!\x1a\x07",
+    "compressed with bzip2": rb"BZh[1-9]1AY&SY",
+    "compressed with xz": rb"\xfd7zXZ\x00",
+    "compressed with zstd": rb"\x28\xb5\x2f\xfd",
+    "compressed with lz4": rb"\x04\x22\x4d\x18",
+    "compressed with gzip twice": rb"\x1f\x8b",
+}
 
 
 def wide_encoding(start: bytes) -> str:
@@ -36,6 +50,15 @@ def to_utf8(data: bytes, source: str) -> bytes:
         except UnicodeDecodeError as error:
             raise broken_encoding(source, error) from None
     return data.removeprefix(codecs.BOM_UTF8)
+
+
+def refuse_archive(start: bytes, source: str) -> None:
+    """Raise InputError if the bytes, after one layer of gzip, begin an archive such as a support bundle."""
+    if source.lower().endswith(_SPREADSHEETS):
+        return
+    for description, signature in _ARCHIVES.items():
+        if re.match(signature, start):
+            raise InputError(source, "", "", f"is {description}: unpack it, and name the file or folder that it holds")
 
 
 def refuse_spreadsheet(start: bytes, source: str) -> None:

@@ -29,6 +29,7 @@ _LIST_KIND: Final = re.compile(rb'"kind"\s*:\s*"([A-Za-z]+)List"')
 _TRAILING: Final = re.compile(r"trailing characters \(byte (\d+)\)")
 _LOGS_START: Final = b"\n==== START logs for container "
 _LOGS_END: Final = re.compile(rb"==== END logs for container [^\n]*")
+_CLOSING_LINE: Final = b"\nCluster info dumped to "
 
 
 class _ListHead(msgspec.Struct, rename="camel"):
@@ -118,7 +119,10 @@ def plain_documents(data: bytes, source: str) -> list[tuple[str, Any]]:
 
 
 def without_logs(data: bytes) -> bytes:
-    """Without the container logs that `kubectl cluster-info dump` prints between its lists. Line numbers stay."""
+    """Return the output of `kubectl cluster-info dump` without its logs and its closing line. Line numbers stay."""
+    closing = data.rfind(_CLOSING_LINE)
+    if closing >= 0 and b"\n" not in data[closing:].strip():
+        data = data[: closing + 1]
     parts, done = [], 0
     while (start := data.find(_LOGS_START, done)) >= 0:
         found = _LOGS_END.search(data, start)

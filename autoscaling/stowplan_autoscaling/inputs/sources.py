@@ -22,7 +22,7 @@ from enum import Enum
 from pathlib import Path
 from typing import BinaryIO, Final, cast
 
-from .encoding import broken_encoding, refuse_spreadsheet, wide_encoding
+from .encoding import broken_encoding, refuse_archive, refuse_spreadsheet, wide_encoding
 from .errors import InputError
 
 STDIN: Final = "-"
@@ -246,6 +246,7 @@ def _opened(stream: io.BufferedReader, name: str, max_bytes: int | None) -> Open
     if start.startswith(_BYTE_ORDER_MARK):
         stream.read(len(_BYTE_ORDER_MARK))
         start = start.removeprefix(_BYTE_ORDER_MARK)
+    refuse_archive(start, name)
     refuse_spreadsheet(start, name)
     if b"\0" in start:
         raise InputError(name, "", "", "is a binary file: YAML, JSON or CSV text is expected")

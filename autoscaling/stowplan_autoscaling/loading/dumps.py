@@ -22,6 +22,7 @@ from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.workloads import REVISION_HASH_LABEL, template_hash
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL
 from stowplan_scheduler.objects import ObjectMeta, PodStatus
 from stowplan_scheduler.quantity import parse_quantity
 from stowplan_scheduler.timestamps import TimestampError, parse_time
@@ -48,10 +49,10 @@ def resumed(objects: Sequence[Manifest]) -> tuple[list[Manifest], list[str]]:
     for each in left:
         if each.kind in {"Pod", "Node"}:
             _times(each)
-    unready = sorted(each.described for each in left if each.dumped and each.kind == "Node" and is_unready(each))
-    warning = (
-        f"snapshot: nodes that are not ready stay so, {some_of(unready)}: they use up Karpenter's disruption budgets"
-    )
+    unready = [each for each in left if each.dumped and each.kind == "Node" and is_unready(each)]
+    warning = f"snapshot: nodes that are not ready stay so, {some_of(sorted(node.described for node in unready))}"
+    if any(KARPENTER_POOL_LABEL in at(node.value, "metadata", "labels") for node in unready):
+        warning += ": they use up Karpenter's disruption budgets"
     warnings = [warning] if unready else []
     short = {each.name: raised for each in left if each.dumped and each.kind == "Node" and (raised := _raised(each))}
     if short:

@@ -177,6 +177,9 @@ def test_what_a_run_cannot_carry_on_is_a_warning(tmp_path: Path) -> None:
     broken = node("broken")
     broken["metadata"]["uid"], broken["status"]["conditions"][0]["status"] = "broken", "False"
     assert "not ready stay so, Node broken" in warnings_of(tmp_path, broken)
+    assert "Karpenter" not in warnings_of(tmp_path, broken)
+    broken["metadata"]["labels"]["karpenter.sh/nodepool"] = "default"
+    assert "they use up Karpenter's disruption budgets" in warnings_of(tmp_path, broken)
     assert "without a run time in spec.workloads.tasks, Job shop/job" in warnings_of(tmp_path, *dumped(job("1")))
 
 
