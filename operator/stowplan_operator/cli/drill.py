@@ -8,10 +8,19 @@ from typing import Any
 import click
 
 from .compare import OUTPUTS, check_executor, executor_option
+from .example import example_recording
 from .options.gate import fail_on_option
 from .options.groups import GroupedCommand
 from .options.types import duration, folder, given_options, max_input_option
-from .plan import INPUT_NAMES, history_option, input_options, namespace_option, patch_option, set_option
+from .plan import (
+    EXCLUDED_BY_EXAMPLE,
+    INPUT_NAMES,
+    history_option,
+    input_options,
+    namespace_option,
+    patch_option,
+    set_option,
+)
 
 
 def _nodes(ctx: click.Context, param: click.Parameter, value: str) -> str:
@@ -51,7 +60,11 @@ def _ramp(ctx: click.Context, param: click.Parameter, value: str) -> int:
 @patch_option
 @namespace_option
 @click.option("--migrate", type=click.Choice(("karpenter",)), help="Drill before and after a move to Karpenter.")
-@click.option("--example", is_flag=True, help="Drill the bundled example; needs no cluster.")
+@click.option(
+    "--example",
+    is_flag=True,
+    help="Drill a bundled example; needs no cluster. With -f, it is the cluster of plan --example.",
+)
 @history_option("The history in which to find the peak, from 5m to 31d. Default: 24h, or the window of a recording.")
 @input_options
 @click.option(
@@ -137,7 +150,14 @@ def drill(ctx: click.Context, /, **options: Any) -> None:
             raise click.UsageError("--node and --drain are options of the drill node; name that too", ctx)
     check_executor(ctx, options["jobs"], options["executor"])
     of_cluster = {*INPUT_NAMES, "scheduler_for", "base", "migrate", "namespace", "sets", "patches"}
-    if options["example"] and (options["sets"] or options["patches"]):
+    if options["example"] and options["files"]:
+        # The file is written for the cluster that `plan --example` shows, and the drills' own example is another.
+        options["snapshot"] = example_recording(ctx, EXCLUDED_BY_EXAMPLE)
+        options["example"] = False
+        of_cluster.add("example")
+        if not options["quiet"]:
+            click.echo("With -f, the drills run on this cluster, which is that of `plan --example`.\n", err=True)
+    elif options["example"] and (options["sets"] or options["patches"]):
         of_cluster -= {"sets", "patches", "namespace"}
     from stowplan_operator.garbage import relax_collector
 

@@ -109,6 +109,7 @@ patch_option = click.option(
     "input; may be repeated.",
 )  # fmt: skip
 INPUT_NAMES = ["history", *(each.name or "" for each in input_options(click.Command("")).params)]
+EXCLUDED_BY_EXAMPLE = {*INPUT_NAMES, "migrate"} - {"prices", "catalog", "scheduler_config"}
 
 
 @click.command(cls=GroupedCommand, short_help="show costs and problems, or predict a change")
@@ -222,9 +223,7 @@ def plan(ctx: click.Context, /, **options: Any) -> None:
 
     check_executor(ctx, options["jobs"], options["executor"])
     if options["example"]:
-        options["snapshot"] = example_recording(
-            ctx, {*INPUT_NAMES, "migrate"} - {"prices", "catalog", "scheduler_config"}
-        )
+        options["snapshot"] = example_recording(ctx, EXCLUDED_BY_EXAMPLE)
         if not any(options[name] for name in ("files", "base", "sets", "patches", "no_replay")):
             options["files"] = (example_change(quiet=options["quiet"]),)
     options["input_options"] = repeated_options(ctx, ["example", *INPUT_NAMES])

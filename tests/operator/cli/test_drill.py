@@ -2,10 +2,12 @@
 
 import json
 from pathlib import Path
+from zipfile import ZipFile
 
 import pytest
 import yaml
 
+from stowplan_operator.cli.example import example_directory
 from support.commands import invoke
 from support.drill_clusters import ZONE, Cluster
 from support.eks_dump import workload
@@ -54,6 +56,8 @@ def test_a_change_that_makes_a_drill_worse_fails_the_gate(tmp_path):
         (("--max-surge", "0"), "must not both be 0"),
         (("--max-unavailable", "200%"), "a number or a percentage"),
         (("--example", "--snapshot", "cluster.json"), "cannot be used with --example"),
+        (("--example", "-f", "cluster.json", "--snapshot", "cluster.json"), "cannot be used with --example"),
+        (("--example", "-f", "simulation.yaml"), "--example: cannot be used with a Simulation in -f"),
         (("--example", "--fail-on", "worse"), "needs a change"),
         (("node", "-f", "simulation.yaml", "--fail-on", "worse"), "needs a change"),
         (("node", "-f", "simulation.yaml", "--history", "48h"), "--history: cannot be used with a Simulation"),
@@ -65,6 +69,23 @@ def test_a_change_that_makes_a_drill_worse_fails_the_gate(tmp_path):
 def test_bad_arguments_get_one_error(tmp_path, arguments, said):
     Cluster().deployment("web", 3).write(tmp_path)
     assert said in invoke("drill", *arguments, code=2).stderr
+
+
+@pytest.mark.slow
+def test_a_file_is_drilled_on_the_example_that_plan_shows():
+    pool = {"apiVersion": "karpenter.sh/v1", "kind": "NodePool", "metadata": {"name": "batch"}}
+    with ZipFile(example_directory() / "generated.stowplan") as recording:
+        objects = json.loads(recording.read("cluster.json"))["items"]
+    (pool["spec"],) = (
+        found["spec"] for found in objects if (found["kind"], found["metadata"]["name"]) == ("NodePool", "batch")
+    )
+    pool["spec"]["disruption"]["consolidateAfter"] = "5m"
+    Path("pool.json").write_text(json.dumps(pool))
+    result = invoke(
+        "drill", "upgrade", "--example", "-f", "pool.json", "-j1", "--no-report", "--no-confirm", "-o", "json"
+    )
+    assert "plan --example" in result.stderr
+    assert "proposed" in {drill["candidate"] for drill in json.loads(result.stdout)["drills"]}
 
 
 @pytest.mark.slow
