@@ -109,7 +109,7 @@ def test_a_forbidden_kind_is_a_warning_of_the_snapshot_and_of_its_runs(plane, tm
         pass
     result = snapshot(kubeconfig, path)
     assert result.exit_code == 0, result.output
-    (forbidden,) = (line for line in result.stderr.splitlines() if "RBAC forbids" in line)
+    (forbidden,) = (line for line in result.stderr.splitlines() if "RBAC forbids" in line and "events" not in line)
     assert ("nodepools.karpenter.sh" in forbidden, "keda" in forbidden) == (True, False)
     assert any("poddisruptionbudgets.policy" in each for each in run_of(path).warnings)
 

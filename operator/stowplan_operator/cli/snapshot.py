@@ -42,7 +42,7 @@ def _seconds(ctx: click.Context, param: click.Parameter, value: str | None) -> i
     "--lookback", callback=_seconds, metavar="TIME",
     help="Also record the longer history that tune sizes containers from, such as 14d. Default: --history.",
 )  # fmt: skip
-@click.option("--anonymize", is_flag=True, help="Replace names, labels and images consistently, to share the file.")
+@click.option("--anonymize", is_flag=True, help="Replace names, labels and images, and drop Events' text, to share it.")
 @max_input_option
 @click.option("-q", "--quiet", is_flag=True, help="No progress bar and no summary. Warnings are still printed.")
 @click.pass_context
@@ -50,8 +50,8 @@ def snapshot(ctx: click.Context, /, file: str, **options: Any) -> None:
     """Write every object that a simulation needs from the current kubeconfig context to FILE.
 
     FILE is JSON, gzip-compressed if its name ends in .gz; - is standard output. The command only lists objects. It
-    reads no Secrets, and leaves out environment values, container commands and managedFields. A kind that RBAC
-    forbids is a warning.
+    reads no Secrets, and leaves out environment values, container commands and managedFields. It keeps a few
+    short Events for each broken object, node and pool. A kind that RBAC forbids is a warning.
 
     With --history, FILE is a recording: a zip archive that also has the load from Prometheus. plan, tune and drill
     take it as --snapshot, and then need no network.

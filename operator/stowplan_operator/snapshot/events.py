@@ -12,7 +12,7 @@ from stowplan_autoscaling.loading.kinds import EVENTS
 
 from .listing import AbsentError, ForbiddenError, Lister, OutOfTimeError, SnapshotError
 
-MOST_SECONDS: Final = 9.0
+MOST_SECONDS: Final = 8.0
 """With the time to read the last page and to write what is kept, Events take at most ten seconds."""
 _SELECTOR: Final = ",".join(f"reason!={reason}" for reason in ROUTINE)
 

@@ -15,6 +15,7 @@ from stowplan_autoscaling.loading.kinds import is_event
 from stowplan_autoscaling.loading.owners import at, dig, entries
 from stowplan_autoscaling.results.quotes import CLUSTER_AUTOSCALER, ClusterMessage, Topic
 from stowplan_autoscaling.results.report import ClusterQuote
+from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL
 from stowplan_scheduler.quantity import NANOS
 
 from .event import Event, subject_key, text_in
@@ -84,7 +85,7 @@ class _Relatives:
             if node := text_in(at(value, "status"), "nodeName"):
                 yield f"Node {node}"
             # Why one node stays says nothing about the others of its pool.
-            elif pool := text_in(at(value, "metadata", "labels"), "karpenter.sh/nodepool"):
+            elif pool := text_in(at(value, "metadata", "labels"), KARPENTER_POOL_LABEL):
                 yield f"NodePool {pool}"
         elif (owner := controller_key(value)) and owner.kind != "Node":
             yield str(owner)

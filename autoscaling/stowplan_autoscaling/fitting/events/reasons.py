@@ -96,6 +96,8 @@ _WEIGHTS: Final = {
         "DNSConfigForming",
         "FailedToRetrieveImagePullSecret",
         "ProbeWarning",
+        "ReadinessGatesNotReady",
+        "EvictionThresholdMet",
         "FailedComputeMetricsReplicas",
         "TriggeredScaleUp",
         "Nominated",

@@ -57,7 +57,7 @@ def status_events(value: Object) -> Iterator[Event]:
     subject = subject_key(value["kind"], at(value, "metadata"))
     parts = [part for part in _bad_conditions(value) if text_in(part, "reason") not in _TOLD_BY_CONTAINERS]
     if value["kind"] == "Pod":
-        parts += [at(value, "status"), *_failed_states(value)]
+        parts += [at(value, "status"), *_failed_states(value), *_closed_gates(value)]
     elif _is_autoscaler_status(value):
         parts += _failed_scale_ups(text_in(at(value, "data"), "status"))
     for part in parts:
@@ -100,6 +100,14 @@ def _failed_states(pod: Object) -> Iterator[Object]:
             ended = at(container, "state", "terminated") or at(container, "lastState", "terminated")
             if ended.get("exitCode"):
                 yield ended
+
+
+def _closed_gates(pod: Object) -> Iterator[Object]:
+    """Yield the conditions of a pod's readiness gates that are not true, such as a load balancer's health check."""
+    gates = {text_in(gate, "conditionType") for gate in entries(at(pod, "spec"), "readinessGates")}
+    for condition in entries(at(pod, "status"), "conditions"):
+        if text_in(condition, "type") in gates and str(condition.get("status")) != "True":
+            yield condition
 
 
 def _failed_scale_ups(text: str) -> Iterator[Object]:

@@ -1,0 +1,196 @@
+"""Which of the cluster's messages are kept, and which one is quoted."""
+
+import json
+from copy import deepcopy
+
+import pytest
+
+from stowplan_autoscaling.fitting.events.event import LONGEST_TEXT, short_text
+from stowplan_autoscaling.fitting.events.keeping import MOST_FOR_AN_OBJECT, keeper_of
+from stowplan_autoscaling.fitting.events.messages import messages_of
+from stowplan_autoscaling.results.quotes import CLUSTER_AUTOSCALER, Topic, quote_of
+from stowplan_autoscaling.results.report import ClusterQuote
+from stowplan_operator.snapshot.redaction import redact_dump
+from support.broken_dumps import condition, dumped, event, failing, node, pending, workload
+
+LIVENESS = "Liveness probe failed: no answer within 1s"
+BACK_OFF = "Back-off restarting failed container app in pod api-5d8f7c-p0_shop"
+NO_ROOM = "0/1 nodes are available: 1 Insufficient cpu."
+
+
+def quote(*objects, about="Deployment shop/api", topics=tuple(Topic)):
+    """Return the quote of a dump, which must also be that of its snapshot, and of a snapshot of that."""
+    dump = [node(), *objects]
+    once = redact_dump(deepcopy(dump))
+    versions = (dump, once, redact_dump(deepcopy(once)))
+    (found,) = {quote_of(messages_of(version), [about], topics) for version in versions}
+    return found
+
+
+def test_the_message_that_says_more_than_the_state_is_quoted_with_its_count_and_age():
+    *owners, pod = workload(failing())
+    events = event(pod, "Unhealthy", LIVENESS, count=190), event(pod, "BackOff", BACK_OFF, "11:59", count=900)
+    assert quote(*owners, pod, *events) == ClusterQuote(text=LIVENESS, reason="Unhealthy", count=190, age_seconds=120)
+
+
+def test_a_series_of_the_newer_api_is_read_and_counted_once():
+    *owners, pod = workload(failing())
+    old = event(pod, "Unhealthy", LIVENESS, count=7)
+    new = {
+        "apiVersion": "events.k8s.io/v1",
+        "kind": "Event",
+        "metadata": old["metadata"],
+        "regarding": old["involvedObject"],
+        "type": "Warning",
+        "reason": "Unhealthy",
+        "note": LIVENESS,
+        "eventTime": "2026-03-02T09:00:00.000001Z",
+        "series": {"count": 7, "lastObservedTime": "2026-03-02T11:58:00.000000Z"},
+        "deprecatedLastTimestamp": None,
+    }
+    assert quote(*owners, pod, new) == quote(*owners, pod, new, old) == quote(*owners, pod, old)
+
+
+@pytest.mark.parametrize(("uid", "at"), [("of-an-earlier-pod", "11:58"), (None, "07:59")])
+def test_an_earlier_object_of_the_same_name_is_never_quoted(uid, at):
+    *owners, pod = workload(failing())
+    earlier = event(pod, "Unhealthy", LIVENESS, at)
+    earlier["involvedObject"]["uid"] = uid
+    assert quote(*owners, pod, earlier) is None
+
+
+def test_a_kubelet_may_give_its_node_s_name_as_the_uid():
+    full = event(node(), "FreeDiskSpaceFailed", "Failed to garbage collect images")
+    full["involvedObject"]["uid"] = "a"
+    assert quote(full, about="Node a").reason == "FreeDiskSpaceFailed"
+
+
+def test_steps_that_a_pod_has_passed_are_not_quoted():
+    *owners, pod = workload(failing())
+    passed = event(pod, "FailedScheduling", NO_ROOM), event(pod, "FailedMount", "timed out")
+    assert quote(*owners, pod, *passed, event(pod, "BackOff", BACK_OFF, "11:00")).reason == "BackOff"
+
+
+def test_the_last_words_of_a_container_come_before_a_probe_that_fails_because_it_is_gone():
+    *owners, pod = workload(failing(message="exec /app: exec format error\n"))
+    found = quote(*owners, pod, event(pod, "Unhealthy", "Readiness probe failed: connection refused"))
+    assert (found.text, found.age_seconds) == ("exec /app: exec format error", 120)
+
+
+def test_a_probe_is_not_blamed_for_an_oom_kill():
+    *owners, pod = workload(failing(reason="OOMKilled"))
+    assert quote(*owners, pod, event(pod, "Unhealthy", LIVENESS)) is None
+
+
+def test_of_two_failing_probes_the_one_that_restarts_the_container_is_named():
+    *owners, pod = workload(failing())
+    events = (
+        event(pod, "Unhealthy", LIVENESS),
+        event(pod, "Unhealthy", "Readiness probe failed: no answer within 1s", "11:59"),
+        event(pod, "Killing", "Container app failed liveness probe, will be restarted", kind="Normal"),
+    )
+    assert "liveness" in quote(*owners, pod, *events).text
+
+
+def test_the_registry_s_error_is_quoted_and_not_the_back_off():
+    *owners, pod = workload(failing("ImagePullBackOff", "Pending", restarts=0))
+    events = (
+        event(pod, "Failed", 'Failed to pull image "api:1": not found', "11:20"),
+        event(pod, "Failed", "Error: ImagePullBackOff", count=200),
+        event(pod, "BackOff", 'Back-off pulling image "api:1"', kind="Normal"),
+    )
+    assert quote(*owners, pod, *events).text.endswith("not found")
+
+
+@pytest.mark.parametrize(
+    ("reason", "kind", "source", "text", "is_quoted"),
+    [
+        ("NotTriggerScaleUp", "Normal", "cluster-autoscaler", "pod didn't trigger scale-up: 1 in backoff", True),
+        ("NotTriggerScaleUp", "Normal", "cluster-autoscaler", "pod didn't trigger scale-up: ", False),
+        ("FailedScheduling", "Warning", "karpenter", "Failed to schedule pod, all types exceed limits", True),
+        ("FailedScheduling", "Warning", "default-scheduler", "0/1 nodes are available: an hour ago.", False),
+    ],
+)
+def test_a_pending_pod_quotes_the_autoscaler_if_it_gives_a_reason(reason, kind, source, text, is_quoted):
+    *owners, pod = workload(pending(NO_ROOM), node_name="")
+    said = event(pod, reason, text, kind=kind, source={"component": source})
+    assert quote(*owners, pod, said).text == (text if is_quoted else NO_ROOM)
+
+
+def test_a_readiness_gate_is_quoted_and_not_the_kubelet_s_word_about_it():
+    conditions = [
+        condition("Ready", "False", "ReadinessGatesNotReady", "the status of pod readiness gate is not True"),
+        condition("example.com/health", "False", "Target.Timeout", "Request timed out"),
+    ]
+    gates = [{"conditionType": "example.com/health"}]
+    objects = workload({"phase": "Running", "conditions": conditions}, readinessGates=gates)
+    assert quote(*objects).text == "Request timed out"
+
+
+def test_a_claim_speaks_for_the_pods_that_wait_for_it():
+    volume = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
+    objects = workload(pending("pod has unbound immediate PersistentVolumeClaims"), node_name="", volumes=[volume])
+    claim = dumped("PersistentVolumeClaim", "data", spec={}, status={"phase": "Pending"})
+    failed = event(claim, "ProvisioningFailed", 'storageclass "fast" not found')
+    assert quote(*objects, claim, failed, topics=[Topic.PENDING]).reason == "ProvisioningFailed"
+
+
+def test_a_kept_node_and_a_failed_launch_are_different_topics():
+    pool = dumped("NodePool", "default", "karpenter.sh/v1", "", spec={})
+    status = {"conditions": [condition("Launched", "Unknown", "LaunchFailed", "vCPU limit exceeded")]}
+    claim = dumped("NodeClaim", "x", "karpenter.sh/v1", "", labels={"karpenter.sh/nodepool": "default"}, status=status)
+    objects = pool, claim, event(pool, "DisruptionBlocked", "No allowed disruptions", kind="Normal")
+    assert quote(*objects, about="NodePool default", topics=[Topic.SCALE_UP]).text == "vCPU limit exceeded"
+    assert quote(*objects, about="NodePool default", topics=[Topic.SCALE_DOWN]).reason == "DisruptionBlocked"
+
+
+def test_the_cloud_s_error_in_the_autoscaler_s_status_is_kept():
+    group = {"name": "web", "scaleUp": {"status": "Backoff", "backoffInfo": {"errorMessage": "subnet is full"}}}
+    status = dumped("ConfigMap", "cluster-autoscaler-status", data={"status": json.dumps({"nodeGroups": [group]})})
+    assert quote(status, about=CLUSTER_AUTOSCALER).text == "subnet is full"
+
+
+def test_only_a_few_messages_of_a_few_broken_pods_are_kept():
+    healthy = workload({"phase": "Running", "conditions": [condition("Ready", "True")]}, "web")
+    broken = workload(failing(), pods=50)
+    pods = [healthy[-1], *broken[2:]]
+    events = [event(pod, "Unhealthy", f"probe {number} failed") for pod in pods for number in range(20)]
+    kept = keeper_of([*healthy, *broken, *events]).events()
+    assert len(kept) == 5 * MOST_FOR_AN_OBJECT
+    assert all(found.subject.name.startswith("api-") for found in kept)
+
+
+@pytest.mark.parametrize("field", ["involvedObject", "metadata", "series", "source", "count", "message", "reason"])
+@pytest.mark.parametrize("value", [None, 10**30, "text", ["a"], {"name": ["a"], "kind": {}, "count": "many"}])
+def test_a_malformed_event_does_not_spoil_the_others(field, value):
+    *owners, pod = workload(failing(message="out of file handles"))
+    malformed = event(pod, "Unhealthy", LIVENESS) | {field: value}
+    assert quote(*owners, pod, malformed).text == "out of file handles"
+
+
+def test_a_text_is_one_short_printable_line_that_keeps_its_end():
+    text = short_text("\x1b[2Jfailed:\n\t\u202e" + "because " * 5000 + "the disk is full")
+    assert (text.isprintable(), len(text) <= LONGEST_TEXT, text.endswith("the disk is full")) == (True, True, True)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "dial postgres://app:hunter2@db:5432/shop failed",
+        "dial app:hunter2@tcp(db:3306)/shop failed",
+        'Get "https://blob/layer?sig=hunter2&se=1": timeout',
+        "host=db DB_PASSWORD=hunter2 failed",
+        '{"token": "hunter2"}',
+        "Authorization: Bearer hunter2hunter2hunter2",
+    ],
+)
+def test_credentials_are_masked(text):
+    assert "hunter2" not in short_text(text)
+
+
+@pytest.mark.parametrize(
+    "text",
+    ['Error: secret "login" not found', 'pull "api:1@sha256:0a1b" failed', "couldn't find key password in Secret a/b"],
+)
+def test_names_of_secrets_and_images_are_not_masked(text):
+    assert short_text(text) == text
