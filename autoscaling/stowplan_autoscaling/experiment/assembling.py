@@ -454,7 +454,7 @@ def _candidate(
     if candidate.name == plan.baseline and plan.first.recording is None:
         findings = (*findings, *shrinkage(by_seed))
     if candidate.name == plan.baseline and plan.first.spec.recording is not None and runs:
-        findings = with_quotes(findings_of_today(findings, plan, by_seed), plan.whole.source)
+        findings = with_quotes(findings_of_today(findings, plan, by_seed), plan)
     return CandidateReport(
         name=candidate.name,
         description=candidate.description,

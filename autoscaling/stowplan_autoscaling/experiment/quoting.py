@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.findings.wording import has_trait
-from stowplan_autoscaling.results.quotes import Topic, quote_of, read_messages
-from stowplan_autoscaling.results.survey import SurveyedNode, read_survey
+from stowplan_autoscaling.results.quotes import CLUSTER_AUTOSCALER, Topic, quote_of, read_messages
+from stowplan_autoscaling.results.survey import SurveyedNode
 
 from .comparison import Finding
+from .idle_autoscaler import nodes_of_today
+
+if TYPE_CHECKING:
+    from .plan import Plan
 
 _NODE_KEPT: Final = "node-kept"
 _TOPICS_OF_TRAITS: Final = {
@@ -41,22 +45,22 @@ _TOPICS_OF_CODES: Final = {
 }
 _TOPICS_OF_SYMPTOMS: Final = {
     **dict.fromkeys(("pending", "scheduler", "gated", "claim"), (Topic.PENDING,)),
-    **dict.fromkeys(("image", "crash", "unready", "volume-in-use"), (Topic.CONTAINERS,)),
+    **dict.fromkeys(("image", "crash", "unready", "not-started", "volume-in-use"), (Topic.CONTAINERS,)),
     **dict.fromkeys(("autoscaler", "no-request", "at-max"), (Topic.SCALING,)),
     **dict.fromkeys(("drain", "drain-unhealthy", "cordoned"), (Topic.SCALE_DOWN, Topic.BUDGET)),
     "no-scale-up": (Topic.PENDING, Topic.SCALE_UP),
-    "not-created": (Topic.WORKLOAD,),
+    **dict.fromkeys(("not-created", "refused"), (Topic.WORKLOAD,)),
     "rollout": _OF_WORKLOADS,
 }
 """Any other symptom quotes whatever says that its object is broken."""
 
 
-def with_quotes(findings: Sequence[Finding], source: str) -> tuple[Finding, ...]:
-    """Return the baseline's findings, each with what the cluster says about its objects. `source` is the Simulation."""
-    messages = read_messages(source)
+def with_quotes(findings: Sequence[Finding], plan: Plan) -> tuple[Finding, ...]:
+    """Return the baseline's findings, each with what the cluster says about its objects."""
+    messages = read_messages(plan.whole.source)
     if not messages:
         return tuple(findings)
-    nodes = read_survey(source)
+    nodes = nodes_of_today(plan) if any(message.topic is Topic.SCALE_DOWN for message in messages) else ()
     return tuple(
         replace(found, quote=found.quote or quote_of(messages, _objects(found, nodes), _topics(found)))
         for found in findings
@@ -72,7 +76,10 @@ def _topics(found: Finding) -> set[Topic]:
 
 
 def _objects(found: Finding, nodes: Sequence[SurveyedNode]) -> list[str]:
-    """Return the objects of a finding. One about kept nodes names what keeps them, so those nodes are added."""
+    """Return the objects whose messages can explain a finding, those first that know most about it."""
+    if (found.code, found.cause) == (SYMPTOM, "no-scale-up"):
+        # The scheduler only says that there is no node.
+        return [str(found.evidence.get("pool")), CLUSTER_AUTOSCALER, *found.objects]
     if found.code != _NODE_KEPT:
         return list(found.objects)
     kept = [

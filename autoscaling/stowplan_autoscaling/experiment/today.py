@@ -30,7 +30,16 @@ if TYPE_CHECKING:
     from .plan import Plan
 
 NODE_KEPT: Final = "node-kept"
-_LACKING_PODS: Final = ("pending", "no-scale-up", "scheduler", "claim", "not-created", "rollout", "volume-in-use")
+_LACKING_PODS: Final = (
+    "pending",
+    "no-scale-up",
+    "scheduler",
+    "claim",
+    "not-created",
+    "refused",
+    "rollout",
+    "volume-in-use",
+)
 """A run can have these symptoms of a snapshot too, and then knows their cause."""
 
 

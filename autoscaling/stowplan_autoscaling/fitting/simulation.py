@@ -230,7 +230,7 @@ def fit(
     report("reading the snapshot", 0, 0)
     snapshot = cache(partial((snapshots or LastSnapshot()).load, spec, dict(out.files), settings))
     survey = {MESSAGES_FILE: msgspec.json.encode(messages)} if messages else {}
-    if symptoms := symptoms_of(objects, history):
+    if symptoms := symptoms_of(objects, history, messages):
         survey[SYMPTOMS_FILE] = msgspec.json.encode(symptoms)
     if settings.surveys_nodes and change is None:
         survey[POOL_SIZES_FILE] = msgspec.json.encode(pool_sizes(snapshot()))

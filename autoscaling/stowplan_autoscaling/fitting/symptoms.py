@@ -12,12 +12,15 @@ from stowplan_autoscaling.loading.health import LONGEST_START, container_failure
 from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
+from stowplan_autoscaling.results.quotes import ClusterMessage
 from stowplan_autoscaling.results.report import Finding, FindingCost
 from stowplan_autoscaling.results.supply_findings import STUCK
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.quantity import NANOS
 
 from .clock import is_dated, taken_at
+from .events.reasons import FAILED_CREATE, OF_STARTING_PODS
+from .events.statuses import container_statuses
 from .history import History
 from .holders import blocked_drain, volume_holder
 from .incidents import NO_HISTORY
@@ -68,15 +71,20 @@ class _Symptom(NamedTuple):
     """The workload that is in the way."""
 
 
-def symptoms_of(objects: Sequence[Object], history: History | None = None) -> list[Finding]:
+def symptoms_of(
+    objects: Sequence[Object], history: History | None = None, messages: Sequence[ClusterMessage] = ()
+) -> list[Finding]:
     """Return at most one finding for each broken workload, autoscaler, budget, pool and node."""
-    snapshot = _Snapshot(objects, Owners(objects, history or NO_HISTORY))
+    snapshot = _Snapshot(objects, Owners(objects, history or NO_HISTORY), messages)
     of_pods = list(snapshot.pod_findings())
     return [*of_pods, *snapshot.condition_findings(skipped={found.objects[0] for found in of_pods})]
 
 
 class _Snapshot:
-    def __init__(self, objects: Sequence[Object], owners: Owners) -> None:
+    def __init__(self, objects: Sequence[Object], owners: Owners, messages: Sequence[ClusterMessage]) -> None:
+        self._reasons: dict[str, set[str]] = defaultdict(set)
+        for message in messages:
+            self._reasons[message.about[0]].add(message.quote.reason)
         self._objects = [value for value in objects if not dig(value, "metadata", "deletionTimestamp")]
         self._now = taken_at(objects) / NANOS if is_dated(objects) else None
         self._pods: dict[Key, list[Object]] = defaultdict(list)
@@ -148,9 +156,11 @@ class _Snapshot:
         if is_stuck and (held := volume_holder(pod, self._pods, self._of("PersistentVolumeClaim"))):
             claim, holder = held
             return _Symptom("volume-in-use", claim, by=str(holder))
+        if is_stuck and not self._reasons[str(key_of(pod))].isdisjoint(OF_STARTING_PODS) and _has_no_log(pod):
+            return _Symptom("not-started")
         since = _condition(pod, "Ready").get("lastTransitionTime")
         if _runs_for_good(pod) and _is_unready(pod) and self._has_lasted(since, LONGEST_START / NANOS):
-            return _Symptom("unready")
+            return _Symptom("not-started" if _has_no_log(pod) else "unready")
         return None
 
     def _why_pending(self, pod: Object) -> _Symptom | None:
@@ -204,7 +214,21 @@ class _Snapshot:
                     return _Symptom("no-request", missing, since)
                 state = f"{bad.type} is {status}"
                 return _Symptom(bad.cause, f"{state}: {reason}" if reason else state, since)
+        if FAILED_CREATE in self._reasons.get(str(key_of(value)), ()) and self._lacks_pods(value):
+            return _Symptom("refused")
         return _Symptom("cordoned") if kind == "Node" and self._is_left_cordoned(value) else None
+
+    def _lacks_pods(self, workload: Object) -> bool:
+        """Return whether a workload that has no condition for it has created fewer pods than it wants."""
+        key, status = key_of(workload), at(workload, "status")
+        if not self._has_lasted(dig(workload, "metadata", "creationTimestamp")):
+            return False
+        if key.kind == "Job":
+            has_ended = any(_condition(workload, end).get("status") == "True" for end in ("Complete", "Failed"))
+            return not (status.get("active") or has_ended or dig(workload, "spec", "suspend"))
+        wanted = {"StatefulSet": dig(workload, "spec", "replicas"), "DaemonSet": status.get("desiredNumberScheduled")}
+        count = wanted.get(key.kind)
+        return isinstance(count, int) and len(self._pods.get(key, ())) < count
 
     def _missing_request(self, hpa: Object) -> str:
         """Name a container that lacks a request which an HPA needs. Only pods show injected sidecars."""
@@ -231,8 +255,8 @@ def _condition(value: Object, name: str) -> Object:
 def _attempts(pod: Object) -> dict[str, float | str]:
     """Return the evidence of a broken pod: its name, and how often and how its failing container has ended."""
     evidence: dict[str, float | str] = {"pod": key_of(pod).name}
-    failure, status = container_failure(pod), at(pod, "status")
-    for container in (*entries(status, "initContainerStatuses"), *entries(status, "containerStatuses")):
+    failure = container_failure(pod)
+    for container in container_statuses(pod):
         if failure is not None and container.get("name") == failure.container:
             evidence["container"] = failure.container
             if isinstance(restarts := container.get("restartCount"), int):
@@ -241,6 +265,13 @@ def _attempts(pod: Object) -> dict[str, float | str]:
             if isinstance(code := ended.get("exitCode"), int):
                 evidence["exit_code"] = str(code)
     return evidence
+
+
+def _has_no_log(pod: Object) -> bool:
+    """Return whether a pod's containers all wait for their first start."""
+    containers = container_statuses(pod)
+    has_started = (container.get("restartCount") or not at(container, "state", "waiting") for container in containers)
+    return dig(pod, "status", "phase") == "Pending" and bool(containers) and not any(has_started)
 
 
 def _broken_since(pod: Object) -> object:

@@ -8,6 +8,7 @@ import pytest
 from stowplan_autoscaling.fitting.events.event import LONGEST_TEXT, short_text
 from stowplan_autoscaling.fitting.events.keeping import MOST_FOR_AN_OBJECT, keeper_of
 from stowplan_autoscaling.fitting.events.messages import messages_of
+from stowplan_autoscaling.fitting.symptoms import symptoms_of
 from stowplan_autoscaling.results.quotes import CLUSTER_AUTOSCALER, Topic, quote_of
 from stowplan_autoscaling.results.report import ClusterQuote
 from stowplan_operator.snapshot.redaction import redact_dump
@@ -147,7 +148,7 @@ def test_a_kept_node_and_a_failed_launch_are_different_topics():
 def test_the_cloud_s_error_in_the_autoscaler_s_status_is_kept():
     group = {"name": "web", "scaleUp": {"status": "Backoff", "backoffInfo": {"errorMessage": "subnet is full"}}}
     status = dumped("ConfigMap", "cluster-autoscaler-status", data={"status": json.dumps({"nodeGroups": [group]})})
-    assert quote(status, about=CLUSTER_AUTOSCALER).text == "subnet is full"
+    assert quote(status, about=CLUSTER_AUTOSCALER).text == "web: subnet is full"
 
 
 def test_only_a_few_messages_of_a_few_broken_pods_are_kept():
@@ -194,3 +195,40 @@ def test_credentials_are_masked(text):
 )
 def test_names_of_secrets_and_images_are_not_masked(text):
     assert short_text(text) == text
+
+
+def causes(*objects):
+    dump = redact_dump(deepcopy([node(), *objects]))
+    return [(found.objects[0], found.cause) for found in symptoms_of(dump, None, messages_of(dump))]
+
+
+@pytest.mark.parametrize(
+    ("kind", "spec", "status", "is_refused"),
+    [
+        ("StatefulSet", {"replicas": 2}, {}, True),
+        ("DaemonSet", {}, {"desiredNumberScheduled": 1}, True),
+        ("DaemonSet", {}, {"desiredNumberScheduled": 0}, False),
+        ("Job", {}, {}, True),
+        ("Job", {}, {"active": 1}, False),
+        ("Job", {"suspend": True}, {}, False),
+        ("Job", {}, {"conditions": [condition("Failed", "True")]}, False),
+    ],
+)
+def test_only_events_show_that_the_pods_of_some_kinds_are_refused(kind, spec, status, is_refused):
+    owner = dumped(kind, "db", "batch/v1" if kind == "Job" else "apps/v1", spec=spec, status=status)
+    refusal = event(owner, "FailedCreate", "admission webhook denied the request")
+    assert causes(owner, refusal) == ([(f"{kind} shop/db", "refused")] if is_refused else [])
+    assert causes(owner) == []
+
+
+def test_a_pod_that_never_started_is_not_called_unready():
+    *owners, pod = workload(failing("ContainerCreating", "Pending", restarts=0))
+    assert causes(*owners, pod) == [("Deployment shop/api", "not-started")]
+
+
+def test_the_pod_of_a_job_is_stuck_only_if_the_kubelet_says_so():
+    *_, pod = workload(failing("ContainerCreating", "Pending", restarts=0), restartPolicy="Never")
+    del pod["metadata"]["ownerReferences"]
+    assert causes(pod) == []
+    no_address = event(pod, "FailedCreatePodSandBox", "failed to assign an IP address")
+    assert causes(pod, no_address) == [("Pod shop/api-5d8f7c-p0", "not-started")]

@@ -17,6 +17,8 @@ class Weight(IntEnum):
 
 KILLING: Final = "Killing"
 """The kubelet restarts a container, and names the probe or hook that failed. It also stops deleted pods so."""
+FAILED_CREATE: Final = "FailedCreate"
+SCALE_UP_FAILED: Final = "ScaleUpFailed"
 UNHEALTHY: Final = "Unhealthy"
 FAILED_SCHEDULING: Final = "FailedScheduling"
 NOT_TRIGGER_SCALE_UP: Final = "NotTriggerScaleUp"
@@ -75,8 +77,8 @@ NORMAL_BUT_TELLING: Final = frozenset(
 ROUTINE: Final = ("Scheduled", "Pulling", "Pulled", "Created", "Started", "SuccessfulCreate", "SuccessfulDelete")
 """Most Events have these reasons. The API server is asked to leave them out."""
 
-WITH_MANY_TEXTS: Final = frozenset({"Failed", UNHEALTHY})
-"""These have several messages at one time: one for each probe, or an image's error beside "Error: ErrImagePull"."""
+WITH_MANY_TEXTS: Final = frozenset({"Failed", UNHEALTHY, SCALE_UP_FAILED})
+"""These have several messages at one time: one for each probe or node group, or for each step of an image's pull."""
 
 _WEIGHTS: Final = {
     Weight.REPEATS_STATE: (
@@ -111,7 +113,7 @@ _WEIGHTS: Final = {
         NOT_TRIGGER_SCALE_UP,
         "FailedScaleUp",
         "FailedToScaleUpGroup",
-        "ScaleUpFailed",
+        SCALE_UP_FAILED,
         "InsufficientCapacityError",
     ),
 }

@@ -12,6 +12,7 @@ from stowplan_autoscaling.inputs.yaml_reader import read_yaml
 from stowplan_autoscaling.loading.owners import at, dig, entries
 
 from .event import STATUS_SOURCE, Event, short_name, short_text, subject_key, text_in
+from .reasons import SCALE_UP_FAILED
 
 _ALWAYS_HEARD: Final = frozenset({"Node", "NodeClaim", "NodePool", "CronJob"})
 """Only Events tell why a node stays, or why a CronJob starts no Job."""
@@ -118,4 +119,5 @@ def _failed_scale_ups(text: str) -> Iterator[Object]:
         return
     for group in entries(at(status), "nodeGroups"):
         error = at(group, "scaleUp", "backoffInfo")
-        yield {"reason": "ScaleUpFailed", "message": text_in(error, "errorMessage", "errorCode")}
+        if message := text_in(error, "errorMessage", "errorCode"):
+            yield {"reason": SCALE_UP_FAILED, "message": f"{text_in(group, 'name')}: {message}"}

@@ -56,6 +56,15 @@ CODES: Final = {
                 fix=Next("read the log of such a pod", "kubectl logs -n {namespace} {pod} --all-containers"),
                 title=_PODS + " stuck without becoming Ready",
             ),
+            "not-started": Cause(
+                "{pods:it has a node|they have nodes}, but the kubelet has started no container",
+                Next("read the Events of such a pod", "kubectl describe pod -n {namespace} {pod}"),
+                title=_PODS + " stuck before the first start",
+            ),
+            "refused": Cause(
+                "it has fewer pods than it wants, and Events with the reason FailedCreate",
+                title="the API server refuses the pods of {object}",
+            ),
             "not-created": Cause(_CONDITION, title="the API server refuses the pods of {object}"),
             "rollout": Cause(
                 title="the rollout of {object} is past its progress deadline",
