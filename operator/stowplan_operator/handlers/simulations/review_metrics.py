@@ -32,7 +32,10 @@ def review_families(simulations: Iterable[Observed], reviews: Mapping[str, Revie
         name, advice = simulation.name, mapping(mapping(simulation.status.get("lastResult")).get("advice"))
         if advice:
             repairs.add_metric((name,), integer(advice.get("repairCount")))
-            saving.add_metric((name,), numbers_of(advice).get("savingPerMonth", 0.0))
+            amount = numbers_of(advice).get("savingPerMonth")
+            # Changes whose saving was not estimated get no sample. Without any change, the saving is 0.
+            if amount is not None or not advice.get("changeCount"):
+                saving.add_metric((name,), amount or 0.0)
         if (series := reviews.get(simulation.uid)) is None:
             continue
         for share in series.namespaces:
