@@ -276,6 +276,21 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, name: batch, profile: pakc}
       exp_annotations: {summary: A namespace label names no SchedulerProfile., description: Namespace batch has stowplan.io/profile=pakc.}
+- name: the pods of one profile miss it for good, and those of another only until the policy is installed
+  interval: 1m
+  input_series:
+  - {series: 'stowplan_condition{kind="SchedulerProfile",name="pack",type="Unrouted"}', values: 1x20}
+  - {series: 'stowplan_condition{kind="SchedulerProfile",name="fixed",type="Unrouted"}', values: 1x5 stale}
+  - {series: 'stowplan_condition{kind="SchedulerProfile",name="fixed",type="Ready"}', values: 1x20}
+  alert_rule_test:
+  - {alertname: StowplanPodsNotRouted, eval_time: 5m, exp_alerts: []}
+  - alertname: StowplanPodsNotRouted
+    eval_time: 15m
+    exp_alerts:
+    - exp_labels: {severity: warning, name: pack}
+      exp_annotations:
+        summary: New pods of a labelled namespace do not reach their SchedulerProfile.
+        description: 'Set the Helm value namespaceProfiles.enabled, or schedulerName in the pods. Run: kubectl describe sprof pack'
 - name: a change becomes harmful at minute 10, and another stays harmless when the leader changes
   interval: 1m
   input_series:

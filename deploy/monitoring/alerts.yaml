@@ -51,6 +51,13 @@ groups:
     annotations:
       summary: Nobody schedules the pods of a SchedulerProfile.
       description: "Run: kubectl describe sprof {{ $labels.name }}"
+  - alert: StowplanPodsNotRouted
+    expr: max by (name) (stowplan_condition{kind="SchedulerProfile",type="Unrouted"}) == 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: New pods of a labelled namespace do not reach their SchedulerProfile.
+      description: "Set the Helm value namespaceProfiles.enabled, or schedulerName in the pods. Run: kubectl describe sprof {{ $labels.name }}"
   - alert: StowplanNamespaceProfileMissing
     expr: max by (name, profile) (stowplan_namespace_profile_missing) == 1
     for: 10m

@@ -122,6 +122,7 @@ def test_kubectl_get_shows_scheduler_mode_and_state(served: KubeApi) -> None:
         "running": {"mode": "Shadow", "group": "default", "workers": 1},
         "pending": 3,
         "utilizationPercent": 71,
+        "work": {"pods": 12, "nodes": 4, "utilizationPercent": 88},
         "appliedHash": "68c4a4689002d602",
         "workers": [{"name": "default-1", "leading": True}],
         "conditions": [_condition("Ready", "True", "Running")],
@@ -137,6 +138,7 @@ def test_kubectl_get_shows_scheduler_mode_and_state(served: KubeApi) -> None:
         "PENDING": 3,
         "UTIL%": 71,
     }
+    assert [row[name] for name in ("PLACED", "NODES", "FULL%")] == [12, 4, 88]
     assert {name: row[name] for name in ("REASON", "STRATEGY", "GROUP", "WORKERS", "LEADER", "HASH")} == {
         "REASON": "Running",
         "STRATEGY": None,
@@ -150,8 +152,10 @@ def test_kubectl_get_shows_scheduler_mode_and_state(served: KubeApi) -> None:
         "SCHEDULER",
         "MODE",
         "READY",
+        "PLACED",
         "PENDING",
-        "UTIL%",
+        "NODES",
+        "FULL%",
         "AGE",
     ]
     sure(served.delete(made))

@@ -7,7 +7,7 @@ that an operator that was restarted does not write more often.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Any, Final
 
 from stowplan_operator.worker.settings import Mode
@@ -17,14 +17,21 @@ from .choosing import Running
 from .names import STATUS_MANAGER
 from .observed import Health, Observed, WorkerReport, entries, mapping, text
 from .shadow_status import shadow_figures, shadow_summary
+from .work_status import work_status
 
 PERIOD_SECONDS: Final = 30
-NAMES: Final = ("pending", "utilizationPercent", "shadow", "shadowSummary")
+NAMES: Final = ("pending", "utilizationPercent", "shadow", "shadowSummary", "work")
 """The figures among the fields of status."""
 
 
 def figures_of(
-    profile: Observed, running: Running, reports: Sequence[WorkerReport], now: int, *, is_forced: bool = False
+    profile: Observed,
+    running: Running,
+    reports: Sequence[WorkerReport],
+    now: int,
+    *,
+    is_forced: bool = False,
+    exempt_namespaces: Collection[str] = (),
 ) -> dict[str, Any]:
     """The figures that are to stand in status: new ones if it is time or `is_forced`, else those that stand there."""
     held = {name: profile.status[name] for name in NAMES if name in profile.status}
@@ -32,6 +39,9 @@ def figures_of(
     if leader is None:
         return held
     fresh = fresh_figures(running, leader)
+    work = leader.work.get(running.compiled.scheduler_name)
+    if work is not None and running.compiled.mode != Mode.SHADOW:
+        fresh["work"] = work_status(profile, running, work, exempt_namespaces)
     due = figures_due_at(profile)
     # A figure that is not there at all is not waited for.
     is_new = fresh.keys() - held.keys() or mapping(fresh.get("shadow")).keys() - mapping(held.get("shadow")).keys()

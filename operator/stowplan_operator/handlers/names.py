@@ -29,6 +29,8 @@ HARMLESS: Final = "Harmless"
 """Of a Simulation that runs."""
 UNSERVED: Final = "Unserved"
 """A profile has this condition only while it has pending pods that no worker schedules."""
+UNROUTED: Final = "Unrouted"
+"""A profile has this condition only while new pods of a namespace with its label go to kube-scheduler."""
 
 PROFILE_CONDITIONS: Final = (READY, ACCEPTED, PROGRAMMED, DEGRADED, PAUSED)
 """In the order in which they are written. Degraded and Paused are good when False, the others when True."""

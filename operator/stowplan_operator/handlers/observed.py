@@ -10,6 +10,10 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, Final
 
+import msgspec
+
+from stowplan_operator.worker.profile_work import ProfileWork
+
 from .names import REQUESTED_AT
 
 _LONGEST_REQUEST: Final = 256
@@ -100,6 +104,8 @@ class WorkerReport:
     """Which kinds it cannot list or watch, and why."""
     contested: Mapping[str, str] = field(default_factory=dict)
     """Why preemption has backed off, by name of the profile."""
+    work: Mapping[str, ProfileWork] = field(default_factory=dict)
+    """What each profile has placed, by schedulerName. Only a leader counts that."""
 
 
 def heard(report: WorkerReport, status: object) -> WorkerReport:
@@ -128,7 +134,15 @@ def heard(report: WorkerReport, status: object) -> WorkerReport:
         shadow={text(name): _integers(figures) for name, figures in mapping(found.get("shadow")).items()},
         watch_failure=text(found.get("watchFailure")),
         contested={text(entry.get("profile")): why for entry in profiles if (why := text(entry.get("contested")))},
+        work=_work(found.get("work")),
     )
+
+
+def _work(value: object) -> dict[str, ProfileWork]:
+    try:
+        return msgspec.convert(value, dict[str, ProfileWork])
+    except msgspec.ValidationError:
+        return {}
 
 
 def _integers(value: object) -> dict[str, int]:

@@ -8,6 +8,7 @@
 | Paused     | its pods are left where they are              | the newest                            |
 | Ready      | Accepted, Programmed, and a worker acts on it | the newest                            |
 | Unserved   | nobody schedules its pending pods             | the newest; absent unless True        |
+| Unrouted   | new pods of its namespaces miss it            | the newest; absent unless True        |
 
 While an operator that has just started has not heard of the workers yet, it does not take back what was true before.
 """
@@ -15,7 +16,7 @@ While an operator that has just started has not heard of the workers yet, it doe
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from stowplan_operator.worker.other_schedulers import CONTESTED
@@ -25,9 +26,10 @@ from .accepted import Accepted
 from .choosing import Running, Verdict
 from .conditions import TRUE, Condition, condition, conditions_of, written
 from .figures import figures_of
-from .names import ACCEPTED, DEGRADED, PAUSED, PROGRAMMED, READY, UNSERVED
+from .names import ACCEPTED, DEGRADED, PAUSED, PROGRAMMED, READY, UNROUTED, UNSERVED
 from .observed import Health, Observed, RunningProfile, WorkerReport, integer, mapping, text
 from .unserved import unserved_condition
+from .work_status import unrouted_condition
 
 OLDER_RUNS: Final = "OlderConfigurationRuns"
 NOTHING_RUNS: Final = "NothingAccepted"
@@ -59,6 +61,8 @@ class Surroundings:
     unserved_pods: int | None = None
     """The operator's own count of these pods; None until it has one."""
     has_gate_news: bool = False
+    exempt_namespaces: tuple[str, ...] = ()
+    """The namespaces whose pods the admission policy never routes."""
 
 
 def profile_status(verdict: Verdict, around: Surroundings, now: int) -> dict[str, Any]:
@@ -79,7 +83,10 @@ def profile_status(verdict: Verdict, around: Surroundings, now: int) -> dict[str
         status["workers"] = profile.status.get("workers") if kept else _workers(accepted, around.reports)
         # A gate's progress would put the figures off for as long as it runs, so they are written with it.
         is_forced = around.has_gate_news or (UNSERVED in before and not around.why_unserved)
-        status.update(figures_of(profile, running, around.reports, now, is_forced=is_forced))
+        status |= figures_of(
+            profile, running, around.reports, now, is_forced=is_forced, exempt_namespaces=around.exempt_namespaces
+        )
+        conditions = _with_unrouted(conditions, unrouted_condition(status, running, profile.generation))
     if around.why_unserved:
         pods = around.unserved_pods
         if pods is None and UNSERVED in before:
@@ -102,7 +109,7 @@ def stopped_fields(profile: Observed, now: int) -> dict[str, Any]:
         condition(READY, False, OPERATOR_STOPPED, message, generation),
         condition(PROGRAMMED, False, OPERATOR_STOPPED, message, last_good),
     )
-    kept = [before[type] for type in (ACCEPTED, DEGRADED, PAUSED, UNSERVED) if type in before]
+    kept = [before[type] for type in (ACCEPTED, DEGRADED, PAUSED, UNSERVED, UNROUTED) if type in before]
     return {
         "running": {**mapping(profile.status.get("running")), "mode": STOPPED, "workers": 0},
         "workers": [],
@@ -174,6 +181,15 @@ def _conditions(verdict: Verdict, around: Surroundings, kept: Mapping[str, Condi
     paused = _paused(verdict.running, generation)
     ready = (None if hold else kept.get(READY)) or _ready(verdict.running, allowed, programmed, around)
     return ready, accepted, programmed, degraded, paused
+
+
+def _with_unrouted(conditions: tuple[Condition, ...], unrouted: Condition | None) -> tuple[Condition, ...]:
+    """Add that condition. The profile does not become Degraded, since new pods must not change its health."""
+    if unrouted is None:
+        return conditions
+    message = f"its workers are healthy, but see the condition {UNROUTED}"
+    others = (replace(found, message=message) if found.reason == AS_EXPECTED else found for found in conditions)
+    return *others, unrouted
 
 
 def _kept(verdict: Verdict, around: Surroundings, before: Mapping[str, Mapping[str, Any]]) -> Mapping[str, Condition]:

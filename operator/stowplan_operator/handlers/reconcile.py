@@ -22,7 +22,7 @@ from .choosing import Compiler, Verdict, choose
 from .figures import NAMES, figures_due_at
 from .groups import GroupPlan, GroupSettings, plan_groups
 from .model_status import ModelVerdict, VerdictKey
-from .names import FINISHED, HARMLESS, PROFILE, PROFILE_CONDITIONS, SIMULATION, SUCCEEDED, UNSERVED
+from .names import FINISHED, HARMLESS, PROFILE, PROFILE_CONDITIONS, SIMULATION, SUCCEEDED, UNROUTED, UNSERVED
 from .observed import Observed, WorkerReport, entries, mapping
 from .profile_status import Surroundings, profile_status, stopped_fields
 from .simulations.planning import SimulationPlan, Work
@@ -113,6 +113,7 @@ def reconcile(situation: Situation, compiler: Compiler, settings: GroupSettings,
             why_unserved=why_unserved(verdict, situation.reports),
             unserved_pods=situation.unserved_pods.get(profile.scheduler_name),
             has_gate_news=_filled(fields.get("gate")) != _filled(profile.status.get("gate")),
+            exempt_namespaces=("kube-system", settings.namespace),
         )
         if around.why_unserved:
             unserved.add(profile.scheduler_name)
@@ -180,7 +181,7 @@ def differs(status: Mapping[str, Any], before: Mapping[str, Any]) -> bool:
     own = [
         entry
         for entry in entries(before.get("conditions"))
-        if entry.get("type") in (*PROFILE_CONDITIONS, SUCCEEDED, FINISHED, HARMLESS, UNSERVED)
+        if entry.get("type") in (*PROFILE_CONDITIONS, SUCCEEDED, FINISHED, HARMLESS, UNSERVED, UNROUTED)
     ]
     return _by_type(entries(status.get("conditions"))) != _by_type(own)
 

@@ -15,12 +15,12 @@ from stowplan_operator.api.call import Call
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.errors import ApiError
 from stowplan_operator.api.events import EventRecord, EventWriter, ObjectReference
+from stowplan_operator.worker.profile_work import PROFILE_LABEL
 
 from .transitions import WARNING
 
 log = logging.getLogger("stowplan.operator")
 
-PROFILE_LABEL: Final = "stowplan.io/profile"
 PERIOD_SECONDS: Final = 10.0
 _REPEAT_SECONDS: Final = 1800.0
 """An event is repeated this often, because the API server deletes it after an hour."""

@@ -12,7 +12,7 @@ from typing import Any, Final
 from stowplan_operator.simulations.messages import COMPLETED, FAILED
 
 from .conditions import TRUE, conditions_of
-from .names import ACCEPTED, DEGRADED, HARMLESS, PAUSED, PROGRAMMED, READY, SUCCEEDED, UNSERVED
+from .names import ACCEPTED, DEGRADED, HARMLESS, PAUSED, PROGRAMMED, READY, SUCCEEDED, UNROUTED, UNSERVED
 from .observed import mapping, text
 from .simulations.advice import advice_note
 from .simulations.status import failed_drills
@@ -20,8 +20,8 @@ from .simulations.status import failed_drills
 NORMAL: Final = "Normal"
 WARNING: Final = "Warning"
 
-_BAD_WHEN_TRUE: Final = frozenset({DEGRADED, UNSERVED})
-_WORTH_TELLING: Final = (ACCEPTED, PROGRAMMED, PAUSED, DEGRADED, SUCCEEDED, READY, UNSERVED)
+_BAD_WHEN_TRUE: Final = frozenset({DEGRADED, UNSERVED, UNROUTED})
+_WORTH_TELLING: Final = (ACCEPTED, PROGRAMMED, PAUSED, DEGRADED, SUCCEEDED, READY, UNSERVED, UNROUTED)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -105,7 +105,7 @@ def _is_news(type: str, old: Mapping[str, Any] | None, new: Mapping[str, Any]) -
         # The first status: what is as it should be, or not there yet, goes without saying.
         return (
             new.get("status") == TRUE
-            if type in {READY, PAUSED, UNSERVED}
+            if type in {READY, PAUSED, UNSERVED, UNROUTED}
             else type == ACCEPTED and new.get("status") != TRUE
         )
     if old.get("status") != new.get("status"):

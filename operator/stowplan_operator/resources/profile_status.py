@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import Annotated, Final
 
+from pydantic import Field
+
 from stowplan_autoscaling.spec.base import FromList, Part, needed, option, parts
 
 from .envelope import MAX_NAME, Conditions, observed_generation
@@ -17,6 +19,7 @@ CONDITIONS: Final = ("Ready", "Accepted", "Programmed", "Degraded", "Paused")
 """Ready sums up the others. Degraded and Paused are bad news when True, the others when False."""
 
 _HASH_LENGTH: Final = 64
+_Names = Annotated[tuple[Annotated[str, Field(max_length=63)], ...], FromList]
 
 
 class LastGood(Part):
@@ -44,6 +47,22 @@ class WorkerStatus(Part):
     leading: bool = option(False, "Whether this worker is the leader.")
 
 
+class WorkStatus(Part):
+    """The pods that the profile has placed, and their nodes. It is updated at most twice a minute."""
+
+    pods: int = option(0, "Pods with this schedulerName that have a node and have not finished.", ge=0)
+    nodes: int = option(0, "Nodes with at least one of those pods.", ge=0)
+    utilization_percent: int | None = option(
+        None,
+        "All requests on those nodes as a percentage of allocatable, for cpu or memory, whichever is higher.",
+        ge=0,
+    )
+    namespaces: _Names = parts("Up to 50 namespaces that have such pods, or the profile's label.", max_length=64)
+    unrouted_namespaces: _Names = parts(
+        "Up to 50 namespaces with the profile's label whose newest pod went to default-scheduler.", max_length=64
+    )
+
+
 class SchedulerProfileStatus(Part):
     """What runs."""
 
@@ -57,6 +76,7 @@ class SchedulerProfileStatus(Part):
     workers: Annotated[tuple[WorkerStatus, ...], FromList] = parts(
         "The workers, and what each of them runs.", max_length=64
     )
+    work: WorkStatus | None = option(None, "What the profile has placed. Absent in Shadow mode.")
     pending: int | None = option(None, "Pending pods of the profile. Absent if unknown.", ge=0)
     utilization_percent: int | None = option(
         None,
@@ -74,6 +94,7 @@ class SchedulerProfileStatus(Part):
     gate: GateStatus | None = option(None, "The simulation of the newest generation, with rollout.gate.")
     prediction: Prediction | None = option(None, "Predicted and observed figures of the last gated rollout.")
     conditions: Conditions = parts(
-        "Ready, Accepted, Programmed, Degraded, Paused; and Unserved, while nobody schedules its pending pods.",
+        "Ready, Accepted, Programmed, Degraded and Paused. Unserved is added while nobody schedules its pending pods, "
+        "and Unrouted while new pods of its namespaces miss it.",
         max_length=16,
     )

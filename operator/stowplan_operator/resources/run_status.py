@@ -98,6 +98,15 @@ class AdviceStatus(Part):
     changes: Annotated[tuple[AdvisedChange, ...], FromList] = parts("Those that save most.", max_length=MAX_ITEMS)
 
 
+class Payback(Part):
+    """What an earlier change saves. The rest of the result is about rolling it back."""
+
+    saving_per_month: str | None = option(
+        None, "What it saves at the replayed load, and 0 within noise. Absent: not known.", max_length=32
+    )
+    predicted_saving_per_month: str | None = option(None, "What was predicted when it was planned.", max_length=32)
+
+
 class RunResult(Part):
     """How far a run is, and what it found."""
 
@@ -147,6 +156,7 @@ class LastResult(RunResult):
     finding_count: int | None = option(None, "The number of all findings; the report has them.", ge=0)
     failed_on: _Lines = parts("The conditions of change.failOn that are met, and max-cost-increase.", max_length=16)
     advice: AdviceStatus | None = option(None, "The advice of spec.run.tune.")
+    payback: Payback | None = option(None, "The answer to an undo in spec.change.patches.")
     assumptions: _Lines = parts("What the answer about a change takes for granted.", max_length=MAX_ITEMS)
     change_hash: str = option("", "A hash of the spec.change that was answered.", max_length=64)
     unapplied_edits: int | None = option(None, "How many of its edits the live cluster lacked then.", ge=0)
@@ -155,6 +165,7 @@ class LastResult(RunResult):
 class Summary(Part):
     """The columns of `kubectl get`. They never show the answer to an earlier spec."""
 
+    state: str = option("", "The reason of Ready, or Queued or Running during a later run.", max_length=64)
     outcome: str = option("", "That of lastResult. For a review: NeedsRepair, HasAdvice or NoAdvice.", max_length=16)
     saving: str = option("", "That of lastResult.", max_length=64)
     finding_count: int | None = option(None, "That of lastResult.", ge=0)

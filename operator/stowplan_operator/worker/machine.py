@@ -27,7 +27,7 @@ from stowplan_scheduler.cache.errors import CacheError
 from stowplan_scheduler.effects import Observe
 from stowplan_scheduler.events import WATCHED, Event, ObjectAdded, ObjectDeleted, ObjectUpdated, TimerFired
 from stowplan_scheduler.framework.cluster_event import Action, ClusterEvent, Resource
-from stowplan_scheduler.objects import Node, Pod
+from stowplan_scheduler.objects import Namespace, Node, Pod
 from stowplan_scheduler.quantity import QuantityError
 from stowplan_scheduler.queue import Place, earlier
 from stowplan_scheduler.resources import is_resize_deferred
@@ -36,6 +36,7 @@ from stowplan_scheduler.scheduler import Scheduler
 from .head_start import HeadStart
 from .interpreter import Interpreter, place_of
 from .other_schedulers import OtherSchedulers
+from .profile_work import LabelledNamespaces, ProfileWork, work_of
 from .requests import Answer, Change, Request
 from .settings import COUNTER_BYTES, MEMO_BYTES_PER_PROFILE, REMEMBERED_COUNTER_SHARES, MachineSettings
 from .shadow import ShadowReport, Shadows
@@ -114,6 +115,7 @@ class WorkerMachine:
         self._shadows = Shadows(settings, self.scheduler, third_party)
         self._head_start = HeadStart(self.scheduler, _names(settings))
         self._others = OtherSchedulers(self.scheduler, _names(settings), self._head_start)
+        self._labelled = LabelledNamespaces()
         self._failures = 0
         self._active = settings.active
         self._is_fresh = False
@@ -192,6 +194,10 @@ class WorkerMachine:
             shares[resource] = int(table.requested(resource).sum()) * 100 // allocatable if allocatable else 0
         return shares
 
+    def work(self) -> dict[str, ProfileWork]:
+        """Return what each profile has placed, by scheduler name. This reads every pod."""
+        return work_of(self.settings.profiles, self.scheduler.pods.objects(), self._table(), self._labelled)
+
     def shadow_reports(self) -> dict[str, ShadowReport]:
         """What each shadow profile has counted, by scheduler name."""
         return self._shadows.reports()
@@ -227,10 +233,14 @@ class WorkerMachine:
             gone = change.old if change.new is None else change.new
             if isinstance(gone, Node):
                 self._head_start.end(gone, now)
+            elif isinstance(gone, Namespace):
+                self._labelled.namespace_changed(gone, is_gone=True)
             self._receive(ObjectDeleted(gone), now)
         else:
             if isinstance(new, Node) and self.synced:
                 new = self._head_start.node_set(change.old, new, now)
+            elif isinstance(new, Namespace):
+                self._labelled.namespace_changed(new, is_gone=False)
             if self._shadows:
                 self._shadows.claims.changed(change.old, new)
             self._receive(ObjectAdded(new) if change.type == "ADDED" else ObjectUpdated(new), now)
@@ -338,6 +348,9 @@ class WorkerMachine:
         if self._shadows:
             with self._head_start.lifted():
                 self._shadows.before(change.old, new)
+        if change.type == "ADDED" and "Pod" in self._versions:
+            # The pods of the first list may be older than their namespace's label.
+            self._labelled.pod_created(new, self.settings.profiles)
         self._pod_set(new, now)
 
     def _is_news(self, uid: str, new: Pod | None) -> bool:

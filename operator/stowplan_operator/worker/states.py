@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
@@ -14,11 +15,14 @@ from stowplan_operator.api.lease_runner import LeaseRunner
 from .informers import Informers
 from .machine import WorkerMachine
 from .metrics import Sample
+from .profile_work import ProfileWork
 from .reload import ConfigurationFile
 from .self_check import SelfCheck
 
 WATCH_PATIENCE: Final = 15.0
 """Seconds that a watch may fail before the worker reports it. An API server restarts in less."""
+WORK_SECONDS: Final = 5.0
+"""The operator asks for the status every second, but the work of the profiles is counted only this often."""
 
 
 class WorkerStates:
@@ -45,6 +49,8 @@ class WorkerStates:
         self._file = file
         self._check = check
         self._beat = time.monotonic_ns()
+        self._work: dict[str, ProfileWork] = {}
+        self._work_at = -math.inf
         self.lease: LeaseRunner | None = None
         """None: no election."""
 
@@ -112,9 +118,17 @@ class WorkerStates:
             "nodes": machine.node_count,
             "utilization": machine.utilization(),
             "shadow": {name: msgspec.to_builtins(report) for name, report in machine.shadow_reports().items()},
+            "work": msgspec.to_builtins(self._recent_work()),
             "watches": dict(self._informers.problems()),
             "watchFailure": self.watch_failure(),
         }
+
+    def _recent_work(self) -> dict[str, ProfileWork]:
+        if not (self._machine.leading and self._informers.synced):
+            return {}
+        if time.monotonic() - self._work_at >= WORK_SECONDS or self._work.keys() != self._machine.pending_of().keys():
+            self._work, self._work_at = self._machine.work(), time.monotonic()
+        return self._work
 
     def configz(self) -> Mapping[str, Any]:
         """/configz: the configuration in force, as kube-scheduler shows its own, without certificates and keys."""

@@ -2,6 +2,7 @@
 
 import json
 from copy import deepcopy
+from dataclasses import replace
 
 import pytest
 
@@ -70,7 +71,21 @@ def test_a_harmless_change_passes_until_its_spec_is_invalid():
         assert simulation.after(answer("NoHarm", unapplied)) == (outcome, "True")
     assert simulation.after(INVALID) == (None, "Unknown")
     assert conditions_of(simulation.status)["Finished"]["status"] == "True"
-    assert simulation.status["summary"] == {"message": "no such Service"}
+    assert simulation.status["summary"] == {"state": INVALID["reason"], "message": "no such Service"}
+
+
+@pytest.mark.parametrize(
+    ("running", "state"), [({}, "Queued"), ({"reason": "Running", "progress": "loading"}, "Running")]
+)
+def test_the_state_column_shows_a_requested_run_while_the_conditions_keep_the_last_answer(running, state):
+    simulation = Scheduled({"set": ["a"]})
+    simulation.after(answer("NoHarm", 1))
+    assert simulation.status["summary"]["state"] == "Completed"
+    requested = replace(simulation.read(), requested_at="now")
+    key = simulation_progress(requested, Known(), 0).run.key
+    progress = simulation_progress(requested, Known(results={key: running} if running else {}), 0)
+    status = run_status(requested, progress.result, 0)
+    assert (status["summary"]["state"], conditions_of(status)["Harmless"]["status"]) == (state, "True")
 
 
 def test_the_answer_to_an_earlier_change_is_neither_shown_nor_kept():

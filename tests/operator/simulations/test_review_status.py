@@ -4,6 +4,7 @@ import pytest
 
 from stowplan_operator.handlers.observed import observed
 from stowplan_operator.handlers.simulations.advice import with_novelty
+from stowplan_operator.handlers.simulations.review_metrics import review_families
 from stowplan_operator.handlers.simulations.runs import Known
 from stowplan_operator.handlers.simulations.status import run_status, simulation_progress
 from stowplan_operator.handlers.transitions import happenings
@@ -25,10 +26,20 @@ def after_night(before, day, advice, spec=None, **more):
     return run_status(simulation, with_novelty(simulation, result), 0)
 
 
+def test_a_saving_that_was_not_estimated_has_no_sample():
+    def samples(advice):
+        saving, *_ = review_families([review(after_night({}, 1, advice))], {})
+        return [sample.value for sample in saving.samples]
+
+    assert samples({"changeCount": 3, "hash": "a"}) == []
+    assert samples({"changeCount": 3, "hash": "a", "savingPerMonth": "12.50"}) == [12.5]
+    assert samples({"changeCount": 0, "repairCount": 0}) == [0]
+
+
 def test_the_long_answer_stands_once_and_survives_a_restart():
     status = after_night({}, 1, {"repairCount": 1, "hash": "a"})
     SimulationStatus.model_validate(status)
-    assert status["summary"] == {"outcome": "NeedsRepair", "findingCount": 2, "message": LINE}
+    assert status["summary"] == {"state": "Completed", "outcome": "NeedsRepair", "findingCount": 2, "message": LINE}
     assert (str(status).count("A long answer."), status["lastResult"]["message"]) == (1, "A long answer.")
     assert run_status(review(status), status["result"], 0) == status
 

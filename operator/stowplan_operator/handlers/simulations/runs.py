@@ -19,6 +19,8 @@ from .settings import Allowance, SimulationSettings, allowance_of
 
 QUEUED: Final = "Queued"
 RUNNING: Final = "Running"
+NOT_STARTED: Final = "queued"
+"""The progress of a later run that waits for a slot."""
 _LONGEST: Final = 1000
 _MOST_DOUBLINGS: Final = 3
 
@@ -94,7 +96,7 @@ def progress_of(
     result = known.results.get(key, {"reason": QUEUED, "message": "waiting for other simulations to finish"})
     if ended is not None and "completionTime" not in result:
         # The last result stays visible during the next run.
-        result = {**stored, "progress": result.get("progress", "queued")}
+        result = {**stored, "progress": result.get("progress", NOT_STARTED)}
     run = Run(
         key=key, kind=kind, owner=owner, simulation=simulation, allowance=allowance, trial=trial, failures=failures
     )

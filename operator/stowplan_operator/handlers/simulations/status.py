@@ -27,7 +27,7 @@ from stowplan_scheduler.timestamps import NANOSECONDS
 
 from .advice import advice_outcome
 from .applied import headline
-from .runs import QUEUED, RUNNING, Known, Progress, Result, progress_of, schedule_of, time_of
+from .runs import NOT_STARTED, QUEUED, RUNNING, Known, Progress, Result, progress_of, schedule_of, time_of
 from .settings import SimulationSettings, allowance_of
 
 NOT_REQUESTED: Final = "NotRequested"
@@ -52,7 +52,7 @@ def idle_status(simulation: Observed, verdict: ModelVerdict, settings: Simulatio
     conditions = written((ready, _accepted(ready)), conditions_of(simulation.status), now)
     return {
         "observedGeneration": simulation.generation,
-        "summary": _summary({}, ready.message),
+        "summary": _summary({}, ready.message) | {"state": ready.reason},
         "conditions": conditions,
     }
 
@@ -100,11 +100,18 @@ def run_status(simulation: Observed, result: Result, now: int) -> dict[str, Any]
         conditions.append(_harmless(ready, answer))
     status = {
         "observedGeneration": generation,
-        "summary": _summary(answer, line),
+        "summary": _summary(answer, line) | {"state": _state(result)},
         "result": shown,
         "conditions": written(conditions, conditions_of(simulation.status), now),
     }
     return {**status, "lastResult": last} if last else status
+
+
+def _state(result: Result) -> str:
+    """Return the column STATE. While the next run is under way, a result keeps the reason of the one before."""
+    if "progress" in result and "completionTime" in result:
+        return QUEUED if result["progress"] == NOT_STARTED else RUNNING
+    return text(result.get("reason"))
 
 
 def _is_current(last: Result, ready: Condition) -> bool:

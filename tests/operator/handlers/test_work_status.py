@@ -1,0 +1,116 @@
+"""A profile's status shows what it has placed, and says when the new pods of its namespaces miss it."""
+
+import msgspec
+import pytest
+from msgspec.structs import replace
+
+from stowplan_operator.handlers.observed import Health, WorkerReport, heard
+from stowplan_operator.resources.profile_status import SchedulerProfileStatus
+from stowplan_scheduler.objects import Namespace, ObjectMeta, OwnerReference
+from stowplan_scheduler.timestamps import format_time
+from support import machines
+from support.machines import Desk, small, waiting
+from support.situations import Cluster, profile
+
+DEFAULT = "default-scheduler"
+
+
+def namespace(name, label="dense"):
+    return Namespace(metadata=ObjectMeta(name=name, labels={"stowplan.io/profile": label} if label else {}))
+
+
+class Site:
+    """An operator with the Ready profile dense, and its worker."""
+
+    def __init__(self, *objects):
+        self.cluster = Cluster(profile())
+        self.cluster.settle()
+        self.cluster.later(60)
+        self.start_worker(*objects)
+
+    def start_worker(self, *objects):
+        self.desk = Desk(*objects, given=machines.settings(machines.profile("dense", profile="dense")))
+
+    def create(self, name, scheduler, where="images", metadata=None, **spec):
+        pod = waiting(name, scheduler=scheduler)
+        metadata = {"namespace": where, "creation_timestamp": format_time(self.cluster.now), **(metadata or {})}
+        self.desk.see(replace(pod, metadata=replace(pod.metadata, **metadata), spec=replace(pod.spec, **spec)))
+
+    def report(self, after=30):
+        """Return the Events that the worker's next report causes."""
+        self.cluster.later(after)
+        document = {"work": msgspec.json.decode(msgspec.json.encode(self.desk.machine.work()))}
+        work = heard(WorkerReport(group="", name="", health=Health.ANSWERS), document).work
+        writes = self.cluster.step(self.cluster.reports(work=work)).statuses
+        SchedulerProfileStatus.model_validate(self.cluster.status("dense"))
+        return [(event.type, event.reason) for write in writes for event in write.happenings]
+
+    @property
+    def work(self):
+        return self.cluster.status("dense").get("work", {})
+
+
+def test_the_status_counts_the_profiles_pods_and_how_full_their_nodes_are():
+    site = Site(small("n1"), small("n2"), small("n3"), namespace("images"), namespace("idle"), namespace("other", "x"))
+    site.create("a", "dense", node_name="n1")
+    site.create("b", "dense", "shop", node_name="n2")
+    site.create("neighbour", DEFAULT, "shop", node_name="n2")
+    site.create("elsewhere", DEFAULT, "shop", node_name="n3")
+    site.create("waits", "dense")
+    site.report()
+    assert site.work == {"pods": 2, "nodes": 2, "utilizationPercent": 60, "namespaces": ["idle", "images", "shop"]}
+    site.create("c", "dense", node_name="n1")
+    site.report(after=29)
+    assert site.work["pods"] == 2, "the status is written at most twice a minute"
+    assert (site.report(after=1), site.work["pods"]) == ([], 3)
+
+
+def test_a_pod_that_misses_the_profile_is_reported_until_one_reaches_it():
+    site = Site(namespace("images"))
+    site.create("a", DEFAULT)
+    assert site.report() == [("Warning", "PodsNotRouted")]
+    assert "namespaceProfiles.enabled" in site.cluster.condition("dense", "Unrouted")["message"]
+    assert "no known problems" not in str(site.cluster.status("dense"))
+    assert {"Ready=True/Ready@1", "Degraded=False/AsExpected@1"} <= set(site.cluster.shown("dense").split())
+    site.start_worker(namespace("images"))
+    assert (site.report(), site.work["unroutedNamespaces"]) == ([], ["images"])
+    site.create("b", "dense")
+    site.report()
+    assert "Unrouted" not in site.cluster.shown("dense")
+
+
+def test_removing_the_label_ends_the_report():
+    site = Site(namespace("images"))
+    site.create("a", DEFAULT)
+    site.report()
+    site.desk.see(namespace("images", ""))
+    site.report()
+    assert "Unrouted" not in site.cluster.shown("dense")
+
+
+@pytest.mark.parametrize(
+    "pod",
+    [
+        {"scheduler": "volcano"},
+        {"where": "kube-system"},
+        {"where": "stowplan-system"},
+        {"where": "unlabelled"},
+        {"node_name": "n1"},
+        {"priority_class_name": "system-cluster-critical"},
+        {"metadata": {"labels": {"stowplan.io/route": "false"}}},
+        {"metadata": {"owner_references": (OwnerReference(kind="DaemonSet", name="agent"),)}},
+        {"metadata": {"creation_timestamp": "2000-01-01T00:00:00Z"}},
+    ],
+    ids=str,
+)
+def test_a_pod_that_the_policy_leaves_alone_or_that_came_before_the_profile_is_not_reported(pod):
+    site = Site(small(), *map(namespace, ("images", "kube-system", "stowplan-system")))
+    site.create("a", **{"scheduler": DEFAULT, **pod})
+    assert (site.report(), "unroutedNamespaces" in site.work) == ([], False)
+
+
+def test_a_pod_that_came_before_the_label_is_not_reported():
+    site = Site(namespace("images", ""))
+    site.create("a", DEFAULT)
+    site.desk.see(namespace("images"))
+    assert site.report() == []
