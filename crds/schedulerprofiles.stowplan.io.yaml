@@ -34,18 +34,32 @@ spec:
     - name: READY
       type: string
       jsonPath: .status.conditions[?(@.type=="Ready")].status
+    - name: PLACED
+      type: integer
+      jsonPath: .status.work.pods
     - name: PENDING
       type: integer
       jsonPath: .status.pending
-    - name: UTIL%
+    - name: NODES
       type: integer
-      jsonPath: .status.utilizationPercent
+      jsonPath: .status.work.nodes
+    - name: FULL%
+      type: integer
+      jsonPath: .status.work.utilizationPercent
     - name: AGE
       type: date
       jsonPath: .metadata.creationTimestamp
     - name: REASON
       type: string
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      priority: 1
+    - name: UNROUTED
+      type: string
+      jsonPath: .status.conditions[?(@.type=="Unrouted")].status
+      priority: 1
+    - name: UTIL%
+      type: integer
+      jsonPath: .status.utilizationPercent
       priority: 1
     - name: AGREE%
       type: integer
@@ -1538,6 +1552,42 @@ spec:
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - name
+              work:
+                description: What the profile has placed. Absent in Shadow mode.
+                type: object
+                properties:
+                  pods:
+                    description: Pods with this schedulerName that have a node and have not finished.
+                    type: integer
+                    minimum: 0
+                    format: int64
+                  nodes:
+                    description: Nodes with at least one of those pods.
+                    type: integer
+                    minimum: 0
+                    format: int64
+                  utilizationPercent:
+                    description: All requests on those nodes as a percentage of allocatable, for cpu or memory, whichever
+                      is higher.
+                    type: integer
+                    minimum: 0
+                    format: int64
+                  namespaces:
+                    description: Up to 50 namespaces that have such pods, or the profile's label.
+                    type: array
+                    items:
+                      type: string
+                      maxLength: 63
+                    maxItems: 64
+                    x-kubernetes-list-type: atomic
+                  unroutedNamespaces:
+                    description: Up to 50 namespaces with the profile's label whose newest pod went to default-scheduler.
+                    type: array
+                    items:
+                      type: string
+                      maxLength: 63
+                    maxItems: 64
+                    x-kubernetes-list-type: atomic
               pending:
                 description: Pending pods of the profile. Absent if unknown.
                 type: integer
@@ -1776,8 +1826,8 @@ spec:
                     type: string
                     format: date-time
               conditions:
-                description: Ready, Accepted, Programmed, Degraded, Paused; and Unserved, while nobody schedules its pending
-                  pods.
+                description: Ready, Accepted, Programmed, Degraded and Paused. Unserved is added while nobody schedules its
+                  pending pods, and Unrouted while new pods of its namespaces miss it.
                 type: array
                 items:
                   description: One thing that is so, is not so, or is not known (metav1.Condition).

@@ -27,7 +27,7 @@ spec:
     additionalPrinterColumns:
     - name: STATE
       type: string
-      jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      jsonPath: .status.summary.state
     - name: OUTCOME
       type: string
       jsonPath: .status.summary.outcome
@@ -5203,6 +5203,10 @@ spec:
                 description: The answer to this generation, in short.
                 type: object
                 properties:
+                  state:
+                    description: The reason of Ready, or Queued or Running during a later run.
+                    type: string
+                    maxLength: 64
                   outcome:
                     description: 'That of lastResult. For a review: NeedsRepair, HasAdvice or NoAdvice.'
                     type: string
@@ -5681,6 +5685,18 @@ spec:
                               maxLength: 1000
                         maxItems: 10
                         x-kubernetes-list-type: atomic
+                  payback:
+                    description: The answer to an undo in spec.change.patches.
+                    type: object
+                    properties:
+                      savingPerMonth:
+                        description: 'What it saves at the replayed load, and 0 within noise. Absent: not known.'
+                        type: string
+                        maxLength: 32
+                      predictedSavingPerMonth:
+                        description: What was predicted when it was planned.
+                        type: string
+                        maxLength: 32
                   assumptions:
                     description: What the answer about a change takes for granted.
                     type: array

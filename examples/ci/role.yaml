@@ -12,7 +12,7 @@ rules:
     replicationcontrollers, resourcequotas, serviceaccounts, services]
   verbs: [list]
 - apiGroups: [admissionregistration.k8s.io]
-  resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
+  resources: [mutatingadmissionpolicies, mutatingwebhookconfigurations, validatingwebhookconfigurations]
   verbs: [list]
 - apiGroups: [aks.azure.com]
   resources: [schedulerconfigurations]

@@ -14,6 +14,8 @@ from .component import HEADER, KUSTOMIZATION, Components
 
 PATCHES_FOLDER: Final = "patches"
 UNDO_FOLDER: Final = "undo"
+MANIFEST_UNDO_FOLDER: Final = "undo-manifests"
+"""The undo of `plan -f`, which leaves the other two folders as they are."""
 
 _HEADERS: Final = (HEADER, b"# The next run with --set replaces this folder")
 """Version 0.4 wrote the second."""
@@ -39,15 +41,20 @@ def replace_components(results: str, components: Mapping[str, Components | None]
         elif new is not None:
             raise InputError(str(kept[0]), "", "", "would be overwritten: move it, or name other --results")
     for folder, files in contents.items():
-        for file in _files_in(folder):
-            file.unlink()
-        if files:
-            folder.mkdir(parents=True, exist_ok=True)
-        else:
-            with suppress(OSError):
-                folder.rmdir()
-        for name, data in files.items():
-            (folder / name).write_bytes(data)
+        replace_files(folder, files)
+
+
+def replace_files(folder: Path, files: Mapping[str, bytes]) -> None:
+    """Replace the files of a folder. Without any, remove the folder if it is empty. Raises OSError."""
+    for file in _files_in(folder):
+        file.unlink()
+    if files:
+        folder.mkdir(parents=True, exist_ok=True)
+    else:
+        with suppress(OSError):
+            folder.rmdir()
+    for name, data in files.items():
+        (folder / name).write_bytes(data)
 
 
 def is_replaceable(folder: Path, inputs: Sequence[str] = ()) -> bool:

@@ -21,6 +21,7 @@ from .edit import Object, ObjectEdit
 from .fields import FieldEdit, fields_of, with_field
 
 RECORD_FILE: Final = "edits.json"
+_SCHEMA_PREFIX: Final = "stowplan.io/undo/"
 
 
 class Prediction(msgspec.Struct, frozen=True, kw_only=True):
@@ -48,6 +49,8 @@ class UndoRecord(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     prediction: Prediction | None = None
     by_hand: tuple[str, ...] = ()
     objects: tuple[ObjectRecord, ...]
+    pointed: dict[str, str] = {}
+    """The schedulerName that one-off pods were to get by hand, by each value of --scheduler-for."""
 
     def encoded(self) -> bytes:
         """Return the contents of its file."""
@@ -106,6 +109,17 @@ def read_record(folder: Path) -> UndoRecord:
     except (ValueError, RecursionError, msgspec.DecodeError) as error:
         message = f"is not the record of an undo ({error}): restore it, or remove it to plan the patches as they are"
         raise InputError(str(file), "", "", message) from None
+
+
+def record_in(text: str, source: str) -> UndoRecord | None:
+    """Return the record whose file has this text, or None for any other text. Raises InputError."""
+    if not text.lstrip().startswith("{") or _SCHEMA_PREFIX not in text:
+        return None
+    try:
+        return msgspec.json.decode(text.encode(errors="replace"), type=UndoRecord)
+    except (ValueError, RecursionError, msgspec.DecodeError) as error:
+        message = f"is not the record of an undo ({error}): give the whole of its {RECORD_FILE}"
+        raise InputError(source, "", "", message) from None
 
 
 def is_as_written(folder: Path, record: UndoRecord) -> bool:

@@ -100,10 +100,9 @@ def _scheduler(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[st
             yield f"Workloads are given schedulerName: {name}; the profile alone moves no pod."
     if rerouted:
         namespaces = "namespace" if len(rerouted) == 1 else "namespaces"
-        yield (
-            f"Only new pods in the {namespaces} {some_of(rerouted)} change their scheduler, and only if the admission "
-            "policy for stowplan.io/profile is installed; running pods stay until they are replaced."
-        )
+        if not before.has_routing_policy:
+            yield "The admission policy is installed: Helm value namespaceProfiles.enabled=true, on Kubernetes 1.36+."
+        yield f"Only new pods in the {namespaces} {some_of(rerouted)} change their scheduler. Running pods stay."
 
 
 def _skipped_rollouts(plan: Plan, candidate: str) -> Iterator[str]:

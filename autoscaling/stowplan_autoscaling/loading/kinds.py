@@ -283,7 +283,15 @@ KINDS: Final = (
 
 EVENTS: Final = ObjectKind("Event", "events", is_optional=True)
 """No run reads Events. A snapshot keeps a few, for findings to quote (see `fitting.events`)."""
-LISTED_KINDS: Final = (*KINDS, EVENTS)
+ADMISSION_POLICIES: Final = ObjectKind(
+    "MutatingAdmissionPolicy",
+    "mutatingadmissionpolicies",
+    "admissionregistration.k8s.io",
+    ("v1", "v1beta1"),
+    is_optional=True,
+)
+"""A snapshot keeps only whether the policy for the label stowplan.io/profile is among these."""
+LISTED_KINDS: Final = (*KINDS, EVENTS, ADMISSION_POLICIES)
 """A snapshot lists these kinds, and the shipped roles allow that."""
 
 

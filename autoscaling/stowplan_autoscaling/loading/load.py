@@ -66,7 +66,7 @@ from .pools.sample_nodes import without_samples
 from .pools.supply import node_supply
 from .preparing import Setting, prepared
 from .recording import Recorded, recorded_of
-from .routing import namespace_routes
+from .routing import Routing, namespace_routes, without_ended_routes
 from .running_profiles import with_running_profiles
 from .running_schedulers import running_schedulers
 from .schedulers import profile_names
@@ -126,6 +126,8 @@ class LoadedSimulation:
     """Workloads whose pods no profile takes, with their schedulerName."""
     routes: Mapping[str, str] = field(default_factory=dict)
     """The schedulerName that the label stowplan.io/profile gives to new pods, by namespace."""
+    has_routing_policy: bool = False
+    """Whether the snapshot shows the admission policy that reads that label."""
     knows_scheduler: bool = False
     """Whether the snapshot says how default-scheduler is configured."""
     webhooks: tuple[Webhook, ...] = ()
@@ -380,12 +382,14 @@ def _loaded(
     manifests.objects += reader.templates()
     base_objects = manifests.objects
     ready = prepared(manifests, Setting(spec=spec, scheduler=scheduler), Setting(spec=base, scheduler=first), candidate)
-    manifests.objects, timeline = reader.resolved(ready.objects)
     spec, scheduler = ready.spec, ready.scheduler
     warnings += ready.warnings
+    version = base.kubernetes if base.kubernetes_version else None
+    routing = Routing.of(base_objects, running, version, base.scheduler_profiles.routes)
     routes = namespace_routes(
-        manifests.objects, running.routes | spec.scheduler_profiles.routes, profile_names(scheduler), warnings
+        ready.objects, running.routes | spec.scheduler_profiles.routes, profile_names(scheduler), routing, warnings
     )
+    manifests.objects, timeline = reader.resolved(without_ended_routes(ready.objects, routing, routes))
     spec, manifests.objects, notes = with_node_groups(
         spec,
         base,
@@ -447,6 +451,7 @@ def _loaded(
         needs=ready.needs,
         unscheduled=ready.unscheduled,
         routes=routes,
+        has_routing_policy=routing.has_policy,
         knows_scheduler=DEFAULT_SCHEDULER_NAME in running.profiles,
         recording=recording,
         timeline=timeline,

@@ -34,6 +34,8 @@ class RunningSchedulers:
     """The profiles of Stowplan's workers, by schedulerName."""
     routes: dict[str, str] = field(default_factory=dict)
     """The schedulerName of each of those profiles, by the name of its SchedulerProfile."""
+    has_routing_policy: bool = False
+    """Whether the snapshot lists the admission policy that routes pods by their namespace's label."""
     warnings: list[str] = field(default_factory=list)
 
     @property
@@ -50,6 +52,7 @@ class RunningSchedulers:
 def running_schedulers(objects: Sequence[Document], third_party: Mapping[str, PluginFactory]) -> RunningSchedulers:
     """Read the schedulers from a snapshot's objects. One that cannot be used is left out with a warning."""
     running, data = RunningSchedulers(), snapshot_data(objects)
+    running.has_routing_policy = config_maps.ROUTING_POLICY in data or any(map(is_routing_policy, objects))
     try:
         running.kube_scheduler = _kube_scheduler(objects, data, third_party)
     except (InputError, ConfigurationError, msgspec.DecodeError) as error:
@@ -68,6 +71,12 @@ def running_schedulers(objects: Sequence[Document], third_party: Mapping[str, Pl
     # Older snapshots lack the names. A SchedulerProfile is usually named after its schedulerName.
     running.routes = routes or {name: name for name in running.worker_profiles}
     return running
+
+
+def is_routing_policy(value: Document) -> bool:
+    """Return whether an object is the policy of deploy/kustomize/namespace-profiles."""
+    name = at(value, "metadata").get("name")
+    return value.get("kind") == "MutatingAdmissionPolicy" and name == "stowplan-namespace-profiles"
 
 
 class _Workers(msgspec.Struct):

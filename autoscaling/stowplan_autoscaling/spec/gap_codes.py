@@ -48,6 +48,13 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         part="change",
         bears_on="Always",
     ),
+    "route-not-available": GapCode(
+        "The change [labels a namespace](../adopt.md#route-a-namespace) for a profile, and the cluster is too old for "
+        "the admission policy that reads the label",
+        remedy="set schedulerName in the pod templates instead",
+        part="change",
+        bears_on="Always",
+    ),
     "setting-not-offered": GapCode(
         "The provider refuses a setting of [a node group or autoscaler](../node-groups.md#what-a-provider-refuses), "
         "so the run leaves it out",

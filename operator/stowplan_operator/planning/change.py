@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, replace
 from functools import cached_property
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.changes.manifests import Diff, Entry
@@ -37,7 +38,7 @@ from .mistakes import refuse_mistakes
 from .namespaces import Namespaces, set_namespace
 from .renames import under_old_names
 from .review import entries_in_cluster, gaps_of
-from .stored import stored_edits, with_heaps
+from .stored import as_applied, stored_edits, with_heaps
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.comparison import ComparisonReport
@@ -46,6 +47,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.results.undo import UndoReport
 
     from .edits.alternatives import EditedManifests, Edits
+    from .missing_routes import MissingRoutes
     from .scheduler_change import SchedulerChange
 
 _NAMESPACE: Final = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
@@ -67,16 +69,39 @@ class Proposal:
     patches: Sequence[str] = ()
     """The files and directories of --patch."""
 
+    @property
+    def arguments(self) -> list[str]:
+        """Return the options of `stowplan plan` that give this proposal."""
+        repeated = {
+            "-f": self.files,
+            "--base": self.base,
+            "--patch": self.patches,
+            "--set": self.sets,
+            "--scheduler-for": self.scheduler_for,
+            "--namespace": [self.namespace] if self.namespace else [],
+            "--migrate": [self.migrate] if self.migrate else [],
+        }
+        return [word for option, values in repeated.items() for value in values for word in (option, value)]
+
 
 class ProposedChange:
     """This class reads and checks the files of a proposal, which needs no cluster. Raises InputError.
 
-    `texts` has the contents of the files that are given as text, by their names.
+    `texts` has the contents of the files that are given as text, by their names. A remedy may name a folder in
+    `results`.
     """
 
     def __init__(
-        self, proposal: Proposal, third_party: Mapping[str, PluginFactory], texts: Mapping[str, str] | None = None
+        self,
+        proposal: Proposal,
+        third_party: Mapping[str, PluginFactory],
+        texts: Mapping[str, str] | None = None,
+        results: str = "",
     ) -> None:
+        self._results = results
+        self._missing_routes: MissingRoutes | None = None
+        self._only_change: Change | None = None
+        """The change, if it has no alternatives."""
         self._texts = texts or {}
         self._proposal, self._third_party = proposal, third_party
         self.warnings: list[str] = []
@@ -119,8 +144,8 @@ class ProposedChange:
 
         proposal, undo = self._proposal, None
         is_alone = len(proposal.patches) == 1 and not (proposal.sets or proposal.files or proposal.migrate)
-        if is_alone and proposal.patches[0] not in self._texts:
-            undo = undo_at(proposal.patches[0], self.warnings)
+        if is_alone:
+            undo = undo_at(proposal.patches[0], self._texts, self.warnings)
         edits = Edits(proposal.sets, proposal.patches, proposal.namespace, undo, self._texts)
         self.warnings += edits.files.warnings
         return edits
@@ -241,7 +266,8 @@ class ProposedChange:
         pairs = under_old_names(self._pairs, cluster) + self._newer_accounts(cluster)
         profiles = running_schedulers(cluster, self._third_party).profiles
         alternatives = self._edits.applied_to(cluster, pairs, profiles, self.warnings, recorded=recorded)
-        first, *others = (self._reviewed(edited, cluster) for edited in alternatives)
+        first, *others = (self._with_routes(self._reviewed(edited, cluster), recorded) for edited in alternatives)
+        self._only_change = None if others else first
         self._needs_run = bool(proposal.migrate or others or alternatives[0].has_settings)
         self._warn_of_idle_namespace()
         # With --base, an object whose only change is such an annotation is in no alternative.
@@ -267,6 +293,55 @@ class ProposedChange:
             from .edits.components import write_components
 
             write_components(results, self._edits.components, [*self._proposal.patches, *self._proposal.files])
+        if self.route_arguments and self._missing_routes and self._missing_routes.components:
+            from stowplan_autoscaling.edits.folders import replace_components
+
+            from .missing_routes import COMPONENT_NAME
+
+            replace_components(results, {COMPONENT_NAME: self._missing_routes.components}, self._proposal.patches)
+
+    @property
+    def _route_folder(self) -> str:
+        """Return the folder for the patches that set schedulerName, or "" if no command could plan them."""
+        from stowplan_autoscaling.edits.folders import PATCHES_FOLDER
+
+        from .missing_routes import COMPONENT_NAME
+
+        has_command = self._results and not (self._proposal.base or self._texts)
+        return str(Path(self._results, PATCHES_FOLDER, COMPONENT_NAME)) if has_command else ""
+
+    @property
+    def route_arguments(self) -> list[str]:
+        """Return the arguments of `plan` for this change with schedulerName in place of a label, if it needs that."""
+        if self._missing_routes is None or not self._route_folder:
+            return []
+        options = self._missing_routes.options(self._route_folder)
+        return [*self._proposal.arguments, *options] if options else []
+
+    def _with_routes(self, change: Change, recorded: Callable[[], Sequence[Object]]) -> Change:
+        """Return the change with a gap if the cluster cannot route a namespace that it labels."""
+        if not change.routes and all(value["kind"] != "Namespace" for value in change.objects):
+            return change
+        from .missing_routes import missing_routes
+
+        missing = missing_routes(change, self._cluster, running_schedulers(self._cluster, self._third_party), recorded)
+        if missing is None:
+            return change
+        self._missing_routes = missing
+        return replace(change, gaps=[*change.gaps, missing.gap(self._route_folder)])
+
+    def write_undo(self, report: ComparisonReport, results: str) -> str:
+        """Write the undo of -f, and return its folder, or "" if there is none. Raises InputError, OSError.
+
+        An earlier undo stays if the cluster has the whole change already.
+        """
+        proposal, change = self._proposal, self._only_change
+        if change is None or not proposal.files or proposal.base or proposal.migrate or self._texts:
+            return ""
+        from .edits.manifest_undo import ManifestUndo
+
+        undo = ManifestUndo(self._edits_in_cluster, self._cluster, self._third_party)
+        return undo.write(change, report, results, [*proposal.patches, *proposal.files])
 
     def record_predictions(self, report: ComparisonReport, results: str) -> None:
         """Keep each alternative's saving with its undo, if the patches make all of the change. Raises OSError."""
@@ -318,6 +393,8 @@ class ProposedChange:
         pairs = [pair for pair in pairs if not is_scheduler_document(pair.latest)]
         base = [each.old for each in pairs if each.old is not None]
         files = with_heaps(rebased(_applied(pairs), base, cluster, self.warnings), pairs)
+        if not self._proposal.base:
+            files = as_applied(files, cluster)
         deleted = [each.latest for each in pairs if each.new is None and is_read(each.latest)]
         delete = [{**key_of(each).target, "kind": each["kind"]} for each in deleted if key_of(each).name]
         change = Change(files=files, delete=delete, migrates=bool(self._proposal.migrate), diff=self.diff)

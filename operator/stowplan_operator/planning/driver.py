@@ -135,7 +135,7 @@ class _Driver:
         if not question.replays and _has_change(question.proposal):
             message = "describes the cluster as it is; for a fast answer about a change, use --quick"
             raise InputError("--no-replay", "", "", message)
-        proposed = ProposedChange(question.proposal, question.third_party, question.texts)
+        proposed = ProposedChange(question.proposal, question.third_party, question.texts, self._results)
         if proposed.ends_at_diff and question.drills is None:
             return self._judged(write_answer(proposed, proposed.review("diff"), self._results, self._lock))
         with self._listener.reading() as report:
@@ -154,7 +154,7 @@ class _Driver:
                 narrows=question.quick,
             )
         if isinstance(prepared, ComparisonReport):
-            return self._judged(prepared)
+            return self._with_predictions(self._judged(prepared), proposed)
         if prepared.namespaces:
             if small := self._of_narrow(prepared):
                 steps.remove_simulation()
@@ -222,6 +222,10 @@ class _Driver:
     def _with_predictions(self, answer: Answer, proposed: ProposedChange) -> Answer:
         if answer.report.is_complete:
             proposed.record_predictions(answer.report, self._results)
+            if folder := proposed.write_undo(answer.report, self._results):
+                self._listener.wrote_undo(folder)
+        if proposed.route_arguments:
+            self._listener.needs_scheduler_name(proposed.route_arguments)
         return answer
 
     def _of_narrow(self, prepared: Prepared) -> ComparisonReport | None:

@@ -107,6 +107,12 @@ class Listener:
     def written(self, written: Prepared) -> None:
         """Take the Simulation of the whole cluster, once it is written."""
 
+    def wrote_undo(self, folder: str) -> None:
+        """Take the folder with the undo of the proposal's manifests."""
+
+    def needs_scheduler_name(self, arguments: Sequence[str]) -> None:
+        """Take the arguments that plan the change with schedulerName, since the cluster cannot route by a label."""
+
     @contextmanager
     def loading(self) -> Iterator[None]:
         """Enclose the loading of the candidates."""

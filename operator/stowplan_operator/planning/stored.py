@@ -32,6 +32,17 @@ def with_heaps(files: Files, edits: Sequence[ObjectEdit]) -> Files:
     return {source: [with_own(manifest) for manifest in manifests] for source, manifests in files.items()}
 
 
+def as_applied(files: Files, cluster: Sequence[Object]) -> Files:
+    """Return the redacted manifests with the fields that the control plane has set in the cluster's objects."""
+    live = {Identity.of(value): value for value in cluster}
+
+    def completed(manifest: Object) -> Object:
+        identity = Identity.of(manifest)
+        return with_server_fields(live[identity], manifest) if identity in live and identity[:2] in RULES else manifest
+
+    return {source: [completed(manifest) for manifest in manifests] for source, manifests in files.items()}
+
+
 def stored_edits(edits: Sequence[ObjectEdit], applied: Sequence[Object], cluster: Sequence[Object]) -> list[ObjectEdit]:
     """Return each edit as the cluster's object before and after. `applied` are the redacted manifests of the edits.
 

@@ -17,7 +17,8 @@ import msgspec
 from stowplan_autoscaling.fitting.events.keeping import EventKeeper
 from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.atomic import replacing
-from stowplan_autoscaling.loading.kinds import KINDS, ObjectKind
+from stowplan_autoscaling.loading.kinds import ADMISSION_POLICIES, KINDS, ObjectKind
+from stowplan_autoscaling.loading.running_schedulers import is_routing_policy
 from stowplan_operator.api.connection import Connection
 from stowplan_operator.resources import ProfileError, compile_for_simulation, configuration_of, read_profile
 
@@ -91,6 +92,7 @@ def stream_snapshot(
                     keeper.add_object(value)
                     write(redact(value))
         missing_events = list_events(lister, keeper, report)
+        has_routing_policy = _has_routing_policy(lister)
     for event in keeper.objects():
         write(event)
     if {"pods", "nodes"} <= {*result.forbidden, *result.absent}:
@@ -98,6 +100,8 @@ def stream_snapshot(
         raise SnapshotError(f"{connection.server}: {why}; use another context, or ask for the list permission")
     data = {config_maps.TAKEN_AT: taken, config_maps.FORBIDDEN: ",".join(result.forbidden)}
     data |= _active(profiles, result)
+    if has_routing_policy:
+        data[config_maps.ROUTING_POLICY] = "true"
     if missing_events:
         data[config_maps.MISSING_EVENTS] = missing_events
         result.notes.append(missing_events)
@@ -128,6 +132,18 @@ def _objects(lister: Lister, kind: ObjectKind, result: SnapshotResult, report: R
         if kind.kind in {"Pod", "Node"}:
             raise
         result.unlisted[kind.resource] = error.answer
+
+
+def _has_routing_policy(lister: Lister) -> bool:
+    """Return whether the policy for stowplan.io/profile is listed. Without the permission, pods must show it."""
+    try:
+        return any(
+            is_routing_policy({"kind": ADMISSION_POLICIES.kind, **item})
+            for _, page in lister.pages(ADMISSION_POLICIES)
+            for item in page.items or ()
+        )
+    except (AbsentError, ForbiddenError, UnlistedError):
+        return False
 
 
 def _is_old_revision(value: Object) -> bool:

@@ -62,6 +62,13 @@ def namespace(profile, name="default"):
     return {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": labels}}
 
 
+POLICY = {
+    "apiVersion": "admissionregistration.k8s.io/v1",
+    "kind": "MutatingAdmissionPolicy",
+    "metadata": {"name": "stowplan-namespace-profiles"},
+}
+
+
 def with_pods(name, kind="Deployment", labels=(), **spec):
     value = workload(name, kind, cpu="100m")
     value["spec"]["template"]["metadata"]["labels"].update(labels)
@@ -110,7 +117,7 @@ def test_an_idle_profile_of_the_cluster_takes_no_workload_as_part_of_another_cha
 
 def test_pausing_a_routed_profile_is_a_change_that_the_judge_and_the_answer_see(ask):
     paused = scheduler_profile(rollout={"mode": "Paused"})
-    changes = changes_between(*sides(ask([scheduler_profile(), namespace("pack")], [paused])))
+    changes = changes_between(*sides(ask([scheduler_profile(), namespace("pack"), POLICY], [paused])))
     assert changes.is_cluster_wide
     (shown,) = diff_of(changes.records)
     assert [(field.path, field.old, field.new) for field in shown.fields] == [("namespaces", "default", "[]")]
@@ -198,7 +205,7 @@ def test_the_label_routes_the_pods_that_the_policy_routes(ask):
 )
 def test_a_namespace_is_routed_while_its_label_names_an_active_profile(ask, label, new, routed):
     deployed = [scheduler_profile(), namespace(label)]
-    both = sides(ask(deployed, new, deployed))
+    both = sides(ask([*deployed, POLICY], new, deployed))
     assert [side.routes == {"default": "dense"} for side in both] == routed
     assert not both[1].spec.candidates[1].scheduler_name
 

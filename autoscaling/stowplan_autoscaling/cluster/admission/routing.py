@@ -7,8 +7,8 @@ from typing import Final
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 
-_OPT_OUT_LABEL: Final = "stowplan.io/route"
-_CRITICAL: Final = ("system-node-critical", "system-cluster-critical")
+OPT_OUT_LABEL: Final = "stowplan.io/route"
+CRITICAL_CLASSES: Final = ("system-node-critical", "system-cluster-critical")
 
 
 def is_routable(pod: ClusterPod) -> bool:
@@ -17,7 +17,7 @@ def is_routable(pod: ClusterPod) -> bool:
         not pod.created
         and not pod.spec.node_name
         and pod.spec.scheduler_name in {"", DEFAULT_SCHEDULER_NAME}
-        and pod.spec.priority_class_name not in _CRITICAL
-        and pod.metadata.labels.get(_OPT_OUT_LABEL) != "false"
+        and pod.spec.priority_class_name not in CRITICAL_CLASSES
+        and pod.metadata.labels.get(OPT_OUT_LABEL) != "false"
         and all(owner.kind != "DaemonSet" for owner in pod.metadata.owner_references)
     )

@@ -13,7 +13,7 @@ from prometheus_client.registry import Collector
 from stowplan_operator.handlers.names import PROFILE, SIMULATION
 from stowplan_operator.handlers.objects import Objects
 from stowplan_operator.handlers.observed import entries, integer, mapping, text
-from stowplan_operator.resources.run_status import APPLIED, OUTCOMES
+from stowplan_operator.resources.run_status import APPLIED, OUTCOMES, PARTLY_APPLIED
 from stowplan_operator.simulations.messages import COMPLETED, FAILED, PASSED, REASONS, ReviewSeries
 from stowplan_scheduler.timestamps import NANOSECONDS
 
@@ -115,15 +115,22 @@ class SimulationMetrics(Collector):
         """Yield the outcomes, savings and findings of the last completed run of each Simulation."""
         outcomes = _family("stowplan_simulation_outcome", "1 for the outcome of a change.", "candidate", "outcome")
         savings = _family("stowplan_simulation_saving_per_month", "Predicted saving of a change.", "candidate", "doubt")
+        paybacks = _family("stowplan_simulation_payback_per_month", "Saving of an applied change.", "source")
         counts = _family("stowplan_simulation_findings", "Number of findings.")
         costs = _family("stowplan_simulation_finding_cost_per_month", "Monthly cost of the first findings.", "code")
         for simulation in self._objects.of(SIMULATION):
             result = last_result(simulation.status)
+            payback = numbers_of(result.get("payback"))
+            # Once the change is rolled back, the result is one that was kept from before.
+            if "savingPerMonth" in payback and result.get("outcome") not in (APPLIED, PARTLY_APPLIED):
+                paybacks.add_metric((simulation.name, "replayed"), payback["savingPerMonth"])
+            if "predictedSavingPerMonth" in payback:
+                paybacks.add_metric((simulation.name, "predicted"), payback["predictedSavingPerMonth"])
             for candidate in entries(result.get("candidates")):
                 labels = simulation.name, text(candidate.get("name"))
                 for outcome in (*OUTCOMES, APPLIED):
                     outcomes.add_metric((*labels, outcome), float(candidate.get("outcome") == outcome))
-                if (saving := numbers_of(candidate).get("savingPerMonth")) is not None:
+                if (saving := numbers_of(candidate).get("savingPerMonth")) is not None and "payback" not in result:
                     doubt = text(candidate.get("savingDoubt"))
                     savings.add_metric((*labels, doubt) if doubt else labels, saving)
             if "findingCount" in result:
@@ -134,7 +141,7 @@ class SimulationMetrics(Collector):
                     by_code[text(finding.get("code"))] += cost
             for code, total in by_code.items():
                 costs.add_metric((simulation.name, code), total)
-        yield from (outcomes, savings, counts, costs)
+        yield from (outcomes, savings, paybacks, counts, costs)
 
 
 def _family(name: str, meaning: str, *labels: str) -> GaugeMetricFamily:

@@ -145,7 +145,7 @@ class Lookup:
     def __init__(
         self, objects: Iterable[Object], namespace: str | None, recorded: Callable[[], Sequence[Object]] = tuple
     ) -> None:
-        self._recorded = recorded
+        self.recorded = recorded
         self.objects = list({Identity.of(value): value for value in objects}.values())
         self._by_name: dict[tuple[str, str], list[Object]] = defaultdict(list)
         for value in self.objects:
@@ -168,7 +168,7 @@ class Lookup:
         except FieldError as error:
             if templates:
                 return templates
-            if groups := sorted(set(map(spelled, self._recorded()))):
+            if groups := sorted(set(map(spelled, self.recorded()))):
                 groups.sort(key=lambda name: not name.startswith(wanted.kind.lower()))
                 reason = str(error)
                 if not is_simulated:
@@ -185,7 +185,7 @@ class Lookup:
             namespace, name = "|".join(map(re.escape, wanted.namespaces)), re.escape(wanted.name)
         if self._namespace and not namespace:
             namespace, self.used_namespace = re.escape(self._namespace), True
-        found = [template for template in self._recorded() if is_of_group(template, wanted.kind, namespace, name)]
+        found = [template for template in self.recorded() if is_of_group(template, wanted.kind, namespace, name)]
         if isinstance(wanted, Reference) and len(groups := sorted(set(map(spelled, found)))) > 1:
             raise FieldError("", f"{wanted.name} is ambiguous: name one of {some_of(groups, 5)}")
         return found
