@@ -14,7 +14,7 @@ UNALLOCATED: Final = "(unallocated)"
 """The row for the capacity that no pod requests."""
 OTHERS: Final = "(others)"
 COST_POINTS: Final = 60
-_BYTES_PER_CORE: Final = 8 * 2**30
+BYTES_PER_CORE: Final = 8 * 2**30
 """A core costs as much as this much memory."""
 
 
@@ -76,12 +76,12 @@ def idle_cost(workload: Share) -> float | None:
 
     A workload with GPUs pays for those, and their usage is not recorded.
     """
-    requested = workload.cpu_requested * _BYTES_PER_CORE + workload.memory_requested
+    requested = workload.cpu_requested * BYTES_PER_CORE + workload.memory_requested
     has_cpu = bool(workload.cpu_requested) and workload.cpu_idle is not None
     has_memory = bool(workload.memory_requested) and workload.memory_idle is not None
     if workload.gpus_requested or not (has_cpu or has_memory):
         return None
-    idle = (workload.cpu_idle or 0.0) * _BYTES_PER_CORE + (workload.memory_idle or 0.0)
+    idle = (workload.cpu_idle or 0.0) * BYTES_PER_CORE + (workload.memory_idle or 0.0)
     return workload.monthly * idle / requested
 
 

@@ -104,8 +104,8 @@ def test_a_result_of_an_earlier_release_still_prints():
     ("objects", "text"),
     [
         (["NodePool a"], "NodePool a"),
-        (["NodePool a", "NodePool b"], "NodePools a and b"),
-        (OBJECTS, "Deployments shop/web, shop/api and 1 more"),
+        (["NodePool a", "NodePool b"], "NodePool a and NodePool b"),
+        (OBJECTS, "shop/web, shop/api and 1 more"),
         (["Job a/b", "Node c"], "Job a/b and Node c"),
     ],
 )

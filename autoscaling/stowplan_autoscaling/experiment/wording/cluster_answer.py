@@ -1,42 +1,39 @@
-"""Build the answer of `stowplan plan` without a change: what the cluster costs, who pays, and what to try."""
+"""Build the answer of `stowplan plan` without a change: what is broken, where the money goes, and what to do."""
 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Answer, Block, Listing, Paragraph
+import msgspec
+
+from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, FindingCard, FindingList, Listing, Paragraph
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding
+from stowplan_autoscaling.experiment.idle_requests import IDLE_REQUESTS
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.results.findings import is_broken, top
-from stowplan_autoscaling.results.findings.causes.traits import Trait
-from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM_CODES
-from stowplan_autoscaling.results.findings.wording import has_trait
-from stowplan_autoscaling.results.report import FixEdit
+from stowplan_autoscaling.results.findings.templates import named
+from stowplan_autoscaling.results.findings.wording import brief_of
 from stowplan_autoscaling.spec.errors import some_of
 
 from . import OF_DELETED_PODS, cost_tables, counted, extrapolation, money, parts, seconds
 from .asked import asked_blocks, asked_sentences
 from .explanations import cluster_explanations
+from .finding_cards import Patches, edit_command, finding_card
+from .finding_order import CARDS, cluster_findings, is_small, is_urgent, without_risks_of_the_broken
 from .jobs import job_sentence
 from .narrowing import selection_sentence
 from .nodes import node_table, pool_size_table, pool_table
 from .transitions import present_cost
 
-Patches = Mapping[tuple[FixEdit, ...], str]
-"""The path of a patch, by the edits that it makes."""
+__all__ = ["Patches", "cluster_answer", "cluster_findings", "is_about_cluster"]
 
-_FINDINGS: Final = 5
-_FOR_MONEY: Final = 2
-"""Findings about money keep this many of the first places, however much harm there is."""
-_FOR_SYMPTOMS: Final = 2
-_MINOR: Final = 0.01
-"""An amount below this share of the cluster's cost is worth less than any other finding."""
-_LINES: Final = 50
+_SAME_COST: Final = 0.01
+"""Two figures for the cost are the same if they differ by this share at most."""
+_LINES: Final = 40
+_BRIEFS: Final = 5
 _MONTH: Final = 730 * 3600
-_MOSTLY_IDLE: Final = 0.5
 
 
 def is_about_cluster(report: ComparisonReport) -> bool:
@@ -45,87 +42,181 @@ def is_about_cluster(report: ComparisonReport) -> bool:
 
 
 def cluster_answer(
-    report: ComparisonReport, options: Sequence[str] = (), *, with_costs: bool = True, patches: Patches | None = None
+    report: ComparisonReport,
+    options: Sequence[str] = (),
+    *,
+    with_costs: bool = True,
+    patches: Patches | None = None,
+    details: bool = False,
 ) -> Answer:
     """Return the answer. `options` name the cluster and its history, and each suggested command repeats them."""
-    findings = cluster_findings(report)
-    costs = [replace(table, digest="") for table in cost_tables.blocks_of(report)]
+    findings = _one_for_each_object(without_risks_of_the_broken(cluster_findings(report)))
+    is_broken = any(map(is_urgent, findings))
+    cost, other_cost = _cost_sentences(report)
     sentences = (
         *asked_sentences(report),
         _broken_sentence(findings),
-        _headline(report),
+        cost,
         selection_sentence(report),
         parts.poor_replay(report.backtest),
     )
-    problems = Listing(
-        "Findings" if report.scope.is_replayed else "Findings, priced at the present load",
-        [_finding_line(found, report) for found in findings],
-        commands=[_command(found, options, patches or {}) for found in findings],
-        most=_FINDINGS,
-        least=_FINDINGS,
-    )
-    why = cluster_explanations(report)
-    is_urgent = any(map(is_broken, findings))
-    assumptions, extrapolated = parts.assumptions(report), extrapolation(report.duration)
-    minor = [text for text in assumptions if text == extrapolated or text.endswith(f"{OF_DELETED_PODS}.")]
+    problems = _finding_blocks(report, findings, options, patches or {}, is_whole=details or bool(report.only))
+    money_table, why = cost_tables.money_table(report), cluster_explanations(report)
+    checked, further = _checked(report)
+    if not money_table.rows and not report.only:
+        checked.insert(0, _fullness(report))
+    else:
+        further.insert(0, _fullness(report))
+    allocation = report.candidates[0].allocation
+    asks_who_pays = bool(report.only or (allocation and allocation.label))
     blocks: list[Block] = [
         parts.incomplete(report),
-        Paragraph(" ".join(filter(None, sentences)), "headline"),
+        Paragraph(" ".join(filter(None, sentences)), "headline", badge=Cell("broken", "bad") if is_broken else None),
         *asked_blocks(report),
-        *([problems, why] if is_urgent else [why, problems]),
+        *([*problems, money_table, why] if is_broken else [money_table, why, *problems]),
         pool_table(report),
-        Paragraph(_fullness(report), is_apart=True),
-        Paragraph(_gpus(report)),
-        Paragraph(job_sentence(report.candidates[0])),
-        Paragraph(parts.backtest_sentence(report.backtest), "note", link=("See the curves", "backtest")),
-        Paragraph(_left_to_replay(report), "note"),
-        *(cost_tables.who_pays(report) if with_costs else ()),
-        Listing("Coverage", _coverage(report)),
-        Listing("Assumptions", [text for text in assumptions if text not in minor], most=3),
-        Listing("Further assumptions", minor, is_folded=True),
+        Paragraph(" ".join(filter(None, [_gpus(report), job_sentence(report.candidates[0])])), is_apart=True),
+        *(cost_tables.who_pays(report) if with_costs and asks_who_pays and not details else ()),
+        Listing("Checked", list(filter(None, [other_cost, *checked]))),
+        Listing("Further assumptions", list(filter(None, further)), is_folded=True),
         pool_size_table(report),
         node_table(report),
-        *(costs if with_costs else ()),
+        *(replace(table, digest="") for table in (cost_tables.blocks_of(report) if with_costs else ())),
         Listing("Warnings", parts.warnings(report), is_folded=True),
     ]
+    if with_costs and not details:
+        blocks.append(Paragraph("--details lists all findings, nodes and namespaces.", "note", is_apart=True))
     return Answer(report.name, blocks, lines=_LINES)
+
+
+# ---- the headline ----------------------------------------------------------------------------------------------------
 
 
 def _broken_sentence(findings: Sequence[Finding]) -> str:
     """Name the objects that do not work today, or return "" if all do."""
-    broken = (found for found in findings if found.objects and is_broken(found) and not has_trait(found, Trait.COMMON))
+    broken = [found for found in findings if found.objects and is_urgent(found)]
+    down = list(dict.fromkeys(str(found.evidence["down"]) for found in broken if "down" in found.evidence))
     # An autoscaler usually has the name of its workload.
-    keys = (Key.parse(found.objects[0]) for found in broken)
-    names = list(dict.fromkeys(key.path if key.namespace else str(key) for key in keys))
-    return f"Something is wrong with {some_of(names, 2)}." if names else ""
+    names = list(dict.fromkeys(_short_name(found.objects[0]) for found in broken))
+    if not down:
+        return f"Something is wrong with {some_of(names, 2)}." if names else ""
+    text = f"{named(down)} {'is' if len(down) == 1 else 'are'} down"
+    if others := len(set(names) - set(map(_short_name, down))):
+        text += f", and {counted(others, 'other object')} {'has' if others == 1 else 'have'} a fault"
+    return f"{text}."
 
 
-def _headline(report: ComparisonReport) -> str:
+def _short_name(name: str) -> str:
+    key = Key.parse(name)
+    return key.path if key.namespace else name
+
+
+def _cost_sentences(report: ComparisonReport) -> tuple[str, str]:
+    """Return the headline's sentence on the cost, and one for another figure of it that a reader will meet."""
     monthly = report.candidates[0].metrics.get(parts.MONTHLY)
     if monthly is None:
-        return "The cost of this cluster is not known; give the prices of its nodes with --prices."
-    estimated = "an estimated " if report.is_estimate else ""
+        return "The cost of this cluster is not known.", "Give the prices of its nodes with --prices."
+    start = "This cluster costs an estimated" if report.is_estimate else "This cluster costs"
     replayed = money(monthly.median, report.currency)
     if present := present_cost(report, report.candidates[0]):
-        return f"This cluster costs {estimated}{present} a month, and {replayed} once the run below has settled."
+        return f"{start} {present} a month, and {replayed} once the simulated autoscaler has settled.", ""
+    mean, others = monthly.median, []
     if report.backtest is not None and report.backtest.error_of("cost") is not None:
         total = next(total for total in report.backtest.totals if total.name == "cost")
-        real = total.recorded * _MONTH / report.backtest.duration
-        if abs(monthly.median - real) > _MINOR * real:
-            recorded = money(real, report.currency)
-            if today := _cost_today(report, real):
-                return f"This cluster costs {estimated}{recorded} a month{today}. The replay below costs {replayed}."
-            return f"This cluster costs {estimated}{recorded} a month as recorded, and {replayed} in the replay below."
-    return f"This cluster costs {estimated}{replayed} a month{_cost_today(report, monthly.median)}."
+        recorded = total.recorded * _MONTH / report.backtest.duration
+        if abs(mean - recorded) > _SAME_COST * recorded:
+            mean = recorded
+            others.append(f"The split of the money is that of the replay, which costs {replayed} a month.")
+    nodes, today = counted(len(report.nodes), "node"), report.snapshot_monthly
+    if today is None or not _has_history(report) or abs(today - mean) <= _SAME_COST * mean:
+        return f"{start} {money(mean, report.currency)} a month, on {nodes}.", " ".join(others)
+    others.append(f"The pools are those of the snapshot: {nodes}, at {money(today, report.currency)} a month.")
+    return f"{start} {money(mean, report.currency)} a month on average.", " ".join(others)
 
 
-def _cost_today(report: ComparisonReport, mean: float) -> str:
-    """Return the words that set the mean cost of a history apart from that of today's nodes, if the two differ."""
-    today = report.snapshot_monthly
-    if today is None or not _has_history(report) or abs(today - mean) <= _MINOR * mean:
-        return ""
-    nodes = counted(len(report.nodes), "node")
-    return f" on average over these {seconds(report.duration)}, and {money(today, report.currency)} at today's {nodes}"
+# ---- findings --------------------------------------------------------------------------------------------------------
+
+
+def _one_for_each_object(findings: Sequence[Finding]) -> list[Finding]:
+    """Return the findings with each further fault of a broken object told under its first, unless both have edits."""
+    kept: list[Finding] = []
+    places: dict[tuple[str, ...], int] = {}
+    for found in findings:
+        place = places.setdefault(found.objects, len(kept)) if is_urgent(found) and found.title else len(kept)
+        if place == len(kept) or (found.edits and kept[place].edits):
+            kept.append(found)
+            continue
+        first = kept[place]
+        lead = found if found.edits or not first.fix else first
+        kept[place] = msgspec.structs.replace(
+            lead,
+            title=first.title,
+            where=first.where,
+            why=tuple(dict.fromkeys((*first.why, f"{found.title}.", *found.why))),
+            evidence=found.evidence | first.evidence if lead is first else first.evidence | found.evidence,
+            quote=first.quote or found.quote,
+            text=first.text,
+        )
+    return kept
+
+
+def _finding_blocks(
+    report: ComparisonReport, findings: Sequence[Finding], options: Sequence[str], patches: Patches, *, is_whole: bool
+) -> list[Block]:
+    """Return the findings that matter most as cards, and a line for each of the others."""
+
+    def card(found: Finding) -> FindingCard:
+        shown = finding_card(found, edit_command(found, options, patches), seeds=len(report.seeds))
+        if found.code == IDLE_REQUESTS:
+            return replace(shown, command=f"{shown.command} {shlex.join(options)}".rstrip())
+        return shown
+
+    if not findings:
+        return [Paragraph("There are no findings.", is_apart=True)]
+    if is_whole:
+        return [FindingList(list(map(card, findings)), most=CARDS + 1)]
+    count = min(sum(not is_small(found, report) for found in findings), CARDS)
+    rest = findings[count:]
+    title = "Smaller findings" if all(is_small(found, report) for found in rest) else "More findings"
+    return [
+        FindingList(list(map(card, findings[:count]))),
+        Listing(title, [brief_of(found) or found.text for found in rest], most=_BRIEFS, least=3),
+        FindingList(list(map(card, rest)), title=f"{title}, in full", is_folded=True, first_number=count + 1),
+    ]
+
+
+# ---- how the figures were made ---------------------------------------------------------------------------------------
+
+
+def _checked(report: ComparisonReport) -> tuple[list[str], list[str]]:
+    """Return the sentences on how the figures were made: those for the screen, and those for the details."""
+    shown, further = list(_method(report)), []
+    coverage = report.coverage
+    if coverage is not None and (coverage.gaps or coverage.warnings or coverage.load.missing_series):
+        missing = coverage.load.missing_series
+        for line in parts.coverage_lines(coverage):
+            only_lists_series = any(name in line for name in missing) and not line.startswith("Gap")
+            (further if only_lists_series else shown).append(line)
+        if missing:
+            shown.append(f"The history lacks {len(missing):,} series. --details says what that hides.")
+    for text in parts.assumptions(report):
+        is_usual = text == extrapolation(report.duration) or text.endswith(f"{OF_DELETED_PODS}.")
+        (further if is_usual else shown).append(text)
+    return shown, further
+
+
+def _method(report: ComparisonReport) -> Iterator[str]:
+    if _has_history(report):
+        source = "a replay of" if report.scope.is_replayed else "the recorded"
+        yield f"The figures are means of {source} {seconds(report.duration)}."
+    yield parts.backtest_sentence(report.backtest)
+    if not report.scope.is_replayed:
+        yield "Run `stowplan plan` without --no-replay to also find outages and node churn."
+    allocation = report.candidates[0].allocation
+    bill = allocation.bill if allocation and not report.only else None
+    if bill is not None and bill.unmeasured > _SAME_COST * bill.total:
+        amount = money(bill.unmeasured, report.currency)
+        yield f"{amount} a month count as used, for workloads with GPUs or without recorded usage."
 
 
 def _fullness(report: ComparisonReport) -> str:
@@ -136,24 +227,12 @@ def _fullness(report: ComparisonReport) -> str:
     requests = f"request {cpu:.0%} of the cluster's CPU and {memory:.0%} of its memory"
     if not _has_history(report):
         return f"Pods {requests}."
-    used_cpu, used_memory = medians["used.cpu"], medians["used.memory"]
     # The node map and the table of pools have the figures of the snapshot, which may be far from these.
-    text = f"On average, pods {requests}, and use {used_cpu:.0%} and {used_memory:.0%}."
-    if used_cpu < _MOSTLY_IDLE * cpu or used_memory < _MOSTLY_IDLE * memory:
-        command = "stowplan tune" if report.scope.is_replayed else "stowplan tune --quick"
-        text += f" `{command}` looks for smaller requests."
-    return text
+    return f"On average, pods {requests}, and use {medians['used.cpu']:.0%} and {medians['used.memory']:.0%}."
 
 
 def _has_history(report: ComparisonReport) -> bool:
     return report.backtest is not None if report.scope.is_replayed else "used.cpu" in report.candidates[0].metrics
-
-
-def _left_to_replay(report: ComparisonReport) -> str:
-    """Say what an answer without a replay lacks."""
-    if report.scope.is_replayed:
-        return ""
-    return "Run `stowplan plan` without --no-replay to also find outages and node churn."
 
 
 def _gpus(report: ComparisonReport) -> str:
@@ -162,49 +241,3 @@ def _gpus(report: ComparisonReport) -> str:
         return ""
     requested, stranded = metrics["requested.gpu"].median, metrics["stranded.gpu"].median
     return f"Pods request {requested:.0%} of its GPUs, and {stranded:.0%} are stranded on nodes that no GPU pod fits."
-
-
-def _coverage(report: ComparisonReport) -> list[str]:
-    coverage = report.coverage
-    if coverage is None or not (coverage.gaps or coverage.warnings or coverage.load.missing_series):
-        return []
-    return parts.coverage_lines(coverage)
-
-
-# ---- findings --------------------------------------------------------------------------------------------------------
-
-
-def cluster_findings(report: ComparisonReport) -> list[Finding]:
-    """Return the findings in the order of the first screen: what is broken, and then those worth most."""
-    findings = list(report.candidates[0].findings)
-    monthly = report.candidates[0].metrics.get(parts.MONTHLY)
-    least = _MINOR * monthly.median if monthly else 0.0
-    major = [found for found in findings if not 0 < found.cost.monthly < least]
-    costly = top((found for found in major if found.cost.monthly), _FOR_MONEY)
-    of_snapshot = top((found for found in major if found.code in SYMPTOM_CODES), _FOR_SYMPTOMS)
-    of_run = (found for found in major if is_broken(found) and found not in (*costly, *of_snapshot))
-    broken = [*of_snapshot, *top(of_run, _FINDINGS - len(costly) - len(of_snapshot))]
-    risks = (found for found in major if not is_broken(found) and found not in costly)
-    leading = [*costly, *broken, *top(risks, _FINDINGS - len(costly) - len(broken))]
-    return sorted(
-        findings, key=lambda found: (found not in leading, not is_broken(found), found.code not in SYMPTOM_CODES)
-    )
-
-
-def _finding_line(found: Finding, report: ComparisonReport) -> str:
-    if len(found.seeds) < len(report.seeds):
-        return f"in {len(found.seeds)} of {len(report.seeds)} seeds, {found.text}"
-    return found.text
-
-
-def _command(found: Finding, options: Sequence[str], patches: Patches) -> str:
-    from stowplan_autoscaling.results.findings.edits import set_argument
-
-    if not found.edits:
-        return ""
-    words = ["stowplan", "plan", *options]
-    if found.edits in patches:
-        return shlex.join([*words, "--patch", patches[found.edits]])
-    for edit in found.edits:
-        words += ["--set", set_argument(edit)]
-    return shlex.join(words)

@@ -12,7 +12,7 @@ from stowplan_autoscaling.experiment.comparison import CandidateReport, Comparis
 from stowplan_autoscaling.experiment.workload_metrics import member_names
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.one_line import shortened
-from stowplan_autoscaling.results.allocation import UNALLOCATED, Share, sum_of
+from stowplan_autoscaling.results.allocation import UNALLOCATED, Share, split_bill, sum_of
 
 _GIB: Final = 2**30
 _SHARES: Final = 10
@@ -64,6 +64,31 @@ def blocks_of(report: ComparisonReport) -> list[Table]:
             digest = _digest(f"{whose} by {each.by}", each, with_unallocated=each is tables[0])
         blocks.append(Table(f"Cost by {each.by} ({about})", columns, rows, is_folded=True, digest=digest))
     return blocks
+
+
+def money_table(report: ComparisonReport) -> Table:
+    """Return the split of a cluster's bill, or of what the workloads of --only cost. Without prices it has no rows."""
+    allocation = report.candidates[0].allocation
+    shares = allocation.by_workload if allocation and report.asked is None else ()
+    bill = split_bill([share for share in shares if not report.only or share.name != UNALLOCATED])
+    if bill is None or (report.only and bill.idle is None):
+        return Table("", [], [])
+    amounts = {"Requested by pods": bill.requested}
+    if bill.used is not None and bill.idle is not None:
+        amounts = {"Used by pods": bill.used, "Requested, but idle": bill.idle}
+    if not report.only:
+        amounts["Not requested by any pod"] = bill.not_requested
+    columns = [
+        Column("Where the money goes", "name", longest=30),
+        Column(f"{report.currency} a month", "figure"),
+        Column("", "figure"),
+    ]
+    places = 0 if bill.total >= 10 else 2
+    rows = [
+        [Cell(part), Cell(f"{amount:z,.{places}f}"), Cell(f"{amount / bill.total:z.0%}")]
+        for part, amount in amounts.items()
+    ]
+    return Table("", columns, rows, keeps_columns=True, is_plain=True, is_indented=True)
 
 
 def who_pays(report: ComparisonReport) -> list[Table]:

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from stowplan_autoscaling.answers.blocks import FindingCard, LabelledLine
 from stowplan_autoscaling.experiment import comparison
 from stowplan_autoscaling.results.findings.templates import capitalized, number_range
-from stowplan_autoscaling.results.findings.wording import action_of
+from stowplan_autoscaling.results.findings.wording import action_of, is_kept_anyway
 from stowplan_autoscaling.results.report import ClusterQuote, Finding, FixEdit
 
 from . import seconds
@@ -28,7 +28,9 @@ def finding_card(found: Finding, command: str = "", *, seeds: int = 0) -> Findin
     if action := action_of(found):
         lines.append(LabelledLine(action.label, action.text))
         command = command if found.edits else action.command
-    amount = f"costs {number_range([found.cost.monthly], 'money')} a month" if found.cost.monthly else ""
+    amount = ""
+    if found.cost.monthly and not is_kept_anyway(found):
+        amount = f"costs {number_range([found.cost.monthly], 'money')} a month"
     text = found.text if isinstance(found, comparison.Finding) else ""
     return FindingCard(
         # Results of earlier releases have only a message, or only a text.

@@ -5,6 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding
+from stowplan_autoscaling.experiment.idle_requests import IDLE_REQUESTS, idle_findings
 from stowplan_autoscaling.results.allocation import UNALLOCATED
 from stowplan_autoscaling.results.findings import chains
 from stowplan_autoscaling.spec.errors import some_of
@@ -20,12 +21,14 @@ def narrowed(report: ComparisonReport) -> ComparisonReport:
 def _narrowed(report: ComparisonReport, candidate: CandidateReport) -> CandidateReport:
     if not report.only:
         return replace(candidate, findings=tuple(chains(candidate.findings)))
-    selected = [found for found in candidate.findings if _is_selected(report, found)]
+    selected = [found for found in candidate.findings if found.code != IDLE_REQUESTS and _is_selected(report, found)]
     findings = tuple(chains(selected))
     allocation = candidate.allocation
     if allocation is not None:
         shares = [share for share in allocation.by_workload if share.name == UNALLOCATED or report.selects(share.name)]
         allocation = replace(allocation, by_namespace=(), by_workload=tuple(shares))
+        if len(report.candidates) == 1 and report.asked is None:
+            findings += tuple(idle_findings(report, [share for share in shares if share.name != UNALLOCATED]))
     return replace(candidate, findings=findings, allocation=allocation)
 
 

@@ -433,14 +433,16 @@ CODES: Final[Mapping[str, Code]] = {
         why=("it has {counts} pods by {key}, against a maxSkew of {skew}", "scale-downs and new nodes do not heed it"),
         brief="the pods of {object} are spread unevenly over {key}",
         fix=pod_rules.SPREAD_ANEW,
+        traits=Trait.RISK,
     ),
     "no-spare-replica": Code(
         when="In `stowplan plan --no-replay`, workloads have no more replicas than they need to serve.",
-        title="{workloads:workload} would be down while one pod moves, for lack of a spare replica",
+        title="{many:workload} would be down while one pod moves, for lack of a spare replica",
         where="{objects}",
-        brief="{objects} {many:has|have} no spare replica, and {many:is|are} down while a pod moves",
+        brief="{objects} {many:has|have} no spare replica for when a pod moves",
         fix=replicas.SPARE_REPLICA,
         is_collective=True,
+        traits=Trait.RISK,
     ),
     "replicas-not-spread": Code(
         when="At the end of the run, workloads with several replicas have all of them on one node or in one zone, "

@@ -14,6 +14,7 @@ from string import Formatter
 from typing import Any, Final
 
 from stowplan_autoscaling.answers.durations import seconds
+from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.inputs.keys import Key
 
 _MOST_NAMED: Final = 2
@@ -40,16 +41,13 @@ def as_sentence(clause: str) -> str:
 
 
 def named(objects: Sequence[str]) -> str:
-    """Name two objects and count the others: "NodePools default and batch", "Deployments a/b, a/c and 3 more"."""
-    names, prefix = list(objects[:_MOST_NAMED]), ""
-    kinds = {Key.parse(name).kind for name in objects}
-    if len(objects) > 1 and len(kinds) == 1 and all(Key.parse(name).name for name in names):
-        kind = kinds.pop()
-        prefix = f"{kind}es " if kind.endswith("s") else f"{kind}s "
+    """Name two objects and count the others: "shop/web, shop/api and 3 more". Several workloads need no kind."""
+    names = list(objects[:_MOST_NAMED])
+    if len(objects) > 1 and all(traits_of(Key.parse(name).kind).name for name in names):
         names = [Key.parse(name).path for name in names]
     if len(objects) > _MOST_NAMED:
-        return f"{prefix}{', '.join(names)} and {len(objects) - _MOST_NAMED:,} more"
-    return prefix + " and ".join(names)
+        return f"{', '.join(names)} and {len(objects) - _MOST_NAMED:,} more"
+    return " and ".join(names)
 
 
 def number_range(numbers: Sequence[float], form: str) -> str:

@@ -150,21 +150,22 @@ def _unserved(found: Finding, seeds: Sequence[Finding]) -> str:
     return f"{number_range(amounts, 'request')} failed"
 
 
-def _is_kept_anyway(found: Finding) -> bool:
+def is_kept_anyway(found: Finding) -> bool:
+    """Return whether another cause keeps all the nodes of a finding too, so that its own edit frees none."""
     shared = found.evidence.get("shared")
     return bool(shared) and shared == found.evidence.get("nodes") and "also_kept" in found.evidence
 
 
 def _still_kept(found: Finding, fields: Mapping[str, Any]) -> str:
     """Return the clause on the nodes that another cause keeps too."""
-    if _is_kept_anyway(found):
+    if is_kept_anyway(found):
         return f"removing this cause alone frees no node, because {fields['also_kept']}"
     return fill("{shared:node} would still stay for another reason", fields) if found.evidence.get("shared") else ""
 
 
 def _worth(found: Finding, seeds: Sequence[Finding]) -> str:
     """Return the end of a message that has an amount. A screen shows the amount beside the title."""
-    if not found.cost.monthly or _is_kept_anyway(found):
+    if not found.cost.monthly or is_kept_anyway(found):
         return ""
     amount = f"{number_range([seed.cost.monthly for seed in seeds], 'money')} {found.cost.currency} a month"
     if found.cost.is_estimate:
@@ -211,11 +212,12 @@ def brief_of(found: Finding) -> str:
     code = all_codes().get(found.code)
     if code is None or not found.title:
         return as_sentence(found.message)
-    if not code.brief:
-        return f"{found.title}."
-    fields = _fields(found, [found]) | {"objects": named(found.objects), "amount": ""}
-    if found.cost.monthly:
-        fields["amount"] = f"{number_range([found.cost.monthly], 'money')} {found.cost.currency} a month"
+    amount = ""
+    if found.cost.monthly and not is_kept_anyway(found):
+        amount = f"{number_range([found.cost.monthly], 'money')} {found.cost.currency} a month"
+    if not code.brief or (found.cause and found.cause not in code.causes):
+        return f"{found.title} ({amount})." if amount else f"{found.title}."
+    fields = _fields(found, [found]) | {"objects": named(found.objects), "amount": amount}
     fields["cause"] = next(iter(_why(code.cause_named(found.cause), fields)), "")
     return as_sentence(fill(code.brief, fields))
 

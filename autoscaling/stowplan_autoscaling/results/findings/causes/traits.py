@@ -23,6 +23,8 @@ class Trait(Flag):
     """A drill reports it, and needs no fix for it."""
     NORMAL_FOR_PLACEHOLDERS = auto()
     """Placeholder pods exist to be preempted, so it is no finding about them."""
+    RISK = auto()
+    """It hurts nobody today, and says nothing new about a workload that is broken."""
     RISK_OF_LOSS = auto()
     """It would matter only after the loss of a node or a zone."""
     RECORDED = auto()
