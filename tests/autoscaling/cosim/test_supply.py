@@ -320,7 +320,7 @@ def test_nodes_that_come_and_go_for_ever_are_a_finding(tmp_path: Path) -> None:
     cron["spec"]["jobTemplate"] = {"spec": {"template": template}}  # type: ignore[index]
     played = play(tmp_path, pooled(cron, duration="1h"))
     (finding,) = played.report.findings
-    assert finding.startswith("NodePool general has node churn: 1")
+    assert finding.startswith("NodePool general has node churn; 1")
 
 
 @pytest.mark.parametrize("engine", ["clusterAutoscaler", "karpenter"])

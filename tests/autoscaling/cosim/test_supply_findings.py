@@ -17,8 +17,7 @@ def test_a_total_stock_out_is_a_finding(engine: str, tmp_path: Path) -> None:
     simulation = pooled(deployment(replicas=2), engine=engine, pool={"zones": ["a"]}, duration="12m", provider=out)
     (finding,) = play(tmp_path / "one", simulation).report.findings
     assert finding == (
-        "no node pool could launch an instance for 4 min, first at 0 s into the run; up to 2 pods waited, for 4 min. "
-        "Try: allow more instance types, zones and capacity types"
+        "no node pool could launch an instance for 4 min, first at 0 s into the run; up to 2 pods waited, for 4 min"
     )
     simulation["spec"]["nodePools"][0]["zones"] = ["a", "b"]
     assert play(tmp_path / "two", simulation).report.findings == ()
@@ -31,7 +30,7 @@ def test_a_pool_whose_machines_never_register_is_a_finding(engine: str, tmp_path
     assert played.codes == ["no-ready-pod", "nodes-never-register"]
     waited = {"clusterAutoscaler": "19.8 min", "karpenter": "19.9 min"}[engine]
     assert played.report.finding_details[1].message == (
-        f"NodePool general launched 1 instance that did not register within 15 min, and got no new node for {waited}; "
+        f"NodePool general launched 1 instance that did not register within 15 min; it got no new node for {waited}; "
         "up to 1 pod waited"
     )
 

@@ -25,7 +25,7 @@ def outage(cause, seconds, detail=""):
 def test_findings_of_one_code_and_object_are_one_with_the_range_of_their_numbers():
     one, other = over_seeds([churn("a", 26)], [churn("a", 9)], [churn("a", 1031), churn("b", 7)])
     assert (one.objects, one.seeds) == (("NodePool a",), (1, 2, 3))
-    assert one.text.startswith("NodePool a has node churn: 9 to 1,031 times it removed a node")
+    assert one.text.startswith("NodePool a has node churn; 9 to 1,031 times it removed a node")
     assert (other.objects, other.seeds) == (("NodePool b",), (3,))
 
 

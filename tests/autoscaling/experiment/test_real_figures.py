@@ -34,7 +34,7 @@ def crashing(pods):
     return cluster
 
 
-@pytest.mark.parametrize(("pods", "words"), [(3, "it is down, with no ready pod for "), (1, "this has lasted ")])
+@pytest.mark.parametrize(("pods", "words"), [(3, "has had no ready pod for "), (1, "this has lasted ")])
 def test_a_workload_is_down_only_if_no_pod_is_spared(pods, words):
     (symptom,) = symptoms_of(crashing(pods).items)
     assert words in symptom.message

@@ -74,7 +74,7 @@ def test_machines_that_never_register_are_told_unless_one_of_the_pool_does() -> 
     findings.take_node(machine(600, end="Empty", pool="c"))
     assert texts(findings, HOUR) == (
         (
-            "NodePool a launched 2 instances that did not register within 15 min, and got no new node for 50 min; "
+            "NodePool a launched 2 instances that did not register within 15 min; it got no new node for 50 min; "
             "up to 4 pods waited"
         ),
     )
@@ -99,8 +99,8 @@ def test_pods_that_no_pool_can_take_are_told_by_workload() -> None:
     findings.take_pod(pod("s/4", 500.0))
     wanted = (
         (
-            "no node pool can run the pods of Deployment s/web (a: requests more cpu than m has; b: does not tolerate "
-            "x=y:NoSchedule; c: z; and 1 other pool); 2 pods waited for up to 60 min"
+            "no node pool can run the pods of Deployment s/web; the pools refuse them (a: requests more cpu than m "
+            "has; b: does not tolerate x=y:NoSchedule; c: z; and 1 other pool); 2 pods waited for up to 60 min"
         ),
     )
     assert texts(findings, HOUR) == wanted

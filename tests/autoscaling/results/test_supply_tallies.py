@@ -57,7 +57,7 @@ def test_six_nodes_given_up_and_asked_for_again_are_a_finding() -> None:
     """From 110 s to 860 s of 1,000 s; five times are none."""
     gone = [100.0 + 150 * number for number in range(6)]
     asked = [seconds + 10 for seconds in gone]
-    assert finding(gone, asked).startswith("NodePool a has node churn: 6 times")
+    assert finding(gone, asked).startswith("NodePool a has node churn; 6 times")
     assert finding(gone, asked[:1] + asked[2:]) == ""
 
 

@@ -79,10 +79,10 @@ STATIC = {
         with_class(web(), "urgent"),
         pod_patch(priorityClassName="urgnet"),
     ),
-    "add a node with the label disk=sdd": (web(), pod_patch(nodeSelector={"disk": "sdd"})),
-    "add a node that meets the node affinity": (web(), pod_patch(affinity=affinity("disk", "sdd"))),
+    "no node has the label disk=sdd": (web(), pod_patch(nodeSelector={"disk": "sdd"})),
+    "no node meets its required node affinity": (web(), pod_patch(affinity=affinity("disk", "sdd"))),
     "stop requiring the label team": (web(karpenter=["on-demand"]), pod_patch(nodeSelector={"team": "a"})),
-    "add a node with the label kubernetes.io/arch=arm64": (
+    "no node has the label kubernetes.io/arch=arm64": (
         web(),
         pod_patch(nodeSelector={"kubernetes.io/arch": "arm64"}),
     ),
@@ -96,7 +96,8 @@ def test_a_static_check_and_a_run_give_the_same_cause_and_fix(tmp_path, fix):
     before, after = sides(tmp_path, *STATIC[fix])
     (check,) = static_findings(before, after)
     (found,) = filter(is_harmful, chains(findings_of(after)))
-    assert check.fix.startswith(fix)
+    # Where no edit applies, there is no fix, and the key is the cause.
+    assert check.fix.startswith(fix) if check.fix else fix in check.message
     assert found.fix == check.fix
     assert found.evidence["reason"] == check.cause
     assert found.message.endswith(check.message.partition(": ")[2])
@@ -112,18 +113,18 @@ def test_a_budget_gets_the_same_fix_from_a_static_check_and_a_run(tmp_path):
     assert kept["when-empty"].involved == ("Deployment shop/other", WEB)
 
 
-@pytest.mark.parametrize(("cpu", "fix"), [("1200m", "let an old pod go first"), ("2", "add nodes that have 2 cpu")])
+@pytest.mark.parametrize(("cpu", "fix"), [("1200m", "let an old pod go first"), ("2", "")])
 def test_a_rollout_loses_its_surge_only_if_an_old_pod_frees_enough(tmp_path, cpu, fix):
     cluster = web("1").deployment("other", 3, "2400m")
     _, after = sides(tmp_path, cluster, cpu_patch(cluster, cpu))
-    assert chains(findings_of(after))[0].fix.startswith(fix)
-    assert Releases(after, {}).rehearse([WEB])[WEB].fix.startswith(fix)
+    assert chains(findings_of(after))[0].fix.partition(",")[0] == fix
+    assert Releases(after, {}).rehearse([WEB])[WEB].fix.partition(",")[0] == fix
 
 
 def test_a_similar_label_is_mentioned_and_never_an_edit(tmp_path):
     patch = pod_patch(nodeSelector={"disk": "sdd"})
     found = findings_of(sides(tmp_path, web(), patch)[1])[0]
-    assert found.fix.startswith("add a node with the label disk=sdd")
+    assert found.action is None
     assert found.message.endswith("only ssd")
     assert found.edits == ()
 

@@ -65,13 +65,13 @@ def with_reason(played):
 PENDING = {
     "selector-value": (
         on_nodes(web(nodeSelector={"disk": "sdd"})),
-        "only ssd. add a node with the label disk=sdd",
+        "label disk=sdd of its nodeSelector, only ssd",
         False,
     ),
-    "selector-unmet": (on_nodes(web(nodeSelector={"disk": "nvme"})), "add a node with the label disk=nvme", False),
+    "selector-unmet": (on_nodes(web(nodeSelector={"disk": "nvme"})), "no node has the label disk=nvme", False),
     "selector-unmet, of an architecture": (
         on_nodes(web(nodeSelector={ARCH: "arm64"})),
-        f"only amd64. add a node with the label {ARCH}=arm64",
+        f"{ARCH}=arm64 of its nodeSelector, only amd64",
         False,
     ),
     "selector-key": (on_nodes(web(nodeSelector={"disks": "ssd"})), "(nodes have the key disk)", False),
@@ -103,7 +103,7 @@ PENDING = {
     ),
     "pool-limit": (
         pooled(web(7), pool={"limits": {"cpu": "4"}}, duration="11m"),
-        "raise the limit of cpu 4 of NodePool general",
+        "reached the limit of cpu 4 of NodePool general",
         False,
     ),
 }
@@ -187,7 +187,7 @@ def scaled(replicas, load, *, least=1, most=10, behavior=None, limit=None, durat
 
 SLOWLY = {"stabilizationWindowSeconds": 0, "policies": [{"type": "Pods", "value": 1, "periodSeconds": 1800}]}
 HELD = {
-    "rounding": (scaled(3, steps(("0s", 120))), "cpu read 40% against a target of 50%, and the count is rounded up"),
+    "rounding": (scaled(3, steps(("0s", 120))), "cpu read 40% against a target of 50%; the count is rounded up"),
     "tolerance": (scaled(4, steps(("0s", 212))), "acts only beyond 55%"),
     "max": (scaled(2, steps(("0s", 160)), most=2), "asked for 4, but maxReplicas is 2"),
     "at-min": (scaled(3, steps(("0s", 120)), least=3), "of 50%, which asks for this many"),

@@ -22,9 +22,9 @@ def only(folder, *objects, rate=10, series=None, duration="12m", cpu="16", **web
 @pytest.mark.parametrize(
     ("metric", "web", "said"),
     [
-        (resource("memory", averageUtilization=65), {"memory": "2Gi"}, "memory (200% against a target of 65%)"),
-        (resource("memory", averageValue="512Mi"), {"memory": "2Gi"}, "memory (2,048Mi against a target of 512Mi)"),
-        (resource("cpu", averageUtilization=50), {"idleCPU": "800m"}, "cpu (82% against a target of 50%)"),
+        (resource("memory", averageUtilization=65), {"memory": "2Gi"}, "memory read 200% against a target of 65%"),
+        (resource("memory", averageValue="512Mi"), {"memory": "2Gi"}, "memory read 2,048Mi against a target of 512Mi"),
+        (resource("cpu", averageUtilization=50), {"idleCPU": "800m"}, "cpu read 82% against a target of 50%"),
     ],
 )
 def test_a_metric_that_more_replicas_do_not_lower_is_named(tmp_path, metric, web, said):
@@ -33,7 +33,8 @@ def test_a_metric_that_more_replicas_do_not_lower_is_named(tmp_path, metric, web
     )
     found = only(tmp_path, deployment(), scaler, **web)
     assert (found.code, found.cause) == ("hpa-at-max", "not-falling")
-    assert found.message.startswith(f"{said} held HorizontalPodAutoscaler shop/web at maxReplicas (4)")
+    assert found.title.startswith("HorizontalPodAutoscaler shop/web stayed at maxReplicas (4)")
+    assert found.why[0].lower() == f"{said}.".lower()
 
 
 def test_load_that_needs_more_replicas_says_how_many(tmp_path):
@@ -65,7 +66,7 @@ def test_a_minimum_far_above_the_need_is_named(tmp_path):
     scaler["spec"]["minReplicas"] = 8
     found = only(tmp_path, deployment(replicas=8), scaler, rate=80, duration="30m")
     assert (
-        found.message == "HorizontalPodAutoscaler shop/web stayed at minReplicas (8): cpu asked for at most 2 replicas"
+        found.message == "HorizontalPodAutoscaler shop/web stayed at minReplicas (8); cpu asked for at most 2 replicas"
     )
 
 

@@ -40,7 +40,7 @@ def test_a_workload_that_is_tied_to_a_zone_does_not_survive_it(tmp_path):
     found = risks(tmp_path, zoned(with_spec(deployment(replicas=2), nodeSelector={ZONE: "b"})))
     assert (
         found["no-room-after-loss", "zone"].message
-        == "losing zone b would leave 2 pods or more Pending, of Deployment shop/web; "
+        == "losing zone b would leave 2 pods or more Pending: Deployment shop/web; "
         f"no other node meets the nodeSelector ({ZONE}=b) of Deployment shop/web"
     )
     assert ("replicas-not-spread", "zone") in found

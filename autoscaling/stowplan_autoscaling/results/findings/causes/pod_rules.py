@@ -176,7 +176,7 @@ REASONS: Final = {
     "host-port": Cause(
         "its hostPort {said} is taken on every node with room{by: by %}",
         Fix(
-            "let an old pod go first, grow a node group of fixed size, or drop the hostPort",
+            "free the hostPort for each pod",
             old_pod_first,
             *GROW_GROUP,
             _NO_HOST_PORT,
@@ -186,7 +186,7 @@ REASONS: Final = {
     "anti-affinity": Cause(
         "its required pod anti-affinity rules out each {said} that has a matching pod, and no other has room",
         Fix(
-            "let an old pod go first, or make the anti-affinity preferred",
+            "make room under the anti-affinity",
             old_pod_first,
             on_pods(partial(_preferred, "podAntiAffinity"), "make the anti-affinity preferred"),
             *GROW_GROUP,
@@ -205,7 +205,7 @@ REASONS: Final = {
     "pod-affinity": Cause(
         "its required pod affinity finds no pod{present: with %} in the {said} of a node with room",
         Fix(
-            "let an old pod go first, or make the pod affinity preferred",
+            "make room beside a matching pod",
             old_pod_first,
             on_pods(partial(_preferred, "podAffinity"), "make the pod affinity preferred"),
             is_tried=True,

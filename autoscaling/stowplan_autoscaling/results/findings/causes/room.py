@@ -233,7 +233,7 @@ REASONS: Final = {
     "no-room": Cause(
         "a pod requests {asked} {resource}, and the nearest node that it could use has {room} free",
         Fix(
-            "let an old pod go first, or grow a node group of fixed size",
+            "make room for the pods",
             old_pod_first,
             *GROW_GROUP,
             is_tried=True,
