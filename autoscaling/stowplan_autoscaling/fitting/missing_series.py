@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING
+from stowplan_autoscaling.results.coverage import SERIES_MISSING
 
 from .history import History, Signal
 from .output import Output
@@ -69,7 +70,7 @@ def check_series(objects: Sequence[Object], history: History, out: Output) -> No
             is_costly |= need.signal not in _SHOWN_BY_BACKTEST
     if is_costly:
         listed = "; ".join(f"{' and '.join(names)} ({cost})" for cost, names in costs.items())
-        out.warn(f"history: series are missing, so scrape them or add them to the allow-list: {listed}")
+        out.warn(f"{SERIES_MISSING}, so scrape them or add them to the allow-list: {listed}")
 
 
 def _traits(value: Object) -> Iterator[str]:

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Final, Literal
 
 from .backtest import BacktestFigure
 from .report import ReportPart
+
+SERIES_MISSING: Final = "history: series are missing"
+"""The start of the warning that lists the missing series."""
 
 
 class GapReport(ReportPart, frozen=True, kw_only=True):

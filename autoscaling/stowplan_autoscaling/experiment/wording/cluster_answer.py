@@ -13,6 +13,7 @@ from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, FindingCard
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding
 from stowplan_autoscaling.experiment.idle_requests import IDLE_REQUESTS
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.results.coverage import SERIES_MISSING
 from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.findings.wording import brief_of
 from stowplan_autoscaling.spec.errors import some_of
@@ -193,15 +194,18 @@ def _checked(report: ComparisonReport) -> tuple[list[str], list[str]]:
     shown, further = list(_method(report)), []
     coverage = report.coverage
     if coverage is not None and (coverage.gaps or coverage.warnings or coverage.load.missing_series):
-        missing = coverage.load.missing_series
         for line in parts.coverage_lines(coverage):
-            only_lists_series = any(name in line for name in missing) and not line.startswith("Gap")
-            (further if only_lists_series else shown).append(line)
-        if missing:
-            shown.append(f"The history lacks {len(missing):,} series. --details says what that hides.")
+            if line.lower().startswith(SERIES_MISSING):
+                further.append(line)
+                count = len(coverage.load.missing_series)
+                shown.append(f"The history lacks {count:,} series. --details names them, and what they would show.")
+            else:
+                shown.append(line)
     for text in parts.assumptions(report):
         is_usual = text == extrapolation(report.duration) or text.endswith(f"{OF_DELETED_PODS}.")
         (further if is_usual else shown).append(text)
+    if not report.scope.is_replayed:
+        shown.append("Run `stowplan plan` without --no-replay to also find outages and node churn.")
     return shown, further
 
 
@@ -210,8 +214,6 @@ def _method(report: ComparisonReport) -> Iterator[str]:
         source = "a replay of" if report.scope.is_replayed else "the recorded"
         yield f"The figures are means of {source} {seconds(report.duration)}."
     yield parts.backtest_sentence(report.backtest)
-    if not report.scope.is_replayed:
-        yield "Run `stowplan plan` without --no-replay to also find outages and node churn."
     allocation = report.candidates[0].allocation
     bill = allocation.bill if allocation and not report.only else None
     if bill is not None and bill.unmeasured > _SAME_COST * bill.total:

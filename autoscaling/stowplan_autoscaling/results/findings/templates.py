@@ -18,6 +18,7 @@ from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.inputs.keys import Key
 
 _MOST_NAMED: Final = 2
+_NUMBERS: Final = ("One", "Two", "Three", "Four", "Five", "Six", "Seven", "Eight", "Nine")
 
 
 def fill(template: str, fields: Mapping[str, Any]) -> str:
@@ -32,6 +33,8 @@ def fields_of(template: str) -> list[str]:
 
 def capitalized(clause: str) -> str:
     """Return a clause with a capital, unless it begins with a name such as maxReplicas or shop/web."""
+    if re.match(r"[1-9] (node|pod|replica|workload|time)s?\b", clause):
+        return _NUMBERS[int(clause[0]) - 1] + clause[1:]
     return clause[0].upper() + clause[1:] if re.match(r"[a-z]+(-[a-z]+)?('s|,)? ", clause) else clause
 
 
