@@ -58,7 +58,7 @@ def _try_queries(test: ScalingTest, file: str, client: Client, *, show: bool) ->
             try:
                 samples = client.now(expectation.query)
             except QueryError as error:
-                raise InputError(file, "", f"spec.steps[{number}].expect[{index}].query", str(error)) from None
+                raise InputError(file, "", f"spec.steps[{number}].expect[{index}].query", error.problem) from None
             if show:
                 values = ", ".join(f"{value:.12g}" for _, value in samples[:5]) + ", ..." * (len(samples) > 5)
                 _say(f"{step.name}: {expectation.name or expectation.query}: now {values or 'no series'}")

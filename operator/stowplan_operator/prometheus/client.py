@@ -42,9 +42,10 @@ _MOST_SPLITS: Final = 4
 """A query that times out is halved at most this often, since each attempt takes the whole timeout."""
 _SHORTEST_SPAN: Final = 600
 _TRANSIENT: Final = frozenset({408, 429, 500, 502, 503, 504})
-_TOO_LARGE: Final = re.compile(r"too many samples|maxSamples|exceeded|exceeds|limit|timed out|timeout", re.IGNORECASE)
-_TIMED_OUT: Final = re.compile(r"timed out|timeout|deadline", re.IGNORECASE)
+_SLOW_REFUSAL: Final = 0.25
+"""A refusal that takes this share of the timeout counts as a timeout."""
 _LONGEST_QUOTE: Final = 300
+_QUOTED_START: Final = 80
 _DECIMALS: Final = 7
 _ROUNDED_BELOW: Final = 1e6
 
@@ -60,7 +61,7 @@ class _TransientError(PrometheusError):
 
 
 class _SlowError(_TransientError):
-    """The client or a proxy gave up waiting. A shorter range may succeed."""
+    """The client, a proxy or the server gave up on a query. A shorter range may succeed."""
 
 
 class _Patience:
@@ -95,11 +96,7 @@ class _OversizeError(Exception):
 
 
 class _TooLargeError(PrometheusError):
-    """The query was too large, and a shorter range may succeed."""
-
-
-class _TimedOutError(PrometheusError):
-    """The server gave up on the query, and a shorter range may succeed."""
+    """The answer was too large, and a shorter range may succeed."""
 
 
 class _Envelope(msgspec.Struct):
@@ -251,7 +248,7 @@ class Client:
     def over(self, query: str, times: Floats, step: int, points: int = POINTS_PER_QUERY) -> list[Series]:
         """Run a range query at times that are `step` apart, with at most `points` of them in one request.
 
-        A range that the server refuses as too large is halved until it fits, or until it has a single point.
+        A range that the server refuses, in whatever words, is halved until it fits or has a single point.
         """
         parts, splits = _Parts(), _MOST_SPLITS
         while len(asked := times[:points]):
@@ -262,7 +259,7 @@ class Client:
                 times = times[points:]
                 continue
             points = -(-len(asked) // 2)
-            if isinstance(refusal, _SlowError | _TimedOutError):
+            if isinstance(refusal, _SlowError):
                 splits -= 1
         return parts.series()
 
@@ -280,7 +277,7 @@ class Client:
         """
         too_much: tuple[type[PrometheusError], ...] = ()
         if can_split:
-            too_much = (_TooLargeError, _TimedOutError, _SlowError) if can_wait else (_TooLargeError,)
+            too_much = (_TooLargeError, QueryError, _SlowError) if can_wait else (_TooLargeError, QueryError)
         try:
             answer = self._retried(ask, unless=too_much)
         except too_much as refusal:
@@ -373,15 +370,21 @@ class Client:
             raise PrometheusError(f"{problem}: check the path; Mimir needs /prometheus, vmselect /select/0/prometheus")
         if status < HTTPStatus.BAD_REQUEST and not body.error:
             raise self._no_api()
-        if body.error and status != HTTPStatus.TOO_MANY_REQUESTS and _TOO_LARGE.search(said):
-            kind = _TimedOutError if _TIMED_OUT.search(said) else _TooLargeError
-            raise kind(problem, advice=f"{self._less}, or raise the server's query limits")
-        if status in _TRANSIENT:
-            is_slow = status == HTTPStatus.GATEWAY_TIMEOUT and not _retry_after(response)
-            raise (_SlowError if is_slow else _TransientError)(
-                problem, _retry_after(response), advice=f"it is down or overloaded; try again{self._otherwise}"
-            )
-        raise QueryError(f"{problem}: the server refused a query")
+        raise self._refusal(response, problem, has_reason=bool(said))
+
+    def _refusal(self, response: requests.Response, problem: str, *, has_reason: bool) -> PrometheusError:
+        """Return the error whose type says whether to wait or to ask for less. The server's words do not count."""
+        status, wait = response.status_code, _retry_after(response)
+        if_large = f"if it is too large, {self._less}, or raise the server's query limits"
+        if_down = f"it is down or overloaded; try again{self._otherwise}"
+        if status not in _TRANSIENT:
+            is_slow = response.elapsed.total_seconds() > _SLOW_REFUSAL * self._timeout
+            return (_SlowError if is_slow else QueryError)(f"{problem}: the server refused a query", advice=if_large)
+        if wait or status == HTTPStatus.TOO_MANY_REQUESTS:
+            return _TransientError(problem, wait, advice=if_down)
+        if has_reason:
+            return _SlowError(problem, advice=f"{if_down}. If a query is too large, {self._less}")
+        return (_SlowError if status == HTTPStatus.GATEWAY_TIMEOUT else _TransientError)(problem, advice=if_down)
 
     def _quoted(self, text: str, response: requests.Response) -> str:
         """Return a server's message on one line, with credentials masked, because some servers echo them."""
@@ -392,7 +395,11 @@ class Client:
         }
         for secret in sorted({*self._endpoint.secrets, *secrets_of(sent)}, key=len, reverse=True):
             text = text.replace(secret, "***") if len(secret) > 3 else text
-        return one_line(text.strip()[:_LONGEST_QUOTE])
+        text = text.strip()
+        if len(text) > _LONGEST_QUOTE:
+            # VictoriaMetrics puts the whole query before the cause.
+            text = f"{text[:_QUOTED_START]} ... {text[_QUOTED_START - _LONGEST_QUOTE :]}"
+        return one_line(text)
 
 
 class _Parts:

@@ -224,13 +224,38 @@ def test_a_range_and_a_span_are_split_after_one_timeout(server, monkeypatch, too
 
 @pytest.mark.parametrize(
     ("status", "error", "requests"),
-    [(504, "", 4 + 3), (503, "query timed out in expression evaluation", 4 + 1), (422, "too many samples", 9 + 1)],
+    [(504, "", 4 + 3), (503, "query timed out in expression evaluation", 4 + 3), (422, "too many samples", 9 + 1)],
 )
 def test_splitting_ends_if_no_range_is_answered(server, status, error, requests):
     server.reply = lambda _: (status, JSON, json.dumps({"status": "error", "error": error}))
     with client_of(server.url) as client, pytest.raises(PrometheusError, match=str(status)):
         client.over("up", np.arange(960) * 30.0, 30)
     assert len(server.seen) == requests
+
+
+@pytest.mark.parametrize("status", [400, 422, 500, 503])
+@pytest.mark.parametrize("cause", ["not enough memory for processing 9 data points", "cannot select more samples"])
+def test_a_refused_range_is_split_whatever_the_words_and_the_end_of_the_refusal_is_quoted(server, status, cause):
+    def reply(request):
+        times = range(int(request.query["start"]), int(request.query["end"]) + 1, 30)
+        refusal = {"status": "error", "error": f"error when executing query={request.query['query']}: {cause}"}
+        fits = len(times) <= most_points
+        return answer([(time, "1") for time in times]) if fits else (status, JSON, json.dumps(refusal))
+
+    server.reply, times, query, most_points = reply, np.arange(480) * 30.0, "up + " * 100 + "up", 100
+    with client_of(server.url) as client:
+        assert client.over(query, times, 30)[0].times.tolist() == times.tolist()
+        most_points = 0
+        with pytest.raises(PrometheusError, match=f"error when executing .* {cause}"):
+            client.over(query, times, 30)
+
+
+@pytest.mark.parametrize("status", [401, 403, 404, 429])
+def test_an_error_of_access_path_or_rate_splits_no_range(server, status):
+    server.reply = lambda _: (status, JSON, json.dumps({"status": "error", "error": "the limit is exceeded"}))
+    with client_of(server.url) as client, pytest.raises(PrometheusError, match=str(status)):
+        client.over("up", np.arange(480) * 30.0, 30)
+    assert len({request.query["end"] for request in server.seen}) == 1
 
 
 def test_token_and_headers_are_sent_and_netrc_is_not(server, tmp_path, monkeypatch):
