@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import dataclasses
+from collections import defaultdict
 from collections.abc import Sequence
+from functools import partial
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -15,24 +17,28 @@ from stowplan_autoscaling.tuning.usage import (
     WHOLE_DAY,
     ContainerUse,
     Lookback,
+    ResourceUse,
     WorkloadUse,
     cpu_use,
     memory_use,
     peak_cores,
 )
 
+from .current_release import Releases, daily_percentiles, every_sample
 from .history import Floats, History, Series, Signal
 from .last_changes import LastChanges, created_at
 from .memory import still_grows
 from .pod_names import PodNames, lacks_owners
-from .snapshot import Object, Owners, amount_of, containers_of, controller_key, dig, key_of, target_key
+from .snapshot import Object, Owners, amount_of, containers_of, controller_key, dig, key_of, owner_key, target_key
 from .workloads import by_container
 
 _KINDS: Final = frozenset({"Deployment", "StatefulSet", "DaemonSet", "CronJob"})
-_BY_OWNER: Final = (Signal.REQUESTS, Signal.EVICTIONS, Signal.MEMORY_PEAKS)
+_BY_OWNER: Final = (Signal.REQUESTS, Signal.EVICTIONS, Signal.MEMORY_PEAKS, Signal.REVISIONS)
 _HEAVY: Final = 0.25
 """A container that is throttled in this share of its CFS periods is throttled heavily."""
 _AT_LIMIT: Final = 0.95
+_REACHED: Final = 0.98
+"""A sample of this share of a level has reached it."""
 _WHOLE_DAY: Final = 0.9
 _TYPICAL: Final = 0.1
 """A day is typical if its mean CPU use is within this share of the median day's."""
@@ -44,7 +50,7 @@ class LongHistory(NamedTuple):
     The last value is at the end of the history, and may be in a series of its own with the same labels.
     `busiest` and `total` are the cores of the busiest pod and of all pods. `limits` has the lowest limit of each
     resource. `owners` is a History with the owners of ReplicaSets and Jobs, and with the requests, HPA settings,
-    evictions and page cache at each coarse step.
+    evictions, rollouts and page cache at each coarse step.
     """
 
     busiest: Sequence[Series]
@@ -99,13 +105,19 @@ def lookback_of(objects: Sequence[Object], history: LongHistory, resolution: int
     scaled = {target_key(each) for each in objects if dig(each, "spec", "scaleTargetRef")}
     changes = LastChanges(objects, history.owners, history.limits, owners)
     evictions, caches = (owners.grouped(history.owners.of(name)) for name in (Signal.EVICTIONS, Signal.MEMORY_PEAKS))
+    rollouts = _rollouts(history.owners)
+    scaled_down = {
+        key_of(value) for value in objects if value["kind"] == "ReplicaSet" and dig(value, "spec", "replicas") == 0
+    }
     workloads = {}
     for key, each in _workloads(objects).items():
         if key in grouped[0] or key in grouped[2]:
             own = LongHistory._make([*(found.get(key, ()) for found in grouped), history.owners])
             evicted = max((float(series.times[-1]) for series in evictions.get(key, ())), default=None)
+            idle = {series.label("owner_name") for series in own.memory if owner_key(series) in scaled_down}
+            releases = Releases(own.busiest or own.memory, rollouts.get(key, ()), idle)
             workloads[str(key)] = replace(
-                _use(key, each, own, changes, caches.get(key, ()), is_scaled=key in scaled),
+                _use(key, each, own, changes, caches.get(key, ()), releases, is_scaled=key in scaled),
                 hpa_change=changes.of_hpa(key),
                 shows_changes=changes.are_known(key, created_at(each)),
                 evicted_ago=None if evicted is None else history.owners.end - evicted,
@@ -124,9 +136,24 @@ def _workloads(objects: Sequence[Object]) -> dict[Key, Object]:
     return found
 
 
+def _rollouts(history: History) -> dict[Key, list[float]]:
+    """Return the Unix times at which StatefulSets and DaemonSets got a new revision."""
+    times: dict[Key, list[float]] = defaultdict(list)
+    for series in history.of(Signal.REVISIONS):
+        key = owner_key(series)
+        for kind in ("StatefulSet", "DaemonSet"):
+            if name := series.label(kind.lower()):
+                key = Key(kind, series.label("namespace"), name)
+        if key.kind in {"StatefulSet", "DaemonSet"}:
+            # The samples after a rollout in the last step are still to come.
+            times[key] += series.times[series.times < history.end].tolist()
+    return times
+
+
 def _use(
-    key: Key, workload: Object, history: LongHistory, changes: LastChanges, caches: Sequence[Series], *, is_scaled: bool
-) -> WorkloadUse:
+    key: Key, workload: Object, history: LongHistory, changes: LastChanges, caches: Sequence[Series],
+    releases: Releases, *, is_scaled: bool,
+) -> WorkloadUse:  # fmt: skip
     specs = {spec.get("name"): spec for spec in containers_of(dig(workload, "spec", "jobTemplate") or workload)}
     replicas = 0 if is_scaled else dig(workload, "spec", "replicas") or 0
     grouped, cache_of = [by_container(each) for each in history[:-1]], by_container(caches)
@@ -137,9 +164,21 @@ def _use(
         runs_from = min(float(series.times[0]) for series in (*own.busiest, *own.memory))
         cpu, memory = (changes.of_resource(key, spec, resource, runs_from) for resource in ("cpu", "memory"))
         limited_from = history.owners.end - cpu.seconds_ago if cpu and cpu.limit else 0.0
-        use = _container(own, spec.get("resources"), replicas, limited_from)
+        summary = partial(
+            _container, resources=spec.get("resources"), replicas=replicas, limited_from=limited_from,
+            is_throttling_recorded=bool(own.throttled),
+        )  # fmt: skip
+        use = summary(own)
+        needed = (
+            own.memory if _has_memory_volume(workload, spec) else _without_cache(own.memory, cache_of.get(name, ()))
+        )
+        evidence = _for_a_raise(own._replace(memory=needed), releases)
+        current = summary(evidence)
+        is_cache = _joined(needed, np.maximum)[1].max(initial=0.0) <= current.memory.peak < use.memory.peak
         containers[name] = replace(
             use,
+            cpu=_with_current(use.cpu, current.cpu),
+            memory=replace(_with_current(use.memory, current.memory), is_cache=bool(is_cache)),
             seconds=_length(own, is_batch=key.kind == "CronJob"),
             memory_with_cache=_with_cache(cache_of.get(name, ()), use.memory.peak),
             cpu_change=cpu,
@@ -147,7 +186,60 @@ def _use(
         )
     times, cores = _joined(history.total, np.add)
     seconds = float(times[-1] - times[0]) + history.owners.step if len(times) else 0.0
-    return WorkloadUse(seconds=seconds, peak_cores=peak_cores(cores), containers=containers)
+    capped = [part for found in grouped[1].values() for part in releases.capped(found, daily_percentiles)]
+    current_peak = peak_cores(_joined(capped, np.add)[1])
+    return WorkloadUse(
+        seconds=seconds, peak_cores=peak_cores(cores), containers=containers, current_peak_cores=current_peak
+    )
+
+
+def _for_a_raise(history: LongHistory, releases: Releases) -> LongHistory:
+    """Return a container's history without the usage, kills and throttling that only replaced releases had."""
+    throttled, kills = history.throttled, history.oom_kills
+    return history._replace(
+        busiest=releases.capped(history.busiest, daily_percentiles),
+        total=releases.capped(history.total, daily_percentiles),
+        memory=releases.capped(history.memory, every_sample),
+        throttled=throttled if releases.recurs(throttled, _HEAVY) else releases.current(throttled),
+        oom_kills=kills if releases.recurs(kills) else releases.current(kills),
+    )
+
+
+def _with_current(use: ResourceUse, current: ResourceUse) -> ResourceUse:
+    if (current.level, current.peak, current.strain) == (use.level, use.peak, use.strain):
+        return use
+    return replace(use, current=replace(current, curve=None))
+
+
+def _has_memory_volume(workload: Object, container: Object) -> bool:
+    """Return whether a container mounts an emptyDir in memory, whose files count as cache but cannot be dropped."""
+    template = dig(dig(workload, "spec", "jobTemplate") or workload, "spec", "template")
+    mounted = {mount.get("name") for mount in container.get("volumeMounts") or ()}
+    volumes = dig(template, "spec", "volumes") or ()
+    return any(volume.get("name") in mounted and dig(volume, "emptyDir", "medium") == "Memory" for volume in volumes)
+
+
+def _without_cache(memory: Sequence[Series], parts: Sequence[Series]) -> Sequence[Series]:
+    """Return the working sets without their page cache, wherever `parts` have the RSS."""
+    recorded: dict[tuple[Key, str], list[Series]] = defaultdict(list)
+    for series in parts:
+        recorded[owner_key(series), series.label("fact")].append(series)
+    if not recorded:
+        return memory
+    result = []
+    for series in memory:
+        rss, cache = (_at(recorded[owner_key(series), fact], series.times) for fact in ("rss", "cache"))
+        # The RSS lacks the kernel's memory, which is what the whole cache leaves of the working set.
+        needed = np.minimum(series.values, np.fmax(rss, series.values - cache))
+        # Some runtimes report an RSS of zero for every container.
+        result.append(series._replace(values=np.where(rss > 0, needed, series.values)))
+    return result
+
+
+def _at(found: Sequence[Series], times: Floats) -> Floats:
+    """Return the highest value at each of these times, or NaN."""
+    known = dict(zip(*(part.tolist() for part in _joined(found, np.maximum)), strict=True))
+    return np.array([known.get(time, np.nan) for time in times.tolist()])
 
 
 def _length(history: LongHistory, *, is_batch: bool) -> float:
@@ -175,7 +267,9 @@ def _with_cache(found: Sequence[Series], working_set: float) -> float:
     return float(_joined(parts, np.add)[1].max()) + (0.0 if rss else working_set)
 
 
-def _container(history: LongHistory, resources: object, replicas: int, limited_from: float) -> ContainerUse:
+def _container(
+    history: LongHistory, resources: object, replicas: int, limited_from: float, *, is_throttling_recorded: bool
+) -> ContainerUse:
     """Summarize one container, which has these `resources` today. `replicas` is today's count if set by hand, or 0.
 
     Its CPU limit last changed at the Unix time `limited_from`.
@@ -204,12 +298,19 @@ def _container(history: LongHistory, resources: object, replicas: int, limited_f
         when, shares = _joined(history.throttled, np.maximum)
         steps_since = (hours >= limited_from).sum()
         throttled = max(throttled, float((shares[when >= limited_from] > _HEAVY).sum() / max(steps_since, 1)))
-    if not history.throttled and len(busiest) and limits["cpu"]:
+    if not is_throttling_recorded and len(busiest) and limits["cpu"]:
         throttled = float((np.abs(busiest / limits["cpu"] - 1) <= 1 - _AT_LIMIT).mean())
+    cpu, memory = cpu_use(times, cores, min(throttled, 1.0)), memory_use(hours, peaks, round(float(kills.sum())))
+
+    def reached_ago(when: Floats, values: Floats, level: float) -> float | None:
+        reached = when[values >= _REACHED * level]
+        return max(history.owners.end - float(reached[-1]), 0.0) if len(reached) else None
+
     return ContainerUse(
-        cpu=replace(cpu_use(times, cores, min(throttled, 1.0)), had_lower_limit=had_less_cpu),
+        cpu=replace(cpu, had_lower_limit=had_less_cpu, reached_ago=reached_ago(times, cores, cpu.level)),
         memory=replace(
-            memory_use(hours, peaks, round(float(kills.sum()))),
+            memory,
+            reached_ago=reached_ago(hours, peaks, memory.level),
             had_lower_limit=had_less_memory,
             still_grows=still_grows(peaks),
         ),

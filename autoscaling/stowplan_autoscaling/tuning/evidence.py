@@ -1,14 +1,14 @@
 """Decide what a container's history is evidence for, and hold back the advice that it cannot support.
 
-docs/reference/rules/sizing.md has the rules, under "A cut needs evidence".
+docs/reference/rules/sizing.md has the rules, under "A cut needs evidence" and "A raise needs evidence".
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final
+from typing import Any, Final
 
 from stowplan_autoscaling.experiment.wording import seconds
 from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -22,7 +22,7 @@ from .floors import container_specs, start_of
 from .holds import Hold, Holds
 from .rules import CPU, MEMORY, Rules
 from .settings import Amount, Size, quantity
-from .sizing import OFTEN, least_for_cut, needed, rounded
+from .sizing import OFTEN, ago, least_for_cut, needed, rounded
 from .usage import DAY, WHOLE_DAY, ContainerUse, LastChange, Lookback, ResourceUse, WorkloadUse
 from .workloads import Workload
 
@@ -36,6 +36,9 @@ _LONG_DELAY: Final = 60
 _LATER: Final = 900
 """A history that begins this many seconds after another one belongs to something newer."""
 _UNIT: Final = {CPU: 1000, MEMORY: 1}
+_MORE_TIME: Final = "A probe that allows four times its start would lift this"
+_PROBE_SLACK: Final = 2
+"""A probe takes a moment to answer, and timestamps have whole seconds."""
 _PERSISTENT: Final = ("persistentVolumeClaim", "ephemeral", "nfs")
 
 
@@ -56,6 +59,7 @@ class Evidence:
         cuts: dict[tuple[str, str], Hold] = {}
         raises: dict[str, Hold] = {}
         before_harm: dict[tuple[str, str], Amount] = {}
+        unproven: dict[tuple[str, str], Hold] = {}
         for size in self.workload.today.sizes:
             own = self.use.containers.get(size.container)
             if own is None:
@@ -69,9 +73,11 @@ class Evidence:
                     cuts[size.container, resource] = max(found, key=lambda hold: hold.amount)
                 if earlier := self._before_harm(size, own, resource):
                     before_harm[size.container, resource] = earlier
+                if against_raise := _against_raise(own.of_resource(resource)):
+                    unproven[size.container, resource] = against_raise
             if self._is_too_short_to_raise(size.container, own):
                 raises[size.container] = self._short_history(size.container)
-        return Holds(cuts, raises, next(self._against_hpa(), None), before_harm)
+        return Holds(cuts, raises, next(self._against_hpa(), None), before_harm, unproven)
 
     def _against_cut(self, size: Size, own: ContainerUse, resource: str) -> Iterator[Hold]:
         """Yield the reasons against a lower request. Of those that hold it equally high, the first is named."""
@@ -89,11 +95,14 @@ class Evidence:
 
     def _against_any_cut(self, container: str) -> Iterator[Hold]:
         if self.lookback is not None and self.lookback.is_partial:
-            yield Hold("partial-history", "Prometheus warned that the history may be partial, so it may lack a peak")
+            reason = "Prometheus warned that the history may be partial, so it may lack a peak"
+            yield Hold("partial-history", f"{reason}. Ask again when it no longer warns")
         if self.use.seconds_of(container) < WHOLE_DAY and (not self._is_window_chosen or self._is_new(container)):
             yield self._short_history(container)
         if self.pods and not self.workload.is_batch and all(map(_is_failing, self.pods)):
-            yield Hold("failing", "none of its pods is ready, so its usage does not show what it needs")
+            yield Hold(
+                "failing", "none of its pods is ready, so its usage does not show what it needs. Ask again when one is"
+            )
 
     def _against_hpa(self) -> Iterator[Hold]:
         """Yield the reasons against other settings of its autoscaler. The CPU request and the target act together."""
@@ -145,14 +154,16 @@ class Evidence:
         length = self.use.seconds_of(container)
         level = use.peak if workload.is_guaranteed or workload.is_batch else max(use.level, use.latest)
         reason = f"with {_days(length)} of history, a cut needs more headroom than it has"
-        yield Hold("margin", reason, least_for_cut(resource, level, length))
+        yield Hold(
+            "margin", f"{reason}. More days, or --margin, would allow one", least_for_cut(resource, level, length)
+        )
 
     def _for_start(self, size: Size) -> Iterator[Hold]:
         container = container_specs(self.workload).get(size.container, {})
         took, deadline = start_of(container, self.pods)
         delay = at(container, "livenessProbe").get("initialDelaySeconds") or 0
         is_real = bool(self.pods) or self.lookback is not None
-        if took is not None and took > _SLOW_START * deadline:
+        if took is not None and _without_waiting(took, container) > _SLOW_START * deadline:
             reason = f"a start takes {seconds(took)}, and a probe kills it after {seconds(deadline)}"
         elif took is None and delay >= _LONG_DELAY:
             reason = f"its liveness probe expects a start of up to {seconds(delay)}"
@@ -162,17 +173,21 @@ class Evidence:
             return
         if self.start_cores:
             amount = rounded(CPU, 1000 * self.start_cores)
-            yield Hold("slow-start", f"{reason}; it uses {quantity(CPU, amount)} CPU while it starts", amount)
+            reason += f"; it uses {quantity(CPU, amount)} CPU while it starts"
+            yield Hold("slow-start", f"{reason}. {_MORE_TIME}", amount)
         else:
-            yield Hold("slow-start", f"{reason}, but no start in the history shows how much CPU it needs")
+            reason += ", but no start in the history shows how much CPU it needs"
+            yield Hold("slow-start", f"{reason}. Restart a pod, and ask again with --history 1h --lookback 14d")
 
     def _for_unseen_memory(self, size: Size, own: ContainerUse) -> Iterator[Hold]:
         """Yield holds for memory that the samples lack: a peak that ended a pod, or a volume that is not full yet."""
         if own.memory.strain or self.use.evicted_ago is not None:
             ending = "it was OOM-killed" if own.memory.strain else "a pod was evicted"
-            yield Hold("failing", f"{ending}, so the samples may lack its peak")
+            yield Hold(
+                "failing", f"{ending}, so the samples may lack its peak. Ask again when that has left the lookback"
+            )
         if room := _memory_volumes(self.workload, size.container):
-            reason = f"its emptyDir in memory may grow to {quantity(MEMORY, room)}"
+            reason = f"its emptyDir in memory may grow to {quantity(MEMORY, room)}. A lower sizeLimit would allow a cut"
             yield Hold("memory-volume", reason, rounded(MEMORY, own.memory.peak + room))
 
     def _for_page_cache(self, size: Size, own: ContainerUse) -> Iterator[Hold]:
@@ -183,7 +198,7 @@ class Evidence:
         if not own.memory_with_cache:
             if has_volume:
                 reason = "it has a persistent volume, and its page cache (container_memory_cache) is not recorded"
-                yield Hold("page-cache", reason)
+                yield Hold("page-cache", f"{reason}. Record that series, and ask again")
             return
         margins = self._for_margin(size.container, own.memory, MEMORY)
         wanted = needed(MEMORY, own.memory, self.use.seconds, self.rules, is_ceiling=self.workload.is_guaranteed)
@@ -204,6 +219,26 @@ class Evidence:
             evicted_ago = self.use.evicted_ago
             is_harmed = own.memory.strain > 0 or (evicted_ago is not None and evicted_ago <= change.seconds_ago)
         return earlier if was_cut and is_harmed else None
+
+
+def _against_raise(use: ResourceUse) -> Hold | None:
+    """Return why a part of the usage is no reason for a raise, or None if all of it is one."""
+    if use.current is None:
+        return None
+    if use.current.strain < use.strain:
+        return Hold("replaced-release", "only a replaced release hit its limit. It is raised if today's pods do")
+    if use.is_cache:
+        return Hold("only-cache", "only its page cache needs more. It is raised if its RSS grows, or after an OOM kill")
+    when = "" if use.reached_ago is None else f", {ago(use.reached_ago)}"
+    return Hold("replaced-release", f"only a replaced release needed more{when}. It is raised if today's pods do")
+
+
+def _without_waiting(took: float, container: Mapping[str, Any]) -> float:
+    """Return the seconds of a start without those in which the container may only have waited for its probe."""
+    probe = at(container, "readinessProbe") or at(container, "startupProbe")
+    delay, period = probe.get("initialDelaySeconds") or 0, probe.get("periodSeconds") or 10
+    # A container that failed later tries was still starting during the delay.
+    return 0.0 if took <= delay + period + _PROBE_SLACK else took - period
 
 
 def _unsettled(change: LastChange | None, what: str) -> str:

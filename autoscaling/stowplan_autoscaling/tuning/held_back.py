@@ -24,16 +24,19 @@ def held_back(workload: Workload, use: WorkloadUse, sizing: Sizing, rules: Rules
     holds = workload.holds
     if holds.hpa is not None and HPA in workload.free - workload.held:
         yield HeldBack(container="", setting=HPA, code=holds.hpa.code, reason=holds.hpa.reason)
-    if not holds.cuts and not holds.raises:
+    if not holds.cuts and not holds.raises and not holds.unproven:
         return
     unheld = sizing_of(replace(workload, holds=Holds(before_harm=holds.before_harm)), use, rules).sized
     for today, advised, free in zip(workload.today.sizes, sizing.sized.sizes, unheld.sizes, strict=True):
         for resource in (CPU, MEMORY):
             request, wanted = advised.of_resource(resource).request, free.of_resource(resource).request
+            limit = today.of_resource(resource).limit
             stays = request == today.of_resource(resource).request
             hold: Hold | None = holds.cuts.get((today.container, resource))
-            if wanted > request:
-                hold = holds.raises.get(today.container)
+            if wanted > request or free.of_resource(resource).limit > max(advised.of_resource(resource).limit, limit):
+                is_repaired = request > today.of_resource(resource).request
+                unproven = None if is_repaired else holds.unproven.get((today.container, resource))
+                hold = holds.raises.get(today.container, unproven)
             elif resource == CPU and workload.hpa is not None:
                 # The screen sizes this request, so there is no other value to compare with.
                 wanted = 0

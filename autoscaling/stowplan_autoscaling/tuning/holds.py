@@ -22,9 +22,11 @@ class Holds(NamedTuple):
     """The holds of one workload. `cuts` are by container and resource, and `raises` by container.
 
     `before_harm` has the amounts from before a cut that harm followed. A repair restores at least those.
+    `unproven` has the resources of which only a part of the usage is evidence for a raise.
     """
 
     cuts: Mapping[tuple[str, str], Hold] = MappingProxyType({})
     raises: Mapping[str, Hold] = MappingProxyType({})
     hpa: Hold | None = None
     before_harm: Mapping[tuple[str, str], Amount] = MappingProxyType({})
+    unproven: Mapping[tuple[str, str], Hold] = MappingProxyType({})

@@ -70,7 +70,13 @@ def with_incidents(use: WorkloadUse, name: str, loaded: LoadedSimulation) -> Wor
 
     def strained(own: ResourceUse, strain: float) -> ResourceUse:
         # An incident does not say under which limit it happened.
-        return own if own.had_lower_limit else replace(own, strain=max(own.strain, strain))
+        if own.had_lower_limit:
+            return own
+        current = own.current
+        # Nor does it name the release, so the lookback decides where it has seen such incidents.
+        if current is not None and current.strain == own.strain:
+            current = replace(current, strain=max(own.strain, strain))
+        return replace(own, strain=max(own.strain, strain), current=current)
 
     containers, evicted_ago = dict(use.containers), use.evicted_ago
     for each in loaded.spec.recording.incidents if loaded.spec.recording else ():

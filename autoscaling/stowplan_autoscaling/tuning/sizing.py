@@ -23,6 +23,7 @@ OFTEN: Final = 0.05
 """A state that lasts this share of the time needs a repair."""
 
 _MIB: Final = 2**20
+_HOUR: Final = 3600
 _BASE_MARGIN: Final = {CPU: 0.05, MEMORY: 0.15}
 _PER_VOLATILITY: Final = 0.5
 _WITHOUT_HISTORY: Final = 0.3
@@ -101,7 +102,9 @@ def sizing_of(workload: Workload, use: WorkloadUse, rules: Rules) -> Sizing:
                 continue
             before: Amount = getattr(today, resource)
             wanted = _wanted(workload, resource, before, seen, use.seconds, rules)
-            after, fault = _repair(workload, resource, before, seen, wanted)
+            proven = _proven(workload, today.container, resource, seen)
+            enough = _wanted(workload, resource, before, proven, use.seconds, rules) if proven.level else 0
+            after, fault = _repair(workload, resource, before, proven, enough)
             if today.container in workload.holds.raises:
                 after, fault = before, ""
             if earlier := workload.holds.before_harm.get((today.container, resource)):
@@ -130,6 +133,11 @@ def sizing_of(workload: Workload, use: WorkloadUse, rules: Rules) -> Sizing:
                 repaired, sized = (_with(each, today.container, resource, after) for each in (repaired, sized))
                 faults.append(fault)
     return Sizing(repaired, sized, tuple(faults), tuple(unrepaired), tuple(by_hand), tuple(floored))
+
+
+def _proven(workload: Workload, container: str, resource: str, use: ResourceUse) -> ResourceUse:
+    """Return the part of a usage that is evidence for a raise."""
+    return use.current if use.current and (container, resource) in workload.holds.unproven else use
 
 
 def _wanted(workload: Workload, resource: str, today: Amount, use: ResourceUse, length: float, rules: Rules) -> int:
@@ -164,7 +172,8 @@ def _repair(workload: Workload, resource: str, today: Amount, use: ResourceUse, 
     request, level = min(wanted, today.limit or wanted), use.level * (1000 if resource == CPU else 1)
     if may_raise and today.request < min(_TOO_TIGHT[resource] * level, (1 - _GAIN / 2) * request):
         asked = quantity(resource, today.request) if today.request else "none"
-        return today._replace(request=request), f"{used(resource, use)} and requests {asked}"
+        when = "" if use.reached_ago is None else f" (latest peak {ago(use.reached_ago)})"
+        return today._replace(request=request), f"{used(resource, use)} and requests {asked}{when}"
     return today, ""
 
 
@@ -229,6 +238,9 @@ def _injected(workload: Workload, today: Size, use: ContainerUse, length: float,
             resource in workload.shrinkable and not (resource == CPU and workload.hpa) and not workload.is_guaranteed
         )
         after = needed(resource, seen, length, rules) if is_free and seen.level else before.request
+        if after > before.request:
+            proven = _proven(workload, today.container, resource, seen)
+            after = max(before.request, needed(resource, proven, length, rules) if proven.level else 0)
         after = max(after, min(workload.floor(today.container, resource).amount, before.request))
         after = min(after, before.limit or after)
         if today.container in workload.holds.raises:
@@ -247,6 +259,13 @@ def used(resource: str, use: ResourceUse) -> str:
     if resource == CPU:
         return f"uses {format_cpu(math.ceil(use.level * 1000))} CPU (95th percentile)"
     return f"peaks at {quantity(MEMORY, math.ceil(use.level / _MIB) * _MIB)} of memory"
+
+
+def ago(length: float) -> str:
+    """Say how long ago something was, as in "3 days ago"."""
+    if length < _HOUR:
+        return "in the last hour"
+    return f"{round(length / _HOUR)} h ago" if length < 2 * DAY else f"{round(length / DAY)} days ago"
 
 
 def short_history(length: float, rules: Rules, *, is_chosen: bool = True) -> str:

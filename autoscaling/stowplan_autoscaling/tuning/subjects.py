@@ -34,7 +34,7 @@ from .settings import Floor
 from .sizing import OFTEN, Sizing, rounded, sizing_of
 from .trials import Run
 from .unpatched import guaranteed_choice
-from .usage import Lookback, WorkloadUse
+from .usage import Lookback, ResourceUse, WorkloadUse
 from .workloads import Inventory, Workload
 
 _DEPENDS_ON: Final = {CPU: ("CPU",), MEMORY: ("Memory",), HPA: ("CPU", "Replicas")}
@@ -43,6 +43,8 @@ _RAISE_MAXIMUM: Final = 1.5
 _HPA_TOLERANCE: Final = 1.1
 _OF_TOLERANCE: Final = 0.8
 """The rest of the tolerance is left for the rollout and for other seeds."""
+_SPIKE: Final = 1.02
+_ALIKE: Final = 0.9
 _FEW_SCRAPES: Final = 120
 _FEW_RATES: Final = 600
 
@@ -155,11 +157,20 @@ def _joined(run: WorkloadUse, recorded: WorkloadUse | None, workload: Workload) 
         other = containers.get(name, own)
         is_higher = workload.is_batch and own.cpu.peak > other.cpu.peak
         cpu = own.cpu if is_higher or not other.cpu.level else other.cpu
-        peak = max(own.memory.peak, other.memory.peak)
-        memory = msgspec.structs.replace(other.memory, level=peak, peak=peak)
+        memory = _with_peak(other.memory, own.memory.peak)
         with_cache = other.memory_with_cache or own.memory_with_cache
         containers[name] = msgspec.structs.replace(other, cpu=cpu, memory=memory, memory_with_cache=with_cache)
     return msgspec.structs.replace(recorded, containers=containers)
+
+
+def _with_peak(memory: ResourceUse, replayed: float) -> ResourceUse:
+    """Add the peak of the replayed day, which may include a spike between two samples."""
+    peak = max(memory.peak, replayed)
+    if replayed <= _SPIKE * memory.peak:
+        return msgspec.structs.replace(memory, level=peak, peak=peak)
+    # A spike names no release. It counts for today's pods if their samples look like those of the others.
+    current = memory.current if memory.current and memory.current.peak < _ALIKE * memory.peak else None
+    return msgspec.structs.replace(memory, level=peak, peak=peak, reached_ago=None, current=current)
 
 
 def _with_startup(use: WorkloadUse, workload: Workload, cores: float) -> WorkloadUse:
@@ -210,6 +221,9 @@ def _subject(
     held = tuple(held_back(workload, use, sizing, rules))
     choice = "; ".join(filter(None, (choice, opportunity(workload, held))))
     if workload.today.sizes[0].container not in workload.holds.raises:
+        if wanted and use.current_peak_cores is not None:
+            current = msgspec.structs.replace(use, peak_cores=use.current_peak_cores)
+            wanted = _wanted_replicas(workload, current, samples, days[0].run)
         sizing = _with_maximum(workload, sizing, wanted, rules)
     return Subject(workload, use, sizing, samples, choice, held)
 

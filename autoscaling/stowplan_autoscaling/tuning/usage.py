@@ -22,7 +22,7 @@ _HOUR: Final = 3600
 CURVE_POINTS: Final = 60
 
 _BINS: Final = 200
-_USUAL: Final = 0.95
+USUAL: Final = 0.95
 _PEAK: Final = 0.995
 
 
@@ -53,6 +53,12 @@ class ResourceUse(ReportPart, frozen=True, kw_only=True):
     curve: Curve | None = None
     latest: float = 0.0
     """The median CPU use of the last hour, which shows a rise that is too recent for `level`."""
+    reached_ago: float | None = None
+    """The seconds since the usage last reached `level`. None: not known."""
+    current: ResourceUse | None = None
+    """The part that is evidence for a raise: that of the current release, without page cache. None: all of it."""
+    is_cache: bool = False
+    """Whether page cache, and no replaced release, is what `current` lacks of `level`."""
 
     def covering(self, risk: float) -> float:
         """Return the smallest request that leaves at most this share of the CPU use above it."""
@@ -101,6 +107,8 @@ class WorkloadUse(ReportPart, frozen=True, kw_only=True):
     """Whether the history or the snapshot would show a change of its settings in the last week."""
     evicted_ago: float | None = None
     """The seconds since a kubelet last evicted one of its pods."""
+    current_peak_cores: float | None = None
+    """The part of `peak_cores` that is evidence for a raise. None: all of it."""
 
     def seconds_of(self, container: str) -> float:
         """Return the length of a container's own history."""
@@ -132,9 +140,9 @@ def cpu_use(times: Floats, cores: Floats, strain: float = 0.0) -> ResourceUse:
         np.linspace(0, len(cores), _BINS + 1), np.arange(len(cores) + 1), np.r_[0, np.sort(cores).cumsum()]
     )
     return ResourceUse(
-        level=round(float(np.quantile(cores, _USUAL)), 5),
+        level=round(float(np.quantile(cores, USUAL)), 5),
         peak=round(float(cores.max()), 5),
-        volatility=round(_volatility(times, cores, _USUAL), 5),
+        volatility=round(_volatility(times, cores, USUAL), 5),
         bins=tuple(np.sort(np.diff(sums) * _BINS / len(cores)).round(5).tolist()),
         strain=strain,
         curve=_curve(times, cores),

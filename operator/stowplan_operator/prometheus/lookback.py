@@ -24,6 +24,7 @@ _MOST_POINTS: Final = 5_000_000
 """CPU rates are read less often than every minute if a query would return more points than this."""
 _SCRAPES_PER_RATE: Final = 4
 _RATE_WINDOW: Final = 300
+_STATEFUL: Final = 'owner_kind="StatefulSet"'
 _FEWEST_COARSE: Final = 24
 _RETRY_SPANS: Final = (48 * HOUR, 6 * HOUR)
 """After a warning, a query is asked again in requests of at most so many seconds."""
@@ -62,14 +63,23 @@ class _LookbackQueries(Queries):
             "evictions": self._evictions(step),
         }
 
-    def evidence(self, window: int) -> dict[Signal, str]:
-        """Return the queries for what changes seldom, so that the last `window` seconds of each step are enough."""
-        parts = {fact: self._containers("max_over_time", _MEMORY_PEAKS[fact], window) for fact in ("rss", "cache")}
+    def evidence(self, window: int, step: int) -> dict[Signal, str]:
+        """Return the queries for the evidence. For what changes seldom, the last `window` seconds of a step do."""
+        spans = {"rss": step, "cache": window}
+        parts = {fact: self._containers("max_over_time", _MEMORY_PEAKS[fact], span) for fact, span in spans.items()}
         return {
             Signal.REQUESTS: self._by_container("max", self._requests(window), window, ", resource"),
             Signal.HPA_SETTINGS: self._hpa_settings(window),
-            Signal.MEMORY_PEAKS: self._by_container("max", _union("fact", parts), window, ", fact"),
+            Signal.MEMORY_PEAKS: self._by_container("max", _union("fact", parts), step, ", fact"),
+            Signal.REVISIONS: f"{self._revisions(step)} or {self._new_images(step)}",
         }
+
+    def _new_images(self, step: int) -> str:
+        """Return the query for the owners of pods that kept their name and got another image, as in a StatefulSet."""
+        info = self.series("kube_pod_container_info")
+        now, before = (f"max by (namespace, pod, image) ({info}{shift})" for shift in ("", f" offset {step}s"))
+        pods = f"max by (namespace, pod) (({now} unless {before}) and on (namespace, pod) {before})"
+        return f"max by ({_OWNER}) ({self._owned(pods, _RATE_WINDOW, _STATEFUL)})"
 
 
 class _Reader:
@@ -155,7 +165,7 @@ def read_long_history(
     reader, summaries, rates = _Reader(client, own, end), own.lookback(window, coarse), own.rates(window)
     # The last summary spans only what is left, or it would count an OOM kill twice.
     rest = own.lookback(window, end % coarse)
-    evidence = own.evidence(window)
+    evidence = own.evidence(window, coarse)
     title, count = f"reading {(end - start) / 86_400:.2g} days of usage", len(summaries) + len(rates) + len(evidence)
     found: dict[str, list[Series]] = {}
     for name, query in summaries.items():

@@ -215,3 +215,27 @@ def test_a_cut_that_may_take_the_page_cache_is_only_an_opportunity(inventory, na
 )
 def test_usage_that_hides_the_need_is_no_evidence(inventory, name, more, requests):
     assert Advised(inventory, name, **more).requests == requests
+
+
+@pytest.mark.parametrize(("is_cache", "code"), [(False, "replaced-release"), (True, "only-cache")])
+def test_usage_that_is_no_evidence_for_a_raise_only_holds_back_a_cut(inventory, is_cache, code):
+    memory = ResourceUse(level=6000 * MI, peak=6000 * MI, current=MEMORY, is_cache=is_cache)
+    advised = Advised(inventory, "web", memory=memory)
+    assert (advised.requests[1], advised.codes, advised.sizing.faults) == (TODAY[1], {"memory": code}, ())
+
+
+def test_a_repair_covers_the_current_release_and_says_when_its_peak_was(inventory):
+    memory = ResourceUse(level=6000 * MI, peak=6000 * MI, current=changed(MEMORY, reached_ago=3 * DAY))
+    advised = Advised(inventory, "small", memory=memory)
+    assert (advised.requests[1], advised.codes) == (CUT[1], {})
+    assert advised.sizing.faults[-1].endswith("requests 256Mi (latest peak 3 days ago)")
+
+
+def test_a_kill_of_a_replaced_release_raises_no_limit(inventory):
+    advised = Advised(inventory, "limited", memory=changed(MEMORY, strain=2, current=MEMORY))
+    assert (advised.size.memory, advised.codes["memory"]) == (Amount(512 * MI, 512 * MI), "replaced-release")
+
+
+@pytest.mark.parametrize(("took", "cpu"), [(39, CUT[0]), (45, 1000)])
+def test_the_wait_for_the_readiness_probe_is_no_part_of_a_start(inventory, took, cpu):
+    assert Advised(inventory, "java", pods=[pod(took)]).requests[0] == cpu

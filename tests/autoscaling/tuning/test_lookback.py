@@ -89,3 +89,57 @@ def test_the_pods_of_a_custom_resource_are_summed_up_under_it():
     history = History(start=0, end=END, step=HOUR, coarse_step=HOUR, rate_window=300)
     found = lookback_of([pod], LongHistory([], [], [memory], [], [], [], history))
     assert found.workloads["Cluster shop/pg"].containers["app"].memory.peak == 3000 * MI
+
+
+def released(*days, gigabytes=(), kills=(), cores=(), rss=None):
+    """The use of a workload with a release at each of these days. The other arguments are (day, value) pairs."""
+    signals, owners = {name: [] for name in LongHistory._fields[:-1]}, {Signal.REPLICASET_OWNERS: []}
+    owners[Signal.MEMORY_PEAKS] = []
+    for first, last in zip((0, *days), (*days, 14), strict=True):
+        name, times = f"web-{first}", HOURS[(first * DAY < HOURS) & (last * DAY >= HOURS)]
+        owner = {"namespace": "shop", "replicaset": name, "owner_kind": "Deployment", "owner_name": "web"}
+        owners[Signal.REPLICASET_OWNERS].append(Series(owner, times[:1], np.ones(1)))
+        day = ((times - 1) // DAY).tolist()
+        signals["memory"].append(series([dict(gigabytes).get(at, 0.25) * 2**30 for at in day], name, times))
+        signals["busiest"].append(series([dict(cores).get(at, 0.1) for at in day], name, times))
+        signals["oom_kills"] += [series(1, name, np.array([at * DAY + 3600.0])) for at in kills if first <= at < last]
+        if rss is not None:
+            owners[Signal.MEMORY_PEAKS].append(series(rss, name, times, fact="rss"))
+    history = History(start=0, end=END, step=HOUR, coarse_step=HOUR, rate_window=300, signals=owners)
+    found = lookback_of([deployment("web")], LongHistory(**signals, owners=history))
+    return found.workloads["Deployment shop/web"].containers["app"]
+
+
+@pytest.mark.parametrize(
+    ("releases", "days", "counts"),
+    [
+        ((3, 4), [3], False),
+        ((3, 4, 5), [3, 4], False),
+        ((8,), [0, 7], False),
+        ((3,), [5], True),
+        (range(1, 14), [3, 10], True),
+    ],
+)
+def test_only_the_current_release_or_a_level_that_comes_back_is_evidence_for_a_raise(releases, days, counts):
+    twice = [(day, 2) for day in days]
+    found = released(*releases, gigabytes=twice, cores=twice, kills=days)
+    assert (found.memory.level, found.cpu.level, found.memory.strain) == (2 * 2**30, 2, len(days))
+    memory, cpu = found.memory.current or found.memory, found.cpu.current or found.cpu
+    assert (memory.level / 2**30, cpu.level, memory.strain) == ((2, 2, len(days)) if counts else (0.25, 0.1, 0))
+    assert found.memory.reached_ago == (13 - days[-1]) * DAY
+
+
+@pytest.mark.parametrize(("rss", "current"), [(200 * MI, 200 * MI), (0, None), (None, None)])
+def test_page_cache_is_no_evidence_for_a_raise_where_the_rss_is_recorded(rss, current):
+    memory = released(gigabytes=[(13, 2)], rss=rss).memory
+    assert (memory.current and memory.current.level, memory.is_cache) == (current, current is not None)
+
+
+def test_a_rollout_of_a_stateful_set_begins_a_release():
+    labels = {"namespace": "shop", "owner_kind": "StatefulSet", "owner_name": "db", "container": "app"}
+    memory = Series(labels, HOURS, np.where(HOURS <= DAY, 900.0, 300.0))
+    rollout = Series({"namespace": "shop", "statefulset": "db"}, np.array([float(DAY)]), np.ones(1))
+    signals = {Signal.REVISIONS: [rollout]}
+    history = History(start=0, end=END, step=HOUR, coarse_step=HOUR, rate_window=300, signals=signals)
+    found = lookback_of([deployment("db", kind="StatefulSet")], LongHistory([], [], [memory], [], [], [], history))
+    assert found.workloads["StatefulSet shop/db"].containers["app"].memory.current.level == 300
