@@ -1,12 +1,16 @@
 """Do the settings come to rest if a team adopts the advice of `stowplan tune --quick` whenever there is some?
 
-    PYTHONPATH=tests .venv/bin/python tests/benchmarks/nights_study.py DATA/usage/google_2011_jobs.csv.gz [SEED]
+    PYTHONPATH=tests .venv/bin/python tests/benchmarks/nights_study.py USAGE [SEED] [overlay]
+
+USAGE is usage/google_2011_jobs.csv.gz of the data sets.
 
 Three Deployments with real usage run in a Karpenter pool, and one of them has an HPA. Prometheus is installed at hour
-0. Each advice is merged into one Kustomize component, and the cluster then runs what real kustomize builds. The ten
-days of usage repeat. Replicas and nodes follow from simple formulas, and not from the real controllers.
+0. Each advice is merged into one Kustomize component, or with `overlay` into an overlay that patches one workload of
+its base. The cluster then runs what real kustomize builds. The ten days of usage repeat. Replicas and nodes follow from
+simple formulas, and not from the real controllers.
 
-The exit code is 1 if a setting is tightened within a week of its last change, or if the last night changes the HPA.
+The exit code is 1 if a setting is tightened within a week of its last change, if advice has no effect, or if the last
+night changes the HPA.
 """
 
 import json
@@ -19,14 +23,16 @@ from copy import deepcopy
 from pathlib import Path
 
 import numpy as np
+import yaml
 
 from benchmarks.usage_study import STEP, read
 from stowplan_autoscaling.fitting.output import timestamp
 from stowplan_autoscaling.fitting.snapshot import amount_of
 from support.processes import CLI, environment
+from support.programs import program
 from support.prometheus import serving
 from support.recorded_cluster import NAMESPACE, START, hpa
-from support.tuning import deployment, kustomized
+from support.tuning import deployment
 
 HOUR, DAY, MI, SCRAPE = 3600, 86_400, 2**20, 150
 NIGHTS = (HOUR, DAY, 2 * DAY, 4 * DAY, 9 * DAY, 17 * DAY)
@@ -149,8 +155,8 @@ class Cluster:
         self.objects[value["kind"], meta["name"]] = value
         return value
 
-    def tuned(self, folder, component):
-        """Return the report of `tune --quick`, whose advice is merged into the component."""
+    def tuned(self, folder, destination):
+        """Return the report of `tune --quick`, whose advice is merged into the destination."""
         folder.mkdir()
         dump = {"apiVersion": "v1", "kind": "List", "items": list(self.objects.values())}
         (folder / "cluster.json").write_text(json.dumps(dump))
@@ -158,7 +164,7 @@ class Cluster:
         (folder / "catalog.csv").write_text(CATALOG)
         with serving(folder / "history.om", folder / "prometheus") as url:
             arguments = ["--snapshot", "cluster.json", "--catalog", "catalog.csv", "--prometheus-url", url]
-            arguments += ["--end", timestamp(START + self.now), "--merge-into", component]
+            arguments += ["--end", timestamp(START + self.now), "--merge-into", destination]
             command = [sys.executable, "-c", CLI, "tune", "--quick", "-q", "--no-report", "-o", "json", *arguments]
             done = subprocess.run(command, stdout=subprocess.PIPE, env=environment(), cwd=folder, check=True)
         return json.loads(done.stdout)
@@ -177,18 +183,38 @@ def first_state(path, seed):
     return usage, objects
 
 
-def main(path, seed="1"):
+def repository(root, manifests, form):
+    """Write a base and the overlay `prod`, and return the folder that gets the advice."""
+    patch = deployment(FIXED[0], "1", "1536Mi")
+    overlay = {"resources": ["../base"], "namespace": NAMESPACE}
+    overlay |= {"patches": [{"path": "size.yaml"}]} if form == "overlay" else {"components": ["advice"]}
+    files = {"base/kustomization.yaml": [{"resources": ["all.yaml"]}], "base/all.yaml": manifests}
+    for name, documents in (files | {"prod/kustomization.yaml": [overlay], "prod/size.yaml": [patch]}).items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(yaml.safe_dump_all(documents))
+    return root / ("prod" if form == "overlay" else "prod/advice")
+
+
+def built(overlay):
+    done = subprocess.run([program("kustomize"), "build", overlay], capture_output=True, check=True)
+    return {(value["kind"], value["metadata"]["name"]): value for value in yaml.safe_load_all(done.stdout)}
+
+
+def main(path, seed="1", form="component"):
     usage, manifests = first_state(path, int(seed))
     revisions = [(LONG_AGO, {(value["kind"], value["metadata"]["name"]): value for value in manifests})]
-    changed_at, restless = {}, 0
+    changed_at, restless, without_effect = {}, 0, 0
     with tempfile.TemporaryDirectory() as temporary:
         root = Path(temporary)
+        destination = repository(root / "git", manifests, form)
         for now in NIGHTS:
-            report = Cluster(usage, revisions, now).tuned(root / f"night-{now}", root / "advice")
+            report = Cluster(usage, revisions, now).tuned(root / f"night-{now}", destination)
             old, moved = settings_of(revisions[-1][1]), {}
             if report["changes"]:
-                revisions.append((now + SCRAPE, kustomized(root / f"repository-{now}", manifests, "../advice")))
+                revisions.append((now + SCRAPE, built(root / "git/prod")))
                 moved = {key: new for key, new in settings_of(revisions[-1][1]).items() if new != old[key]}
+            advised = {change["subject"].rpartition("/")[2] for change in report["changes"]}
+            without_effect += len(advised - {name for name, _ in moved})
             restless += sum(
                 new < old[key] and now - changed_at.get(key, LONG_AGO) < 7 * DAY for key, new in moved.items()
             )
@@ -199,7 +225,8 @@ def main(path, seed="1"):
                 print(f"  {change['subject']}: {edits}", flush=True)
     is_at_rest = not any(setting in {"target", "min", "window"} for _, setting in moved)
     print(f"{restless} settings were tightened within a week; the HPA is {'at rest' if is_at_rest else 'still moving'}")
-    return int(restless > 0 or not is_at_rest)
+    print(f"{without_effect} workloads got advice without effect")
+    return int(restless > 0 or without_effect > 0 or not is_at_rest)
 
 
 if __name__ == "__main__":

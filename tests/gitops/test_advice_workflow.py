@@ -12,6 +12,7 @@ import yaml
 from gitops.helm import DEPLOY, REPOSITORY
 from stowplan_autoscaling.edits.component import components_of
 from stowplan_autoscaling.edits.edit import ObjectEdit
+from stowplan_autoscaling.edits.folders import replace_components
 from support.programs import program
 from support.tuning import deployment
 
@@ -40,15 +41,17 @@ json.dump(pulls, open(path, "w"))
 STOWPLAN = """
 import os, shutil, sys
 from pathlib import Path
-from stowplan_autoscaling.edits.adoption import adopt
+from stowplan_autoscaling.edits.component import Components
 from stowplan_autoscaling.edits.folders import files_of
+from stowplan_operator.cli.merge_into import merge_advice
 options = dict(word.split("=", 1) for word in sys.argv if "=" in word)
 if sys.argv[1] == "plan":
-    print("The check.")
+    print("The check.", open(options["--base"]).read(), "becomes", open(options["--file"]).read())
     sys.exit(int(os.environ["CHECK"]))
 assert sys.argv[1:3] == ["report", "nightly"]
-shutil.copytree(os.environ["ADVICE"], Path(options["--results"], "patches"))
-adopt(files_of(Path(os.environ["ADVICE"])), Path(options["--merge-into"]))
+shutil.copytree(os.environ["ADVICE"], options["--results"])
+advice = Components(*(files_of(Path(options["--results"], name)) for name in ("patches", "undo")))
+merge_advice(advice, options["--merge-into"], written=[], uses_stderr=False)
 """
 
 
@@ -118,16 +121,17 @@ class Remote:
         )
         return done, json.loads((self.root / "pulls.json").read_text())
 
-    def review(self, check=0, name="web", **requests):
+    def review(self, check=0, name="web", inputs=(), **requests):
         """Run a night whose review advises these requests, and return the exit code and the states of the pulls."""
         advice = self.root / f"advice-{self.clones}"
         advice.mkdir()
         if requests:
             edit = ObjectEdit("", deployment(name), deployment(name, **requests))
-            for file, data in (components_of([edit], [], []).patches | {"README.md": b"The advice.\n"}).items():
-                (advice / file).write_bytes(data)
+            components = components_of([edit], [], [])
+            components.patches["README.md"] = b"Saves 280 USD.\n"
+            replace_components(str(advice), {"": components})
         environment = {"STOWPLAN": str(self.root / "stand-in"), "ADVICE": str(advice), "CHECK": str(check)}
-        done, pulls = self.night(environment, review="nightly")
+        done, pulls = self.night(environment, review="nightly", **dict(inputs))
         sys.stdout.write(done.stdout + done.stderr)
         return done.returncode, [pull["state"] for pull in pulls]
 
@@ -160,6 +164,18 @@ def test_one_pull_request_follows_the_advice(tmp_path):
     assert (remote.review(memory="3Gi"), remote.tip()) == ((2, ["closed", "closed"]), mine)
     (tmp_path / "pulls.json").write_text('[{"state": "open"}]')
     assert (remote.review(memory="3Gi"), remote.tip()) == ((0, ["open"]), mine)
+
+
+@pytest.mark.parametrize("overlay", ["prod", "plain"])
+def test_the_advice_edits_the_users_own_file_and_only_the_check_states_a_saving(tmp_path, overlay):
+    remote = Remote(tmp_path, [deployment("web")])
+    remote.commit({"plain/apps.yaml": yaml.safe_dump(deployment("web"))}, "main")
+    assert remote.review(inputs={"overlay": overlay, "folder": ""}, cpu="200m") == (0, ["open"])
+    assert remote.git("diff", "--numstat", "main", BRANCH, "--", "*.yaml").split() == ["1", "1", f"{overlay}/apps.yaml"]
+    (pull,) = json.loads((tmp_path / "pulls.json").read_text())
+    old, _, new = pull["body"].partition("becomes")
+    assert ("name: web" in old, "cpu: 200m" in old, "cpu: 200m" in new) == (True, False, True)
+    assert (f"-> 200m ({overlay}/apps.yaml:" in new, "Saves" in pull["body"]) == (True, False)
 
 
 @pytest.mark.parametrize("inputs", [{"branch": "main"}, {"branch": "a..b"}, {"folder": "absent"}])

@@ -8,21 +8,23 @@ from __future__ import annotations
 
 import json
 from collections import Counter, defaultdict
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from copy import deepcopy
 from dataclasses import dataclass, field
 from hashlib import sha256
 from itertools import takewhile, zip_longest
+from os.path import normpath
 from pathlib import Path
 from typing import Any, Final
 
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.yaml_writer import dumped
+from stowplan_autoscaling.loading.changed_fields import is_lower
 from stowplan_autoscaling.loading.owners import at
 
 from .component import HEADER, KUSTOMIZATION, UNPATCHED, commented
 from .edit import Object
-from .folders import write_together
 from .patch_sums import overrides, slots_of, sum_of
 from .targets import MARKS, add_marked, is_mark, object_of
 from .yaml_text import NotEditableError, YamlText
@@ -32,20 +34,21 @@ MERGED_FILE: Final = ".stowplan-merged"
 POST_RENDERER: Final = "postrenderer"
 
 _KUSTOMIZATIONS: Final = (KUSTOMIZATION, "kustomization.yml", "Kustomization")
-_NEW_FOLDER: Final = "name a new folder, and add that to `components` of your kustomization"
 _EMPTY_COMPONENT: Final = commented(
     ["Stowplan merges its advice into this component (--merge-into). You may edit it, and add patches.", MARKS],
     {"apiVersion": "kustomize.config.k8s.io/v1alpha1", "kind": "Component"},
 )
 _EMPTY_POST_RENDERER: Final = dumped([{"kustomize": {"patches": []}}])
 
+Cuts = Collection[tuple[Key, str]]
+"""The advised values that are no repairs, each with its object."""
+
 
 @dataclass(slots=True)
 class Adoption:
-    """What a merge did. Files are named relative to the folder."""
+    """Whether a merge creates the component, and what the user should know about it."""
 
     is_new: bool = False
-    changed: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
 
 
@@ -54,33 +57,34 @@ def check_folder(folder: Path) -> None:
     _Folder(folder)
 
 
-def adopt(advice: Mapping[str, bytes], folder: Path) -> Adoption:
-    """Merge the files of a component into a folder, or change nothing. Raises InputError, OSError."""
-    adopted = _Folder(folder)
+def drafted(
+    advice: Mapping[str, bytes], folder: Path, cuts: Cuts, edited: Mapping[Path, bytes] | None = None
+) -> tuple[Adoption, dict[Path, bytes]]:
+    """Return the files of a folder with a component merged in, on top of `edited` ones. Raises InputError, OSError."""
+    adopted = _Folder(folder, cuts, edited)
     if advice:
         adopted.merge(advice)
     adopted.warn_of_unlisted_patches()
-    adopted.write()
-    return adopted.adoption
+    return adopted.adoption, adopted.drafts()
+
+
+def key_of(target: Object) -> Key:
+    """Return the object that the target of one of Stowplan's patches is for."""
+    return Key.parse(object_of(target))._replace(kind=target["kind"])
 
 
 class _Folder:
     """A component, with the edits that are not written yet."""
 
-    def __init__(self, path: Path) -> None:
-        self._path = path
-        self._drafts: dict[str, bytes] = {}
+    def __init__(self, path: Path, cuts: Cuts = (), edited: Mapping[Path, bytes] | None = None) -> None:
+        self._path, self._cuts = path, cuts
+        self._drafts = {str(file.relative_to(path)): data for file, data in (edited or {}).items()}
         if path.exists() and not path.is_dir():
             raise InputError(str(path), "", "", "must be a folder")
         names = [name for name in _KUSTOMIZATIONS if (path / name).exists()]
         self.adoption = Adoption(is_new=not names)
-        if not names and any(file.suffix in {".yaml", ".yml", ".json"} for file in path.rglob("*")):
-            # With a kustomization in it, Argo CD and Flux would stop applying the folder's other manifests.
-            raise InputError(str(path), "", "", f"has manifests, but no {KUSTOMIZATION}: {_NEW_FOLDER}")
         self._name = names[0] if names else KUSTOMIZATION
         self._file = self._read(self._name, _EMPTY_COMPONENT)
-        if at(self._file.value).get("kind") != "Component":
-            raise InputError(self._file.source, "", "kind", f"must be Component: {_NEW_FOLDER}")
         self._component: Object = deepcopy(self._file.value)
         self._entries = _entries_of(self._component, self._file.source)
         if not isinstance(self._component.get("resources"), list | None):
@@ -121,17 +125,16 @@ class _Folder:
                 "List them again, or delete them"
             )
 
-    def write(self) -> None:
-        """Write all edits, or none."""
+    def drafts(self) -> dict[Path, bytes]:
+        """Return the files that change."""
         if self._component != self._file.value:
             # Without the header, no run takes the folder for its own results.
             comments = self._file.comments.removeprefix(HEADER.decode())
             self._drafts[self._name] = self._file.with_value(self._component, comments)
-        self.adoption.changed = sorted(self._drafts)
         if self._drafts:
             comment = "Written by --merge-into: the advice that this folder already got. Commit this file."
             self._drafts[MERGED_FILE] = commented([comment], dict(sorted(self._merged.items())))
-            write_together(self._path, self._drafts)
+        return {Path(normpath(self._path / name)): data for name, data in self._drafts.items()}
 
     def _warn_of_overrides(self, patches: list[Any]) -> None:
         """Name the user's merge patches that come after the advice, and give one of its fields another value."""
@@ -172,13 +175,13 @@ class _Folder:
             candidates = own[-len(patches) :] if own == earlier[target] else []
             for (entry, patch), candidate in zip_longest(patches, candidates):
                 if candidate is not None:
-                    self._keep_edits(target, candidate, patch, advised_before)
+                    self._keep_edits(entry["target"], candidate, patch, advised_before)
                 if candidate is None or not self._merge_patch(candidate, patch):
                     added.append(self._added(entry, advice))
         return added
 
-    def _keep_edits(self, target: str, entry: Object, patch: YamlText, advised_before: Mapping[str, Any]) -> None:
-        """Put the user's values into a patch where its advice is not new, and name those that it replaces."""
+    def _keep_edits(self, target: Object, entry: Object, patch: YamlText, advised_before: Mapping[str, Any]) -> None:
+        """Put the user's values into a patch. Only a new repair that is higher replaces one."""
         earlier = self._patch_of(entry)
         present = slots_of(earlier.value if earlier else None)
         for path, slot in slots_of(patch.value).items():
@@ -187,12 +190,13 @@ class _Folder:
             own, advised = present[path].value, slot.value
             if own in (advised_before[path], advised):
                 continue
-            if advised == advised_before[path]:
-                slot.holder[slot.key] = own
-                warning = f"your {own} stays, although the advice is still {advised}"
+            is_repair = (key_of(target), str(advised)) not in self._cuts
+            if is_repair and advised != advised_before[path] and is_lower(own, advised):
+                warning = f"a repair replaces your {own} with {advised}"
             else:
-                warning = f"new advice replaces your {own} with {advised}"
-            self.adoption.warnings.append(f"{target}: {path}: {warning}")
+                slot.holder[slot.key] = own
+                warning = f"your {own} stays, although the advice is {advised}"
+            self.adoption.warnings.append(f"{object_of(target)}: {path}: {warning}")
 
     def _holds(self, entries: list[Object], patch: YamlText) -> bool:
         values = [earlier.value for earlier in map(self._patch_of, entries) if earlier is not None]

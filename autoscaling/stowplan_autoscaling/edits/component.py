@@ -72,7 +72,7 @@ def components_of(
             by_hand.append(f"{edit.target}, since a snapshot does not hold all that the change replaces")
     inverse = [ObjectEdit("", edit.new, edit.old) for edit in reversed(restorable)]
     undo = _component(inverse, cluster, [_UNDO, *(f"Roll back by hand: {text}" for text in by_hand)])
-    undo[RECORD_FILE] = record_of(restorable, undo, by_hand, prediction)
+    undo[RECORD_FILE] = record_of(restorable, undo, by_hand, prediction, cluster)
     return Components(_component(edits, cluster, comments, unpatched), undo)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from hashlib import sha256
 from pathlib import Path
@@ -14,6 +15,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.shapes import Keep
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER, changed_fields, is_lower
 from stowplan_autoscaling.loading.kinds import kind_of
+from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.pools.group_objects import is_group_object, is_new_group
 from stowplan_autoscaling.loading.showing import rule_at
 
@@ -39,6 +41,10 @@ class ObjectRecord(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     target: Key
     is_added: bool = False
     fields: tuple[FieldEdit, ...] = ()
+    scales: str = ""
+    """The name of the workload, if the object is its autoscaler."""
+    has_namesakes: bool = False
+    """Whether another namespace has an object of the same kind and name."""
 
 
 class UndoRecord(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
@@ -78,15 +84,22 @@ def is_restorable(edit: ObjectEdit) -> bool:
 
 
 def record_of(
-    edits: Sequence[ObjectEdit], files: Mapping[str, bytes], by_hand: Sequence[str], prediction: Prediction | None
+    edits: Sequence[ObjectEdit],
+    files: Mapping[str, bytes],
+    by_hand: Sequence[str],
+    prediction: Prediction | None,
+    cluster: Sequence[Key] = (),
 ) -> bytes:
-    """Return the record for the `files` that undo these edits."""
+    """Return the record for the `files` that undo these edits of some objects of a `cluster`."""
+    namesakes = Counter((key.kind, key.name) for key in {*cluster, *(edit.target for edit in edits)})
     objects = tuple(
         ObjectRecord(
             api_version=edit.latest["apiVersion"],
             target=edit.target,
             is_added=edit.old is None,
             fields=_shown_fields(edit),
+            scales=str(at(edit.latest, "spec", "scaleTargetRef").get("name") or ""),
+            has_namesakes=namesakes[edit.target.kind, edit.target.name] > 1,
         )
         for edit in edits
     )

@@ -15,6 +15,8 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.yaml_reader import read_yaml
 from stowplan_autoscaling.inputs.yaml_writer import dumped
 
+from .yaml_scalars import inline
+
 
 class NotEditableError(InputError):
     """A file is valid YAML, but an edit of its text would change more than was asked."""
@@ -51,6 +53,10 @@ class YamlText:
             end += len(line)
         return self.text[:end]
 
+    def encoded(self, text: str) -> bytes:
+        """Return a text with the line ends and the byte order mark of this file."""
+        return self._byte_order_mark + text.replace("\n", self._line_end).encode()
+
     def with_value(self, value: Any, comments: str | None = None) -> bytes:
         """Return the file with another value, and with other `comments` at its top. Raises NotEditableError."""
         text = self.text if self.text.endswith("\n") else f"{self.text}\n"
@@ -60,7 +66,7 @@ class YamlText:
             text = text[:start] + new + text[end:]
         if comments is not None:
             text = comments + text.removeprefix(self.comments)
-        data = self._byte_order_mark + text.replace("\n", self._line_end).encode()
+        data = self.encoded(text)
         try:
             is_right = YamlText(data, self.source).value == value
         except InputError:
@@ -86,9 +92,30 @@ class _Editor:
             yield from self._mapping(node, old, new)
         elif is_block and isinstance(old, list) and isinstance(new, list) and len(old) <= len(new):
             yield from self._sequence(node, old, new)
+        elif not is_block and isinstance(old, dict | list) and old and type(new) is type(old):
+            yield from self._flow(node, old, new, "")
         else:
             replacement = new if key is node else {key.value: new}
             yield _Splice(key.start_mark.index, self._end(node), _block(replacement, key.start_mark.column).strip())
+
+    def _flow(self, node: yaml.Node, old: Any, new: Any, quote: str) -> Iterator[_Splice]:
+        """Edit a node in flow style, as JSON has it. `quote` is that of its key."""
+        if old == new:
+            return
+        added: Any = None
+        if isinstance(old, dict) and isinstance(new, dict) and old and old.keys() <= new.keys():
+            quote = '"' if node.value[0][0].style == '"' else ""
+            for key, value in node.value:
+                yield from self._flow(value, old.get(key.value), new.get(key.value), quote)
+            added, last = {name: value for name, value in new.items() if name not in old}, node.value[-1][1]
+        elif isinstance(old, list) and isinstance(new, list) and 0 < len(old) <= len(new):
+            for item, before, after in zip(node.value, old, new, strict=False):
+                yield from self._flow(item, before, after, quote)
+            added, last = new[len(old) :], node.value[-1]
+        else:
+            yield _Splice(node.start_mark.index, node.end_mark.index, inline(new, quote))
+        if added:
+            yield _Splice(last.end_mark.index, last.end_mark.index, f", {inline(added, quote)[1:-1]}")
 
     def _mapping(self, node: yaml.Node, old: dict[str, Any], new: dict[str, Any]) -> Iterator[_Splice]:
         for key, value in node.value:

@@ -1,12 +1,12 @@
 name: Stowplan advice
-description: Merges Stowplan's advice into a Kustomize component, checks the rendered result, and keeps one pull request open.
+description: Writes Stowplan's advice into your manifests, checks the rendered result, and keeps one pull request open.
 inputs:
-  folder:
-    description: The component that --merge-into created. The overlay must list it under components.
-    required: true
   overlay:
-    description: The directory of the kustomization that is deployed to the cluster.
+    description: The directory that is deployed to the cluster, with a kustomization or with plain manifests.
     required: true
+  folder:
+    description: A component that the overlay lists, and that gets the advice as patches. Empty edits the overlay itself.
+    default: ""
   review:
     description: The name of the operator's review, such as nightly, whose advice is fetched. Empty runs stowplan tune --quick.
     default: ""

@@ -25,8 +25,9 @@ base=$(git symbolic-ref --quiet --short HEAD) || fail "check out the branch that
 if [[ $BRANCH == "$base" ]] || ! git check-ref-format "refs/heads/$BRANCH"; then
   fail "branch must be the name of a branch other than $base"
 fi
-if [[ -z $FOLDER || -z $OVERLAY || ! -d $FOLDER ]]; then
-  fail "folder and overlay must exist: run stowplan tune --quick --merge-into once, and add the folder to components"
+FOLDER=${FOLDER:-$OVERLAY}
+if [[ ! -d $OVERLAY || ! -d $FOLDER ]]; then
+  fail "overlay must name an existing overlay or folder of manifests, and folder, if you give it, an existing component"
 fi
 
 # Without GH_HOST, gh would send the token to github.com.
@@ -57,17 +58,40 @@ withdraw() {
   exit 0
 }
 
-kubectl kustomize "$OVERLAY" >"$work/old.yaml"
+# Prints what the overlay deploys. Of plain manifests, those are the files that the advice changed, at the revision $1.
+rendered() {
+  local file
+  for file in kustomization.yaml kustomization.yml Kustomization; do
+    if [[ -f $OVERLAY/$file ]]; then
+      kubectl kustomize --load-restrictor=LoadRestrictionsNone "$OVERLAY"
+      return
+    fi
+  done
+  git diff --cached --name-only -z --diff-filter=M -- "$OVERLAY" ':!*.stowplan-merged' | while read -r -d '' file; do
+    git show "$1:$file"
+    printf '\n---\n'
+  done
+}
+
+rendered HEAD >"$work/old.yaml"
 if [[ -n $REVIEW ]]; then
   advise=(report "$REVIEW" --output "$work/report.html")
 else
   advise=(tune --quick --no-report "${cluster[@]}")
 fi
 "$STOWPLAN" "${advise[@]}" "${more[@]}" --results="$work/advice" --merge-into="$FOLDER" 2>&1 | tee "$work/log"
+# A review's answer is not printed when it is fetched.
+if [[ -n $REVIEW && -f $work/advice/patches/README.md ]]; then sed 's/^/  /' "$work/advice/patches/README.md"; fi
 git add -- "$FOLDER"
-if git diff --cached --quiet -- "$FOLDER"; then withdraw "There is no new advice."; fi
+if git diff --cached --quiet -- "$FOLDER"; then
+  if grep --quiet --fixed-strings "warning: $FOLDER: not merged: " "$work/log"; then
+    echo "::warning::None of the advice could be merged into $FOLDER. The log says what to edit by hand."
+  fi
+  withdraw "There is no new advice to merge."
+fi
 
-kubectl kustomize "$OVERLAY" >"$work/new.yaml"
+rendered "" >"$work/new.yaml"
+if [[ ! -s $work/old.yaml ]]; then rendered HEAD >"$work/old.yaml"; fi
 # Kustomize does not render the post-renderer of a HelmRelease, so that file is proposed in any case.
 if cmp --silent "$work/old.yaml" "$work/new.yaml" && git diff --cached --quiet -- "$FOLDER/postrenderer_*"; then
   echo "::warning::The advice changes no object of $OVERLAY. Does its kustomization list $FOLDER under components?"
@@ -85,12 +109,12 @@ shortened() {
 {
   shortened "$work/check.md"
   echo
-  if grep --fixed-strings "warning: $FOLDER: " "$work/log" >"$work/warnings"; then
-    head -c 3000 "$work/warnings" | sed 's/^/    /'
-    printf '\n\n'
+  # The answer of tune is only in the log, since its saving is that of all advice, merged or not.
+  if grep --fixed-strings -e "warning: $FOLDER: " -e "merged: " "$work/log" >"$work/merged"; then
+    sed 's/^merged: //; s/^/    /' "$work/merged" >"$work/listed"
+    shortened "$work/listed"
   fi
-  shortened "$work/advice/patches/README.md" | sed '/^> To adopt this advice/d'
-  printf '\n[Log](%s)\n' "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID"
+  printf '\n[The reasons for this advice are in the log](%s)\n' "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID"
 } >"$work/body.md"
 cat "$work/body.md" >>"$GITHUB_STEP_SUMMARY"
 if ((code != 0)); then fail "The advice is not proposed, because its check ended with exit code $code." "$code"; fi

@@ -25,5 +25,4 @@ jobs:
     - uses: OWNER/stowplan/deploy/github-action/adopt@REF
       with:
         overlay: prod
-        folder: prod/advice
         args: --prometheus-service=monitoring/prometheus-operated:9090

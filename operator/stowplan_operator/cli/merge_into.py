@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
 import click
 
-from stowplan_autoscaling.edits.adoption import adopt, check_folder
+from stowplan_autoscaling.edits.component import Components
 from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER
+from stowplan_autoscaling.edits.repository import merging
+from stowplan_autoscaling.edits.repository.kustomizations import git_root
+from stowplan_autoscaling.edits.repository.values import Merge
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.one_line import one_line
 
@@ -23,26 +26,44 @@ def check_destination(folder: str, results: str | None) -> None:
         if root.is_relative_to(path) or any(path.is_relative_to(root / name) for name in (PATCHES_FOLDER, UNDO_FOLDER)):
             raise BadInput(f"--merge-into: {folder} overlaps {results}, which each run replaces: name other --results")
     with _errors(folder):
-        check_folder(Path(folder))
+        merging.check_destination(Path(folder))
 
 
-def merge_advice(advice: Mapping[str, bytes], folder: str, *, uses_stderr: bool, quiet: bool = False) -> None:
-    """Merge the files of a component into a folder, and say what changed. Raises BadInput, Failure."""
+def merge_advice(
+    advice: Components, folder: str, *, written: Sequence[str], uses_stderr: bool, quiet: bool = False
+) -> None:
+    """Merge advice into a folder, and say what changed. `written` are the command's other results.
+
+    Raises BadInput, Failure.
+    """
     with _errors(folder):
-        adoption = adopt(advice, Path(folder))
-    if not adoption.changed:
-        line = f"merged: nothing, since there is no new patch for {folder}"
-    elif adoption.is_new:
-        line = f"merged: {folder} is a new component. Add it to `components` of your kustomization"
-    else:
-        count = len(adoption.changed)
-        line = f"merged: {count} {'file' if count == 1 else 'files'} of {folder} changed"
+        merge = merging.merge_into(advice, Path(folder))
+    warnings = [*merge.warnings, *(f"not merged: {text}" for text in merge.left)]
     with reader_may_leave():
         if not (quiet and uses_stderr):
-            click.echo(one_line(line), err=uses_stderr)
+            for line in _summary(merge, folder, written):
+                click.echo(line, err=uses_stderr)
         # Advice that was left out is part of the result, so --quiet does not hide it.
-        for warning in adoption.warnings:
+        for warning in warnings:
             click.echo(one_line(f"warning: {folder}: {warning}"), err=True)
+
+
+def _summary(merge: Merge, folder: str, written: Sequence[str]) -> Iterator[str]:
+    count = len(merge.changed)
+    if not count:
+        cause = f"none of the new advice fits {folder}" if merge.left else f"there is no new patch for {folder}"
+        yield one_line(f"merged: nothing, since {cause}")
+    elif merge.is_new:
+        yield one_line(f"merged: {folder} is a new component. Add it to `components` of your kustomization")
+    else:
+        yield one_line(f"merged: {count} {'file' if count == 1 else 'files'} of {folder} changed")
+    yield from (one_line(f"merged: {text}") for text in merge.merged)
+    if merge.merged and merge.left:
+        yield "note: the saving is that of all advice. `stowplan plan --base` prices the part that is merged"
+    root = git_root(Path(folder).resolve())
+    inside = [path for path in written if root and Path(path).exists() and Path(path).resolve().is_relative_to(root)]
+    if inside:
+        yield one_line(f"note: do not commit {' or '.join(inside)}, which each run replaces")
 
 
 @contextmanager

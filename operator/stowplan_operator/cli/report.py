@@ -20,8 +20,8 @@ from .options.types import folder
 )  # fmt: skip
 @click.option(
     "--merge-into", callback=folder, metavar="FOLDER",
-    help="Merge the patches into this Kustomize component of your repository, or create it. Earlier advice and your "
-    "own edits stay.",
+    help="Write the advice into this overlay or folder of plain manifests, and check the result by rendering it. "
+    "A Kustomize component, or a new folder, gets patches.",
 )  # fmt: skip
 @cluster_options
 def report(
@@ -43,7 +43,7 @@ def report(
     \b
     Examples:
       stowplan report nightly
-      stowplan report nightly --merge-into clusters/prod/advice
+      stowplan report nightly --merge-into clusters/prod
       stowplan report sprof/packer -o gate.html
     """  # noqa: D301 - click looks for the character \b
     from .report_run import save_report

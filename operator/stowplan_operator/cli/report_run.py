@@ -82,7 +82,8 @@ def save_report(
             click.echo(one_line(f"patches: {folders[0]}, undo: {folders[1]}"), err=is_piped)
     if merge_into is not None:
         advice = next(iter(components.values()), Components({}, {}))
-        merge_advice(advice.patches, merge_into, uses_stderr=is_piped)
+        written = [path for path in (output, results) if path and path != "-"]
+        merge_advice(advice, merge_into, written=written, uses_stderr=is_piped)
 
 
 def _save_page(page: bytes, output: str) -> None:

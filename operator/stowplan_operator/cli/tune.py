@@ -127,8 +127,8 @@ def _allowed(ctx: click.Context, param: click.Parameter, values: tuple[str, ...]
 )  # fmt: skip
 @click.option(
     "--merge-into", callback=folder_option, metavar="FOLDER",
-    help="Merge the patches into this Kustomize component of your repository, or create it. Earlier advice and your "
-    "own edits stay.",
+    help="Write the advice into this overlay or folder of plain manifests, and check the result by rendering it. "
+    "A Kustomize component, or a new folder, gets patches.",
 )  # fmt: skip
 @click.option(
     "--seeds", type=click.IntRange(1, 1000), metavar="NUMBER",
@@ -159,7 +159,7 @@ def tune(ctx: click.Context, /, **options: Any) -> None:
     Examples:
       stowplan tune --example --quick
       stowplan tune --quick
-      stowplan tune --quick --merge-into clusters/prod/advice
+      stowplan tune --quick --merge-into clusters/prod
       stowplan tune
       stowplan tune --budget 1h --only shop --no-repairs
       stowplan tune -f simulation.yaml --trials 12 -o markdown

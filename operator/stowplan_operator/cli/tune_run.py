@@ -17,6 +17,7 @@ from typing import Any, Final
 import click
 
 from stowplan_autoscaling.answers.markdown import markdown
+from stowplan_autoscaling.edits.component import Components
 from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER, files_of
 from stowplan_autoscaling.experiment import ExecutorError, WorkerLostError
 from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE
@@ -89,8 +90,8 @@ def run_tune(options: Mapping[str, Any], *, has_history: bool, has_budget: bool)
             say(f"the search was stopped, so nothing is merged into {merge_into}", quiet=quiet)
         elif merge_into is not None:
             with _errors(root):
-                advice = files_of(root / PATCHES_FOLDER)
-            merge_advice(advice, merge_into, uses_stderr=options["output"] != "table", quiet=quiet)
+                advice = Components(files_of(root / PATCHES_FOLDER), files_of(root / UNDO_FOLDER))
+            merge_advice(advice, merge_into, written=[str(root)], uses_stderr=options["output"] != "table", quiet=quiet)
     return terminal.stop.exit_code if terminal.is_stopped() else 0
 
 

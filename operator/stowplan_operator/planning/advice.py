@@ -51,8 +51,8 @@ from .tuning_input import UNFINISHED, show_provisional
 REPORT_PAGE: Final = "report.html"
 
 _HOW_TO_ADOPT: Final = (
-    "> To adopt this advice, run `stowplan tune` or `stowplan report` with `--merge-into FOLDER`, and list that folder "
-    "under `components` of your kustomization. These patches are only the difference from today's cluster: copied over "
+    "> To adopt this advice, run `stowplan tune` or `stowplan report` with `--merge-into FOLDER`, and name your "
+    "overlay or your folder of manifests. These patches are only the difference from today's cluster: copied over "
     "earlier patches, they would take those back.\n\n"
 )
 _FOR_WRITING: Final = 0.1

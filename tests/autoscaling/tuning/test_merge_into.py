@@ -1,21 +1,32 @@
 """A repository holds the sum of all advice, as the real Kustomize builds it."""
 
 import random
+import shutil
 from copy import deepcopy
 from pathlib import Path
 
 import pytest
 import yaml
 
-from stowplan_autoscaling.edits.adoption import MERGED_FILE, adopt
-from stowplan_autoscaling.edits.component import HEADER, components_of
+from stowplan_autoscaling.edits.adoption import MERGED_FILE
+from stowplan_autoscaling.edits.component import HEADER, Components, components_of
 from stowplan_autoscaling.edits.edit import ObjectEdit, written_key
+from stowplan_autoscaling.edits.repository.merging import merge_into
 from stowplan_autoscaling.edits.yaml_text import YamlText
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.tuning.component import _post_renderers
 from support.tuning import deployment, kustomized
 
 WEB = "deployment_shop_web.yaml"
+
+
+def adopt(advice, folder):
+    """Merge into a component that no overlay lists, and leave out the warning that says so."""
+    merge = merge_into(advice, folder)
+    unchecked = ["the merge was not checked by rendering: no kustomization lists it"] if merge.changed else []
+    assert [warning for warning in merge.warnings if "not checked" in warning] in ([], unchecked)
+    merge.warnings = [warning for warning in merge.warnings if warning not in unchecked]
+    return merge
 
 
 def requests_of(value, container=0):
@@ -41,11 +52,11 @@ class Team:
 
     def advice(self, name, container=0, **requests):
         keys = list(map(written_key, self.manifests))
-        return components_of(self.edits(name, container, **requests), keys, ["Saves a lot."]).patches
+        return components_of(self.edits(name, container, **requests), keys, ["Saves a lot."])
 
     def copy(self, advice):
         self.folder.mkdir(exist_ok=True)
-        for name, data in advice.items():
+        for name, data in getattr(advice, "patches", advice).items():
             (self.folder / name).write_bytes(data)
 
     def edit(self, name, old, new):
@@ -58,7 +69,9 @@ class Team:
 
     def built(self):
         self.builds += 1
-        objects = kustomized(self.root / f"build-{self.builds}", self.manifests, "../advice")
+        build = self.root / f"build-{self.builds}"
+        objects = kustomized(build, self.manifests, "../advice")
+        shutil.rmtree(build)
         return {name: value for (_, name), value in objects.items()}
 
 
@@ -106,7 +119,7 @@ def test_a_copied_folder_keeps_its_comments_its_layout_and_what_the_user_added(t
     assert HEADER.decode() not in kustomization
 
 
-def test_the_same_advice_leaves_a_later_edit_and_new_advice_replaces_it(team):
+def test_the_same_advice_leaves_a_later_edit_and_a_higher_repair_replaces_it(team):
     advice = team.advice("web", memory="2Gi")
     adopt(advice, team.folder)
     team.edit(WEB, "memory: 2Gi", "memory: 3Gi")
@@ -114,8 +127,18 @@ def test_the_same_advice_leaves_a_later_edit_and_new_advice_replaces_it(team):
     assert again.changed == []
     assert again.warnings == ["Deployment.apps shop/web: this advice was merged before, and your edit of it stays"]
     (warning,) = adopt(team.advice("web", memory="4Gi"), team.folder).warnings
-    assert warning.endswith("containers[app].resources.requests.memory: new advice replaces your 3Gi with 4Gi")
+    assert warning.endswith("containers[app].resources.requests.memory: a repair replaces your 3Gi with 4Gi")
     assert team.built() == team.cluster
+
+
+@pytest.mark.parametrize("own", ["1Gi", "100Mi"])
+def test_a_cut_never_replaces_an_edit(team, own):
+    today = team.cluster["web"]
+    adopt(team.advice("web", memory="300Mi"), team.folder)
+    team.edit(WEB, "memory: 300Mi", f"memory: {own}")
+    team.cluster["web"] = today
+    (warning,) = adopt(team.advice("web", memory="320Mi"), team.folder).warnings
+    assert (requests_of(team.built()["web"])["memory"], f"your {own} stays" in warning) == (own, True)
 
 
 @pytest.mark.parametrize(("name", "file"), [("web", WEB), ("cart", "rollout_shop_cart.yaml")])
@@ -126,7 +149,7 @@ def test_an_edited_value_stays_while_only_the_advice_for_another_field_moves(tea
     for cpu in ("105m", "110m"):
         team.cluster[name] = today
         (warning,) = adopt(team.advice(name, cpu=cpu, memory="2Gi"), team.folder).warnings
-        assert warning.endswith("memory: your 3Gi stays, although the advice is still 2Gi")
+        assert warning.endswith("memory: your 3Gi stays, although the advice is 2Gi")
     assert requests_of(team.built()[name]) == {"cpu": "110m", "memory": "3Gi"}
 
 
@@ -139,7 +162,7 @@ def test_a_patch_that_dropped_out_of_a_folder_is_named_and_not_revived(team):
 
 
 def test_a_hand_written_component_gets_advice_and_a_later_patch_of_the_user_wins(team):
-    mine = team.advice("web", memory="2Gi")[WEB].partition(b"\n")[2]
+    mine = team.advice("web", memory="2Gi").patches[WEB].partition(b"\n")[2]
     component = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\npatches:\n  - path: mine.yaml"
     team.copy({"mine.yaml": mine, "kustomization.yml": component.encode()})
     assert adopt(team.advice("web", memory="3Gi"), team.folder).warnings == []
@@ -164,7 +187,8 @@ def test_a_post_renderer_holds_the_sum_too(team):
         value["metadata"]["labels"] = {"helm.toolkit.fluxcd.io/name": "all", "helm.toolkit.fluxcd.io/namespace": "flux"}
     for name, requests in (("web", {"cpu": "1m"}), ("api", {"cpu": "2m"}), ("web", {"memory": "3Mi"})):
         edits = team.edits(name, **requests)
-        advice = components_of(edits, [], []).patches | dict(_post_renderers(edits))
+        advice = components_of(edits, [], [])
+        advice.patches.update(_post_renderers(edits))
         assert "postrenderer_flux_all.yaml" in adopt(advice, team.folder).changed
         assert adopt(advice, team.folder).changed == []
     (renderer,) = yaml.safe_load((team.folder / "postrenderer_flux_all.yaml").read_text())
@@ -177,7 +201,7 @@ def test_a_post_renderer_holds_the_sum_too(team):
 def test_a_failure_half_way_changes_nothing(team, monkeypatch, step, is_new):
     if not is_new:
         adopt(team.advice("web", memory="2Gi"), team.folder)
-    advice = components_of(team.edits("web", cpu="1m") + team.edits("api", cpu="1m"), [], []).patches
+    advice = components_of(team.edits("web", cpu="1m") + team.edits("api", cpu="1m"), [], [])
     before, real = team.files(), getattr(Path, step)
 
     def failing(path, argument):
@@ -194,13 +218,13 @@ def test_a_failure_half_way_changes_nothing(team, monkeypatch, step, is_new):
 @pytest.mark.parametrize(
     ("name", "text", "message"),
     [
-        ("web.yaml", "kind: Deployment", "has manifests, but no kustomization.yaml"),
-        ("kustomization.yaml", "resources: [web.yaml]", "kind: must be Component"),
+        ("web.yaml", "kind: Deployment", "has no kustomization and no plain manifests"),
+        ("kustomization.yaml", "resources: [web.yaml]", "cannot be rendered: .*web.yaml"),
         ("kustomization.yaml", "kind: Component\npatches: [web.yaml]", r"patches\[0\]: must have a path or a patch"),
         ("kustomization.yaml", "kind: Component\n<<<<<<< HEAD\npatches: []\n", "not valid YAML"),
     ],
 )
-def test_a_folder_that_is_no_component_is_refused(team, name, text, message):
+def test_a_folder_that_cannot_take_advice_is_refused(team, name, text, message):
     team.copy({name: text.encode()})
     before = team.files()
     with pytest.raises(InputError, match=message):
@@ -209,7 +233,7 @@ def test_a_folder_that_is_no_component_is_refused(team, name, text, message):
 
 
 def test_no_advice_creates_nothing(team):
-    assert adopt({}, team.folder).changed == []
+    assert adopt(Components({}, {}), team.folder).changed == []
     assert not team.folder.exists()
 
 
@@ -220,7 +244,9 @@ def test_no_advice_creates_nothing(team):
         ("---\na:\n    -   b: 1\n# end\n", {"a": [{"b": 1}, {"b": 2}]}, "---\na:\n    -   b: 1\n    - b: 2\n# end\n"),
         ("a:\n- 1\n- 3 # last\n", {"a": [1, 2, 3]}, "a:\n- 1\n- 2\n- 3 # last\n"),
         ("a:\n- 1\n- 2\nb: 1\n", {"a": [2], "b": 1}, "a:\n- 2\nb: 1\n"),
-        ("a: {b: 1}\nc:\nd: 1\n", {"a": {"b": 2}, "c": [1], "d": 1}, "a:\n  b: 2\nc:\n- 1\nd: 1\n"),
+        ("a: {b: 1}\nc:\nd: 1\n", {"a": {"b": 2}, "c": [1], "d": 1}, "a: {b: 2}\nc:\n- 1\nd: 1\n"),
+        ("a: [{b: 1}] # c\n", {"a": [{"b": 1, "c": "1"}, {"d": "x"}]}, 'a: [{b: 1, c: "1"}, {d: x}] # c\n'),
+        ('{"a": {"b": 1}}\n', {"a": {"b": "2m", "c": "x"}}, '{"a": {"b": "2m", "c": "x"}}\n'),
         ("a: |\n  x\n\n# b\nb: 1\n", {"a": "y\nz\n", "b": 1}, "a: |\n  y\n  z\n\n# b\nb: 1\n"),
     ],
 )

@@ -214,7 +214,9 @@ def test_the_real_controllers_confirm_the_advice_for_a_hot_pod_and_a_starved_ser
 def test_advice_is_merged_into_a_component_once(source, tmp_path):
     command = ("tune", "--quick", "-f", source, *QUICK, "--merge-into")
     assert "overlaps stowplan-tune" in invoke(*command, "stowplan-tune/patches", code=2).stderr
-    assert "has manifests, but no kustomization.yaml" in invoke(*command, "in", code=2).stderr
+    (tmp_path / "chart").mkdir()
+    (tmp_path / "chart/values.yaml").write_text("replicas: 1")
+    assert "has no kustomization and no plain manifests" in invoke(*command, "chart", code=2).stderr
     assert not (tmp_path / "stowplan-tune").exists()
     assert "merged: git/advice is a new component" in invoke(*command, "git/advice").stdout
     merged = files_of(tmp_path / "git/advice")

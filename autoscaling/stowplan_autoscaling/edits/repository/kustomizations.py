@@ -1,0 +1,126 @@
+"""Find the local files that a kustomization reads, and the kustomizations of a repository that include a path."""
+
+from __future__ import annotations
+
+import os
+from collections import defaultdict
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, Final
+
+from stowplan_autoscaling.inputs.encoding import to_utf8
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.yaml_reader import read_yaml
+from stowplan_autoscaling.loading.owners import at
+
+KUSTOMIZATIONS: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")
+MANIFEST_SUFFIXES: Final = frozenset({".yaml", ".yml", ".json"})
+
+_INCLUDING: Final = ("resources", "bases", "components")
+_PLUGINS: Final = ("transformers", "generators")
+"""The configuration of a built-in plugin may name more files."""
+_LONGEST_PATH: Final = 1000
+
+
+def kustomization_in(folder: Path) -> Path | None:
+    """Return the kustomization file of a folder, if it has one."""
+    return next((folder / name for name in KUSTOMIZATIONS if (folder / name).is_file()), None)
+
+
+def documents_in(data: bytes, source: str) -> list[Any]:
+    """Return the documents of a file. Raises InputError."""
+    return [document.value for document in read_yaml(to_utf8(data, source), source)]
+
+
+def files_read_by(folder: Path) -> dict[Path, Path]:
+    """Return the local files that rendering a folder may read: the real path of each, by the path that names it."""
+    files: dict[Path, Path] = {}
+
+    def visit(named: Path, real: Path, parents: tuple[Path, ...]) -> None:
+        file = kustomization_in(real)
+        if file is None or real in parents or named / file.name in files:
+            return
+        files[named / file.name] = file.resolve()
+        value = _readable(file)
+        plugins = [real / text for key in _PLUGINS for text in _texts(at(value[0] if value else None).get(key))]
+        for text in _texts([value, *(_readable(plugin) for plugin in plugins if os.path.isfile(plugin))]):  # noqa: PTH113
+            path = Path(os.path.normpath(named / text))
+            # Unlike those of Path, these tests do not raise for text that is too long for a name.
+            if os.path.isfile(real / text):  # noqa: PTH113
+                files[path] = (real / text).resolve()
+            elif os.path.isdir(real / text):  # noqa: PTH112
+                visit(path, (real / text).resolve(), (*parents, real))
+
+    visit(folder, folder, ())
+    return files
+
+
+def folders_under(root: Path) -> Iterator[tuple[Path, list[str], list[str]]]:
+    """Walk a tree in a fixed order, without hidden folders. The caller may empty the list of subfolders."""
+    for folder, subfolders, names in os.walk(root):
+        subfolders[:] = sorted(name for name in subfolders if not name.startswith(".") and name != "node_modules")
+        yield Path(folder), subfolders, sorted(names)
+
+
+def git_root(path: Path) -> Path | None:
+    """Return the root of the Git work tree that holds a resolved path."""
+    return next((parent for parent in (path, *path.parents) if (parent / ".git").exists()), None)
+
+
+class Includes:
+    """Which kustomizations include which paths, in the repository around a folder."""
+
+    def __init__(self, folder: Path) -> None:
+        """Read the Git work tree, or else the working directory if it holds the folder, or else its parent."""
+        here = Path.cwd().resolve()
+        root = git_root(folder) or (here if here in folder.parents else folder.parent)
+        self._includers: dict[Path, set[Path]] = defaultdict(set)
+        for parent, _, names in folders_under(root):
+            for name in set(names).intersection(KUSTOMIZATIONS):
+                for value in _readable(parent / name):
+                    for text in _texts([at(value).get(key) for key in _INCLUDING]):
+                        self._includers[(parent / text).resolve()].add(parent)
+
+    def of(self, path: Path) -> list[Path]:
+        """Return the folders whose kustomization lists a path."""
+        return sorted(self._includers.get(path, ()))
+
+    def sharing(self, path: Path) -> list[Path]:
+        """Return the several kustomizations that include a path, directly or through one other, or an empty list."""
+        seen = {path}
+        while len(includers := self.of(path)) == 1 and includers[0] not in seen:
+            path = includers[0]
+            seen.add(path)
+        return includers if len(includers) > 1 else []
+
+    def outside(self, folder: Path, file: Path) -> list[Path]:
+        """Return the kustomizations that include a file of a folder, but not by way of that folder."""
+        pending = [file, *(parent for parent in file.parents if folder in parent.parents)]
+        seen, found = {folder, *pending}, set()
+        while pending:
+            for includer in set(self.of(pending.pop())) - seen:
+                seen.add(includer)
+                if includer.is_relative_to(folder):
+                    pending.append(includer)
+                else:
+                    found.add(includer)
+        return sorted(found)
+
+
+def _readable(file: Path) -> list[Any]:
+    """Return the documents of a file, or none if it is broken. Kustomize names the fault if it needs the file."""
+    try:
+        return [document.value for document in read_yaml(to_utf8(file.read_bytes(), ""), "", is_lenient=True)]
+    except (InputError, OSError):
+        return []
+
+
+def _texts(value: Any) -> Iterator[str]:
+    """Yield the strings in a value that may be paths. A generator names a file as KEY=PATH."""
+    if isinstance(value, dict | list):
+        for inner in value.values() if isinstance(value, dict) else value:
+            yield from _texts(inner)
+    elif isinstance(value, str) and 0 < len(value) < _LONGEST_PATH and value.isprintable():
+        yield value
+        if path := value.partition("=")[2]:
+            yield path

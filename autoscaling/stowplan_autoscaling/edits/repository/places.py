@@ -1,0 +1,222 @@
+"""The places of a folder in which a value can be written, and the drafts of its files with values in them."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import cached_property
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from stowplan_autoscaling.edits.edit import Object, written_key
+from stowplan_autoscaling.edits.fields import value_at, with_field
+from stowplan_autoscaling.edits.patches import patches_of
+from stowplan_autoscaling.edits.yaml_scalars import Scalar, scalars_of, with_scalars
+from stowplan_autoscaling.edits.yaml_text import NotEditableError, YamlText
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.inputs.yaml_writer import dumped
+from stowplan_autoscaling.loading.owners import at
+
+from .kustomizations import MANIFEST_SUFFIXES, kustomization_in
+from .rendering import shown_path
+from .values import FieldPath, is_same, item_of
+
+PATCH_HEADER: Final = b"# Stowplan's advice for values that this overlay did not set (--merge-into). You may edit it.\n"
+
+_DOCUMENT_START: Final = re.compile(rb"^(?=---(?:\s|$))", re.MULTILINE)
+_SCHEMA: Final = re.compile(rb"^kind: CustomResourceDefinition\s", re.MULTILINE)
+_LONGEST_NAME: Final = 200
+
+
+class Document:
+    """One YAML document of a file, which begins at a `line`. It has no `text` if it cannot be edited."""
+
+    def __init__(self, file: Path, line: int, data: bytes) -> None:
+        self.file, self.line, self.data = file, line, data
+
+    @cached_property
+    def text(self) -> YamlText | None:
+        """The document as text that can be edited. A schema is long, and never holds an advised value."""
+        with suppress(InputError):
+            return None if _SCHEMA.search(self.data) else YamlText(self.data, shown_path(self.file))
+        return None
+
+    @cached_property
+    def scalars(self) -> list[Scalar]:
+        """Its single values, with those of inline patches."""
+        return scalars_of(self.text.text) if self.text else []
+
+
+class Written(NamedTuple):
+    """A value that a document already has."""
+
+    document: Document
+    scalar: Scalar
+
+    def __str__(self) -> str:
+        return f"{shown_path(self.document.file)}:{self.document.line + self.scalar.line}"
+
+
+class Added(NamedTuple):
+    """A field that an object's manifest, or a merge patch of it, is given."""
+
+    document: Document
+    field: Field
+
+    def __str__(self) -> str:
+        return shown_path(self.document.file)
+
+
+class Patched(NamedTuple):
+    """A field that a new patch of the overlay sets."""
+
+    file: Path
+    field: Field
+
+    def __str__(self) -> str:
+        return shown_path(self.file)
+
+
+class Field:
+    """A field of a rendered object. Each advised value has one, which is equal only to itself."""
+
+    def __init__(self, rendered: Object, path: FieldPath) -> None:
+        self.rendered, self.path = rendered, path
+        self.key = written_key(rendered)
+        self.value = value_at(rendered, path)
+
+
+Place = Written | Added | Patched
+
+
+class Places:
+    """The documents that a merge may edit. With an `overlay`, it may also add patches to that folder."""
+
+    def __init__(
+        self, files: Sequence[Path], overlay: Path | None = None, edited: Mapping[Path, bytes] | None = None
+    ) -> None:
+        """Read the files, or take their `edited` contents."""
+        self._edited = dict(edited or {})
+        self._documents: dict[Path, list[Document]] = {}
+        kustomization = kustomization_in(overlay) if overlay else None
+        self._kustomization = kustomization if kustomization in files else None
+        for file in files:
+            if file.suffix in MANIFEST_SUFFIXES or file.name == "Kustomization":
+                self._documents[file] = list(_split(file, self._edited.get(file) or file.read_bytes()))
+
+    def written(self, field: Field) -> list[Place]:
+        """Return the values that may be the source of a field. Only rendering tells which one is."""
+        key = str(field.path[-1])
+        return [
+            Written(document, scalar)
+            for document in self._all()
+            if key.encode() in document.data
+            for scalar in document.scalars
+            if scalar.key == key and is_same(scalar.value, field.value)
+        ]
+
+    def added(self, field: Field) -> list[Place]:
+        """Return the documents that are about a field's object, have its container, and can take the field."""
+        names = {field.key.name, self._before_overlay(field.key).name}
+        found: list[Place] = []
+        for document in self._all():
+            text = document.text if field.key.kind.encode() in document.data else None
+            if text is None or at(text.value).get("kind") != field.key.kind:
+                continue
+            own = written_key(text.value)
+            is_elsewhere = not self._sets_namespace and own.namespace not in {"", field.key.namespace}
+            if own.name in names and not is_elsewhere and value_at(text.value, item_of(field.path)) is not None:
+                with suppress(NotEditableError):
+                    text.with_value(with_field(text.value, field.path, "probe"))
+                    found.append(Added(document, field))
+        return found
+
+    def patched(self, field: Field) -> list[Place]:
+        """Return the file for a new patch of a field's object, if this is an overlay."""
+        if self._kustomization is None or self._overlay is None:
+            return []
+        stem = re.sub(r"[^a-z0-9.-]+", "_", f"stowplan {field.key}".lower())[:_LONGEST_NAME]
+        file, number = self._kustomization.with_name(f"{stem}.yaml"), 1
+        while file.exists() or file.is_symlink():
+            number += 1
+            file = file.with_name(f"{stem}_{number}.yaml")
+        return [Patched(file, field)]
+
+    def drafts(self, values: Mapping[Place, Any]) -> dict[Path, bytes]:
+        """Return the files that differ once these values are in their places. Raises InputError."""
+        scalars: dict[Document, dict[Scalar, Any]] = defaultdict(dict)
+        fields: dict[Document | Path, dict[Field, Any]] = defaultdict(dict)
+        for place, value in values.items():
+            if isinstance(place, Written):
+                scalars[place.document][place.scalar] = value
+            else:
+                fields[place.document if isinstance(place, Added) else place.file][place.field] = value
+        drafts, entries = dict(self._edited), []
+        for file, own in fields.items():
+            if isinstance(file, Path):
+                drafts[file], target = self._patch(own)
+                entries.append({"path": file.name, "target": target})
+        for file, documents in self._documents.items():
+            parts = [_edited(document, scalars.get(document), fields.get(document)) for document in documents]
+            if parts != [document.data for document in documents]:
+                drafts[file] = b"".join(parts)
+        if entries and self._kustomization is not None:
+            data = drafts.get(self._kustomization) or self._kustomization.read_bytes()
+            text = YamlText(data, shown_path(self._kustomization))
+            patches = [*(text.value.get("patches") or ()), *entries]
+            drafts[self._kustomization] = text.with_value(text.value | {"patches": patches})
+        return drafts
+
+    def _patch(self, values: Mapping[Field, Any]) -> tuple[bytes, dict[str, str]]:
+        """Return a patch that sets fields of one object, and its target."""
+        rendered = next(iter(values)).rendered
+        key = self._before_overlay(written_key(rendered))
+        names = {"name": key.name, "namespace": key.namespace} if key.namespace else {"name": key.name}
+        old = new = {**rendered, "metadata": names}
+        for field, value in values.items():
+            new = with_field(new, field.path, value)
+        # With a target, the overlay still builds after the object is deleted.
+        target = {"kind": key.kind, **{part: name.replace(".", r"\.") for part, name in names.items()}}
+        return PATCH_HEADER + dumped(patches_of(old, new)[-1].body), target
+
+    def _before_overlay(self, key: Key) -> Key:
+        """Return the name by which the overlay's patches find an object. They run before it renames anything."""
+        prefix, suffix = (str(at(self._overlay).get(part) or "") for part in ("namePrefix", "nameSuffix"))
+        name = key.name.removeprefix(prefix).removesuffix(suffix)
+        return Key(key.kind, "" if self._sets_namespace else key.namespace, name)
+
+    @property
+    def _sets_namespace(self) -> bool:
+        return bool(at(self._overlay).get("namespace"))
+
+    @cached_property
+    def _overlay(self) -> Object | None:
+        documents = self._documents.get(self._kustomization, ()) if self._kustomization else ()
+        return next((document.text.value for document in documents if document.text and document.text.value), None)
+
+    def _all(self) -> Iterator[Document]:
+        for documents in self._documents.values():
+            yield from documents
+
+
+def _split(file: Path, data: bytes) -> Iterator[Document]:
+    line = 1
+    for part in _DOCUMENT_START.split(data):
+        yield Document(file, line, part)
+        line += part.count(b"\n")
+
+
+def _edited(document: Document, scalars: Mapping[Scalar, Any] | None, fields: Mapping[Field, Any] | None) -> bytes:
+    data, text = document.data, document.text if scalars or fields else None
+    if text and scalars:
+        data = text.encoded(with_scalars(text.text, scalars))
+        text = YamlText(data, text.source)
+    if text and fields:
+        value = text.value
+        for field, new in fields.items():
+            value = with_field(value, field.path, new)
+        data = text.with_value(value)
+    return data
