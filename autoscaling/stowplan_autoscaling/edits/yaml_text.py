@@ -102,7 +102,7 @@ class _Editor:
         """Edit a node in flow style, as JSON has it. `quote` is that of its key."""
         if old == new:
             return
-        added: Any = None
+        added: Any
         if isinstance(old, dict) and isinstance(new, dict) and old and old.keys() <= new.keys():
             quote = '"' if node.value[0][0].style == '"' else ""
             for key, value in node.value:
@@ -114,6 +114,7 @@ class _Editor:
             added, last = new[len(old) :], node.value[-1]
         else:
             yield _Splice(node.start_mark.index, node.end_mark.index, inline(new, quote))
+            return
         if added:
             yield _Splice(last.end_mark.index, last.end_mark.index, f", {inline(added, quote)[1:-1]}")
 

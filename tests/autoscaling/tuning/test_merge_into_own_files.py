@@ -157,6 +157,17 @@ def test_a_patch_that_two_workloads_share_is_not_edited_for_one_of_them():
     assert (merge_into(advice, Path("prod")).left, built(), Path("prod/size.yaml").read_text()) == ([], after, SIZE)
 
 
+def test_a_patch_that_is_about_something_else_gets_no_size():
+    version = SIZE.replace("resources: {requests: {cpu: 1}}", "image: 'web:2'")
+    overlay("patches: [{path: version.yaml}]\n", version=version)
+    advice, after = advised(built(), ("web", CPU, "250m"))
+    assert (merge_into(advice, Path("prod")).left, built(), Path("prod/version.yaml").read_text()) == (
+        [],
+        after,
+        version,
+    )
+
+
 def test_a_file_that_another_overlay_reads_is_not_edited():
     write({"prod/kustomization.yaml": "namespace: shop\nresources: [apps]\n", "prod/apps/web.yaml": WEB})
     write(

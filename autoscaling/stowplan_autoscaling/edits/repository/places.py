@@ -128,11 +128,17 @@ class Places:
                 continue
             own = written_key(text.value)
             is_elsewhere = not self._sets_namespace and own.namespace not in {"", field.key.namespace}
-            if own.name in names and not is_elsewhere and value_at(text.value, item_of(field.path)) is not None:
+            if own.name in names and not is_elsewhere and self._suits(text.value, field.path):
                 with suppress(NotEditableError):
                     text.with_value(with_field(text.value, field.path, "probe"))
                     found.append(Added(document, field))
         return found
+
+    def _suits(self, document: Object, path: FieldPath) -> bool:
+        """Return whether a document has a field's container. A patch of only its image or variables gets no size."""
+        is_patch = self._overlay is not None and "selector" not in at(document, "spec")
+        needed = path[: path.index("resources") + 1] if is_patch and "resources" in path else item_of(path)
+        return value_at(document, needed) is not None
 
     def patched(self, field: Field) -> list[Place]:
         """Return the file for a new patch of a field's object, if this is an overlay."""
