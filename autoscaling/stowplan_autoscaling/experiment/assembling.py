@@ -50,6 +50,7 @@ from .comparison import (
 from .coverage import changes_of, coverage_of
 from .findings import explanations_of, findings_of
 from .idle_autoscaler import nodes_of_today
+from .idle_requests import with_idle_requests
 from .judging.case import case_of, rescaled
 from .judging.judge import Decision, judge
 from .judging.outcomes import BILLS, COSTS, FOOTPRINT, with_workloads
@@ -212,7 +213,7 @@ def report_of(
         rulings=tuple(ruling for each in decisions.values() for ruling in each.rulings),
         needs_more_seeds=any(each.needs_more_seeds for each in decisions.values()),
     )
-    report = _with_freed_requests(prices.stated_in(unknown.withheld_from(report)))
+    report = with_idle_requests(_with_freed_requests(prices.stated_in(unknown.withheld_from(report))))
     return plan.small_run.stated_in(report) if plan.small_run else report
 
 

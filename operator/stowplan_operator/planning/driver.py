@@ -214,9 +214,12 @@ class _Driver:
 
     def _with_tried_fixes(self, loaded: Plan, report: ComparisonReport, progress: Progress) -> ComparisonReport:
         from stowplan_autoscaling.experiment.fix_run import with_tried_fixes
+        from stowplan_autoscaling.experiment.wording.finding_order import without_small_edits
 
         if self._present is None:
             return report
+        if not self._question.tries_small_edits:
+            report = without_small_edits(report)
         return with_tried_fixes(report, self._runs_of(loaded, self._present), progress)
 
     def _with_predictions(self, answer: Answer, proposed: ProposedChange) -> Answer:

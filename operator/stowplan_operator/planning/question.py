@@ -52,6 +52,8 @@ class Question:
     """Whether the small run is the answer where it decides."""
     replays: bool = True
     """If false, a cluster is described from its recording and a short run of its present state, and has no change."""
+    tries_small_edits: bool = True
+    """Whether the edits of small findings are tried. If not, they are left out, as on the first screen."""
     needs_figures: bool = True
     """Whether a change without a base is simulated although its review has decided. Programs read its metrics."""
     keeps_recording: bool = True
