@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.findings.wording import has_trait
@@ -25,24 +26,30 @@ _TOPICS_OF_TRAITS: Final = {
     Trait.WAITED: Topic.PENDING,
     Trait.REFUSED: Topic.WORKLOAD,
     Trait.NOT_READY: Topic.CONTAINERS,
-    Trait.LACKS_MEMORY: Topic.CONTAINERS,
     Trait.CRASH: Topic.CONTAINERS,
     Trait.NOT_SCALING: Topic.SCALING,
 }
 _OF_WORKLOADS: Final = (Topic.PENDING, Topic.CONTAINERS, Topic.WORKLOAD)
 _TOPICS_OF_CODES: Final = {
     _NODE_KEPT: (Topic.SCALE_DOWN,),
-    "no-ready-pod": _OF_WORKLOADS,
+    "oom-killed": (Topic.CONTAINERS,),
+    "pods-evicted": (Topic.FAILED_POD,),
     "recorded-oom-kills": (Topic.CONTAINERS,),
-    "recorded-evictions": (Topic.CONTAINERS,),
+    "recorded-evictions": (Topic.FAILED_POD,),
     "rollout-stalled": _OF_WORKLOADS,
-    "jobs-failed": _OF_WORKLOADS,
+    "jobs-failed": (Topic.FAILED_POD, Topic.WORKLOAD),
     "hpa-at-max": (Topic.SCALING,),
     "hpa-target-missing": (Topic.SCALING,),
     "no-capacity": (Topic.PENDING, Topic.SCALE_UP),
     "nodes-never-register": (Topic.PENDING, Topic.SCALE_UP),
     "group-at-maximum": (Topic.PENDING, Topic.SCALE_UP),
 }
+_TOPICS_OF_OUTAGES: Final = {
+    "unschedulable": (Topic.PENDING,),
+    "not-created": (Topic.WORKLOAD,),
+    "not-started": (Topic.CONTAINERS,),
+}
+"""Any other outage is a moment of a replay, which today's messages do not explain."""
 _TOPICS_OF_SYMPTOMS: Final = {
     **dict.fromkeys(("pending", "scheduler", "gated", "claim"), (Topic.PENDING,)),
     **dict.fromkeys(("image", "crash", "unready", "not-started", "volume-in-use"), (Topic.CONTAINERS,)),
@@ -70,7 +77,9 @@ def with_quotes(findings: Sequence[Finding], plan: Plan) -> tuple[Finding, ...]:
 def _topics(found: Finding) -> set[Topic]:
     """Return the topics that can explain a finding. A crash does not explain that a workload has only one replica."""
     if found.code == SYMPTOM:
-        return set(_TOPICS_OF_SYMPTOMS.get(found.cause) or set(Topic) - {Topic.SCALE_DOWN})
+        return set(_TOPICS_OF_SYMPTOMS.get(found.cause) or set(Topic) - {Topic.SCALE_DOWN, Topic.FAILED_POD})
+    if found.code == "no-ready-pod":
+        return set(_TOPICS_OF_OUTAGES.get(found.cause, ()))
     of_traits = {topic for trait, topic in _TOPICS_OF_TRAITS.items() if has_trait(found, trait)}
     return of_traits.union(_TOPICS_OF_CODES.get(found.code, ()))
 
@@ -80,6 +89,10 @@ def _objects(found: Finding, nodes: Sequence[SurveyedNode]) -> list[str]:
     if (found.code, found.cause) == (SYMPTOM, "no-scale-up"):
         # The scheduler only says that there is no node.
         return [str(found.evidence.get("pool")), CLUSTER_AUTOSCALER, *found.objects]
+    if found.code == SYMPTOM and "pod" in found.evidence:
+        # Other pods of the workload may be broken in another way.
+        pod = Key("Pod", Key.parse(found.objects[0]).namespace, str(found.evidence["pod"]))
+        return [str(pod), *found.objects]
     if found.code != _NODE_KEPT:
         return list(found.objects)
     kept = [

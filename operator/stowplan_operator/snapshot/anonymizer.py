@@ -138,7 +138,7 @@ class Anonymizer:
             return {**value, "metadata": self.value(value["metadata"]), "data": self._autoscaler_data(value)}
         if is_event(value):
             # The text can name anything, also what no object names.
-            value.pop("message", None)
+            value = {name: part for name, part in value.items() if name not in {"message", "note"}}
         result: dict[str, Any] = self.value(value)
         provider = provider_of(value)
         if provider is not None and value["metadata"].get("name") == provider.object_name:

@@ -66,6 +66,14 @@ def test_a_kubelet_may_give_its_node_s_name_as_the_uid():
     assert quote(full, about="Node a").reason == "FreeDiskSpaceFailed"
 
 
+def test_a_static_pod_has_the_events_of_the_kubelet_s_own_uid():
+    *_, pod = workload(failing())
+    probe = event(pod, "Unhealthy", LIVENESS)
+    probe["involvedObject"]["uid"] = "a-hash"
+    pod["metadata"]["annotations"] = {"kubernetes.io/config.mirror": "a-hash"}
+    assert quote(pod, probe, about="Pod shop/api-5d8f7c-p0").text == LIVENESS
+
+
 def test_steps_that_a_pod_has_passed_are_not_quoted():
     *owners, pod = workload(failing())
     passed = event(pod, "FailedScheduling", NO_ROOM), event(pod, "FailedMount", "timed out")

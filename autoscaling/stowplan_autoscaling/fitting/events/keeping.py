@@ -11,6 +11,7 @@ from stowplan_autoscaling.fitting.snapshot import Object, controller_key, create
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.kinds import is_event
 from stowplan_autoscaling.loading.owners import at, dig
+from stowplan_autoscaling.placement.order import MIRROR_ANNOTATION
 
 from . import reasons
 from .event import STATUS_SOURCE, Event, read_event, subject_key, subject_of, text_in
@@ -57,7 +58,9 @@ class EventKeeper:
                 return
         metadata = at(value, "metadata")
         outdated = _outdated_reasons(value) if value["kind"] == "Pod" else frozenset[str]()
-        subject = _Subject(uid=text_in(metadata, "uid"), created=created_at(value), outdated=outdated)
+        # The kubelet's Events about a static pod have the UID that its mirror pod keeps in this annotation.
+        uid = text_in(at(metadata, "annotations"), MIRROR_ANNOTATION) or text_in(metadata, "uid")
+        subject = _Subject(uid=uid, created=created_at(value), outdated=outdated)
         self._subjects[subject_key(value["kind"], metadata)] = subject
         for event in status_events(value):
             self._keep(event, subject)

@@ -74,7 +74,10 @@ class _Relatives:
         if event.reason in OF_SCALE_DOWN:
             return Topic.SCALE_DOWN
         if event.subject.kind == "Pod":
-            return Topic.CONTAINERS if dig(self._objects[event.subject], "spec", "nodeName") else Topic.PENDING
+            pod = self._objects[event.subject]
+            if dig(pod, "status", "phase") == "Failed":
+                return Topic.FAILED_POD
+            return Topic.CONTAINERS if dig(pod, "spec", "nodeName") else Topic.PENDING
         return _TOPICS.get(event.subject.kind, Topic.WORKLOAD)
 
     def names(self, key: Key) -> Iterator[str]:
