@@ -5608,6 +5608,28 @@ spec:
                       maxLength: 1000
                     maxItems: 16
                     x-kubernetes-list-type: atomic
+                  costPerMonth:
+                    description: 'The cluster''s cost, for spec.run.tune. Absent: no prices.'
+                    type: object
+                    required:
+                    - notRequested
+                    properties:
+                      used:
+                        description: The cost of the requests that pods use.
+                        type: string
+                        maxLength: 32
+                      idle:
+                        description: The cost of what pods request and do not use.
+                        type: string
+                        maxLength: 32
+                      requested:
+                        description: The cost of all requests, where no usage is known.
+                        type: string
+                        maxLength: 32
+                      notRequested:
+                        description: The cost of the room that no pod requests.
+                        type: string
+                        maxLength: 32
                   advice:
                     description: The advice of spec.run.tune.
                     type: object

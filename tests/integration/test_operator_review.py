@@ -105,6 +105,8 @@ def test_it_has_the_advice_and_the_costs_of_the_commands(site):
     assert last["findingCount"] == len(cluster["findings"])
     cost = sum(row["monthly"] for row in cluster["allocation"]["byNamespace"][:-1])
     assert site.operator.metric("stowplan_review_namespace_cost_per_month") == pytest.approx(cost, rel=0.001)
+    bill = {part: cluster["allocation"]["bill"][part] for part in ("used", "idle", "notRequested")}
+    assert {part: float(text) for part, text in last["costPerMonth"].items()} == pytest.approx(bill, rel=0.001)
 
 
 def test_an_annotation_starts_one_run_and_its_event_says_that_the_advice_is_not_new(site):
@@ -141,6 +143,7 @@ def test_every_panel_has_data_after_a_restart(site):
         full_cost = "sum(stowplan_review_namespace_full_cost_per_month)"
         site.operator.until(lambda: query(url, full_cost), "the series are scraped")
         assert query(url, full_cost)[0][1] == pytest.approx(MONTHLY, rel=0.001)
+        assert query(url, "sum(stowplan_review_cost_per_month)")[0][1] == pytest.approx(MONTHLY, rel=0.001)
         assert [text for text in dashboard_queries(of_review=True) if not query(url, text)] == []
         ((_, request),) = query(url, 'stowplan_review_container_request{workload="search",resource="memory"}')
         assert request == 256 << 20

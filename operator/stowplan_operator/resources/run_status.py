@@ -85,6 +85,15 @@ class AdvisedChange(Part):
     reason: str = option("", "Why.", max_length=LONGEST_TEXT)
 
 
+class CostSplit(Part):
+    """Where the money of a month goes. The parts that are present add up to the cluster's cost."""
+
+    used: str | None = option(None, "The cost of the requests that pods use.", max_length=32)
+    idle: str | None = option(None, "The cost of what pods request and do not use.", max_length=32)
+    requested: str | None = option(None, "The cost of all requests, where no usage is known.", max_length=32)
+    not_requested: str = needed("The cost of the room that no pod requests.", max_length=32)
+
+
 class AdviceStatus(Part):
     """The advice of spec.run.tune. `stowplan report` fetches all of it, as patches."""
 
@@ -155,6 +164,7 @@ class LastResult(RunResult):
     )
     finding_count: int | None = option(None, "The number of all findings; the report has them.", ge=0)
     failed_on: _Lines = parts("The conditions of change.failOn that are met, and max-cost-increase.", max_length=16)
+    cost_per_month: CostSplit | None = option(None, "The cluster's cost, for spec.run.tune. Absent: no prices.")
     advice: AdviceStatus | None = option(None, "The advice of spec.run.tune.")
     payback: Payback | None = option(None, "The answer to an undo in spec.change.patches.")
     assumptions: _Lines = parts("What the answer about a change takes for granted.", max_length=MAX_ITEMS)

@@ -16,6 +16,7 @@ from stowplan_autoscaling.experiment.wording import money, seconds
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY
 from stowplan_autoscaling.experiment.wording.transitions import present_cost
 from stowplan_autoscaling.loading.load import parse_simulation
+from stowplan_autoscaling.results.allocation import BillSplit
 from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
 from stowplan_autoscaling.tuning.result import ChangeReport
 from stowplan_operator.planning.question import DEFAULT_LOOKBACK, Answer, TuningAnswer, TuningOptions
@@ -84,6 +85,8 @@ def review_outcome(answer: TuningAnswer) -> Outcome:
     ]
     line = _short_line(answer.cluster, tuning, outcome.summary["findingCount"])
     summary = {**outcome.summary, "advice": {"summary": line, **_advice(tuning)}}
+    if allocation is not None and allocation.bill is not None:
+        summary["costPerMonth"] = cost_split(allocation.bill)
     if tuning.saving is not None:
         summary["saving"] = money(tuning.saving, tuning.currency)
     return msgspec.structs.replace(
@@ -96,6 +99,15 @@ def review_outcome(answer: TuningAnswer) -> Outcome:
         summary=summary,
         series=msgspec.json.encode(series),
     )
+
+
+def cost_split(bill: BillSplit) -> dict[str, str]:
+    """Return status.lastResult.costPerMonth, whose parts add up to the bill."""
+    if bill.used is None or bill.idle is None:
+        parts = {"requested": bill.requested, "notRequested": bill.not_requested}
+    else:
+        parts = {"used": bill.used, "idle": bill.idle, "notRequested": bill.not_requested}
+    return {part: f"{amount:.2f}" for part, amount in parts.items()}
 
 
 def _short_line(cluster: ComparisonReport, tuning: TuningReport, findings: int) -> str:

@@ -2,6 +2,7 @@
 
 import pytest
 
+from stowplan_autoscaling.results.allocation import BillSplit
 from stowplan_operator.handlers.observed import observed
 from stowplan_operator.handlers.simulations.advice import with_novelty
 from stowplan_operator.handlers.simulations.review_metrics import review_families
@@ -9,6 +10,7 @@ from stowplan_operator.handlers.simulations.runs import Known
 from stowplan_operator.handlers.simulations.status import run_status, simulation_progress
 from stowplan_operator.handlers.transitions import happenings
 from stowplan_operator.resources.simulation import SimulationStatus
+from stowplan_operator.simulations.review import cost_split
 
 LINE = "Costs 900 USD/month. 1 repair, 0 other changes, 2 findings."
 
@@ -71,3 +73,13 @@ def test_each_value_of_the_annotation_starts_one_run(spec, handled, requested, r
     progress = simulation_progress(review(status, requested, spec), Known(), 0)
     assert (progress.run is not None) == runs
     assert progress.result["completionTime"] == "2026-01-01T03:00:00Z"
+
+
+@pytest.mark.parametrize(
+    ("usage", "parts"), [({"used": 250.0, "idle": 450.0}, {"used": 250, "idle": 450}), ({}, {"requested": 700})]
+)
+def test_the_series_of_the_cost_add_up_to_the_bill(usage, parts):
+    split = cost_split(BillSplit(requested=700.0, not_requested=200.5, **usage))
+    families = review_families([review({"lastResult": {"costPerMonth": split}})], {})
+    (cost,) = (family for family in families if family.name == "stowplan_review_cost_per_month")
+    assert {sample.labels["part"]: sample.value for sample in cost.samples} == {**parts, "not_requested": 200.5}

@@ -16,6 +16,7 @@ from stowplan_operator.simulations.messages import ReviewSeries
 from .runs import numbers_of
 
 _NAMESPACE: Final = "workload_namespace"
+_PARTS: Final = {"notRequested": "not_requested"}
 _CONTAINER: Final = (_NAMESPACE, "workload_kind", "workload", "workload_container", "resource")
 
 
@@ -23,13 +24,17 @@ def review_families(simulations: Iterable[Observed], reviews: Mapping[str, Revie
     """Return the metric families of the last completed run of each review. `reviews` has their series by UID."""
     saving = _family("saving_per_month", "What all of the advice saves.")
     repairs = _family("repairs", "Number of repairs, which raise what is too low.")
+    split = _family("cost_per_month", "The cluster's cost: used, idle and not requested.", "part")
     cost = _family("namespace_cost_per_month", "Cost of what a namespace requests.", _NAMESPACE)
     full_cost = _family("namespace_full_cost_per_month", "That cost with its share of unallocated room.", _NAMESPACE)
     present = _family("container_request", "A container's present request, in cores or bytes.", *_CONTAINER)
     advised = _family("container_advised_request", "A container's advised request, in cores or bytes.", *_CONTAINER)
     omitted = _family("omitted", "Namespaces or containers that are too many to get series.", "table")
     for simulation in simulations:
-        name, advice = simulation.name, mapping(mapping(simulation.status.get("lastResult")).get("advice"))
+        name, last = simulation.name, mapping(simulation.status.get("lastResult"))
+        for part, monthly in numbers_of(last.get("costPerMonth")).items():
+            split.add_metric((name, _PARTS.get(part, part)), monthly)
+        advice = mapping(last.get("advice"))
         if advice:
             repairs.add_metric((name,), integer(advice.get("repairCount")))
             amount = numbers_of(advice).get("savingPerMonth")
@@ -47,7 +52,7 @@ def review_families(simulations: Iterable[Observed], reviews: Mapping[str, Revie
                     family.add_metric((name, row.namespace, row.kind, row.workload, row.container, resource), amount)
         for table, count in series.omitted.items():
             omitted.add_metric((name, table), count)
-    return [saving, repairs, cost, full_cost, present, advised, omitted]
+    return [saving, repairs, split, cost, full_cost, present, advised, omitted]
 
 
 def _family(name: str, meaning: str, *labels: str) -> GaugeMetricFamily:
