@@ -38,6 +38,7 @@ class Output:
         self._gaps: dict[Gap, list[str]] = {}
         self._replayed: Replayed | None = None
         self.missing_series: list[str] = []
+        self.incidents: list[dict[str, Any]] = []
 
     def warn(self, text: str, about: object = None) -> None:
         """Add a warning. Warnings with the same text are merged, and their subjects are listed at the {} in it."""
@@ -94,6 +95,7 @@ class Output:
             "assumptions": [text.replace("{}", some_of(sorted(about))) for text, about in self._assumed.items()],
             "replayed": self._replayed and self._replayed.model_dump(by_alias=True),
             "missingSeries": list(dict.fromkeys(self.missing_series)),
+            "incidents": self.incidents,
         }
         return {"warnings": self.warnings} | {name: value for name, value in fields.items() if value}
 

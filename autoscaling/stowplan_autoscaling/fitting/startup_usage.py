@@ -32,8 +32,8 @@ class StartUps(NamedTuple):
 def start_ups(workload: Workload, history: History) -> StartUps:
     """Return what the pods used between being scheduled and being ready."""
     times, window = history.times, history.rate_window
-    begins, ends = _spans(workload)
-    pods = (_pod_seconds(begins, ends, times) - _pod_seconds(begins, ends, times - window)) / window
+    begins, ends = start_spans(workload)
+    pods = mean_pods(begins, ends, history)
     # kube-state-metrics reports readiness late, so some samples are of pods that already serve.
     is_starting = np.searchsorted(begins, times, "right") > np.searchsorted(ends, times, "right")
     rates = on_grid(workload.of(Signal.STARTUP_CPU), times, np.maximum)
@@ -53,7 +53,7 @@ def start_ups(workload: Workload, history: History) -> StartUps:
     return StartUps(cores, np.clip(cores * pods, shown - most, shown), pods)
 
 
-def _spans(workload: Workload) -> tuple[Floats, Floats]:
+def start_spans(workload: Workload) -> tuple[Floats, Floats]:
     """Return the sorted beginnings and ends of the starts. A pod that was never ready gets the median time."""
     scheduled, ready = (
         {pod_key(series): float(series.values.min()) for series in workload.of(signal)}
@@ -65,6 +65,12 @@ def _spans(workload: Workload) -> tuple[Floats, Floats]:
     if not is_start.any():
         return np.zeros(0), np.zeros(0)
     return np.sort(begins), np.sort(begins + np.where(is_start, seconds, np.median(seconds[is_start])))
+
+
+def mean_pods(begins: Floats, ends: Floats, history: History) -> Floats:
+    """Return how many pods were between their beginning and their end, on average over each rate window."""
+    times, window = history.times, history.rate_window
+    return (_pod_seconds(begins, ends, times) - _pod_seconds(begins, ends, times - window)) / window
 
 
 def _pod_seconds(begins: Floats, ends: Floats, until: Floats) -> Floats:

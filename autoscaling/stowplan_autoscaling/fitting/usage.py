@@ -33,8 +33,9 @@ from .memory import (
 from .output import Output, duration, kibibytes, quantity
 from .queues import FittedQueue
 from .skew import cpu_skew
-from .snapshot import Object, containers_of
+from .snapshot import Object, containers_of, dig, target_key
 from .startup_usage import StartUps, start_ups
+from .warm_ups import WarmUp, warm_up_of
 from .workers import idle_cores_of
 from .workloads import Workload
 
@@ -57,6 +58,11 @@ def usage_entries(
     """
     measured = [each for each in workloads if not np.isnan(each.cpu).all()]
     starts = {each.key: start_ups(each, history) for each in measured}
+    scaled = {target_key(value) for value in objects if dig(value, "spec", "scaleTargetRef")}
+    for workload in measured:
+        if workload.key in scaled and (warm_up := warm_up_of(workload, history)):
+            starts[workload.key] = starts[workload.key]._replace(cpu=warm_up.cpu)
+            _report_warm_up(workload.key, warm_up, out)
     measured = [replace(each, cpu=np.maximum(each.cpu - starts[each.key].cpu, 0.0)) for each in measured]
     evidence = {
         each.key: found
@@ -87,6 +93,14 @@ def usage_entries(
             {str(other.key): _peak_usage(other, history) for other in others}
         )
     return entries
+
+
+def _report_warm_up(workload: Key, warm_up: WarmUp, out: Output) -> None:
+    used = {"warmUp": duration(warm_up.seconds), "warmUpCPU": quantity(warm_up.cores)}
+    replicas = {"replicasBefore": warm_up.replicas_before, "mostReplicas": warm_up.most_replicas}
+    out.incidents.append({"workload": str(workload), "container": "", **used, **replicas})
+    reason = "new pods of {} use much CPU after they are ready, and the run does not scale on that CPU"
+    out.gap("warm-up-not-simulated", reason, about=workload)
 
 
 def _peak_usage(workload: Workload, history: History) -> tuple[float, float]:

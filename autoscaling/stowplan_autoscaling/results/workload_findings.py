@@ -102,7 +102,7 @@ def _bytes(amount: float) -> str:
 
 
 def recorded_findings(incidents: Sequence[Incident]) -> Iterator[Finding]:
-    """Yield one finding each for the real cluster's OOM kills, throttling and evictions, the worst workload first."""
+    """Yield one finding each for the real cluster's OOM kills, throttling and evictions, and its warm-ups."""
     if killed := sorted((each for each in incidents if each.oom_kills), key=lambda each: -each.oom_kills):
         where = some_of([_kills_of(incident) for incident in killed])
         kills = sum(each.oom_kills for each in killed)
@@ -115,6 +115,12 @@ def recorded_findings(incidents: Sequence[Incident]) -> Iterator[Finding]:
         where = some_of([_evictions_of(incident) for incident in evicted])
         count = sum(incident.evictions for incident in evicted)
         yield finding("recorded-evictions", (incident.workload for incident in evicted), evictions=count, where=where)
+    for incident in incidents:
+        if incident.warm_up:
+            yield finding(
+                "recorded-warm-up", [incident.workload], before=incident.replicas_before, most=incident.most_replicas,
+                cores=float(incident.warm_up_cpu), seconds=incident.warm_up / 1e9,
+            )  # fmt: skip
 
 
 def workload_findings(

@@ -157,6 +157,11 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         remedy="choose a window without the missing pods (--end, --history), or add them to spec.demand",
         bears_on="Nodes",
     ),
+    "warm-up-not-simulated": GapCode(
+        "An autoscaler took the CPU of [new pods that were already ready](findings.md#recorded-warm-up) for load",
+        remedy="describe the workload with web demand and its warmup",
+        bears_on="Replicas",
+    ),
     "memory-assumed-flat": GapCode(
         "A workload scales on memory, and the history does not show whether more replicas lower it",
         remedy="use a longer --history, or set usage.memoryPerCore",

@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from .base import FromList, GrownPart, Names, Part, needed, option, parts
 from .sizes import MOST_ENTRIES
-from .values import Bytes, Number, Share
+from .values import Bytes, Duration, Number, Share
 
 BearsOn = Literal["Always", "Any", "Nodes", "CPU", "Memory", "Replicas", "Nothing"]
 
@@ -44,10 +44,15 @@ class Replayed(Part):
 class Incident(GrownPart):
     """An incident is a container's failure in the real cluster. A run reports it, unless it repairs it."""
 
-    LATER = ("cpu_limit", "memory_limit", "leaks", "evictions", "largest", "peak_memory", "memory_request")
+    LATER = (
+        "cpu_limit", "memory_limit", "leaks", "evictions", "largest", "peak_memory", "memory_request", "warm_up",
+        "warm_up_cpu", "replicas_before", "most_replicas",
+    )  # fmt: skip
 
     workload: str = needed("Named as in Deployment shop/web.", min_length=1, max_length=512)
-    container: str = needed("The container. Empty for evictions, which stop the whole pod.", max_length=63)
+    container: str = needed(
+        "The container. Empty for evictions and warm-ups, which are of the whole pod.", max_length=63
+    )
     oom_kills: int = option(0, "How often it was OOM-killed, in all pods together.", ge=0)
     throttled: Share = option(0, "Share of the time in which some pod was throttled in over 25% of its CFS periods.")
     cpu_limit: Number = option(0, "Its CPU limit in the snapshot, in cores, if it was throttled. 0: not known.")
@@ -57,6 +62,10 @@ class Incident(GrownPart):
     largest: str = option("", "After evictions, the container that used most memory above its request.", max_length=63)
     peak_memory: Bytes = option(0, "The most memory that the container `largest` used in one pod.")
     memory_request: Bytes = option(0, "The memory request of the container `largest`.")
+    warm_up: Duration = option("0s", "How long new pods used more CPU after they were ready, if that added replicas.")
+    warm_up_cpu: Number = option(0, "The cores that one pod used more during its warm-up.", alias="warmUpCPU")
+    replicas_before: int = option(0, "The replicas at the beginning of the worst warm-up.", ge=0)
+    most_replicas: int = option(0, "The most replicas during that warm-up.", ge=0)
 
 
 class RecordingSpec(GrownPart):

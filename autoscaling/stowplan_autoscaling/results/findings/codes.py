@@ -148,6 +148,16 @@ CODES: Final[Mapping[str, Code]] = {
         is_collective=True,
         traits=Trait.HARM | Trait.RECORDED,
     ),
+    "recorded-warm-up": Code(
+        when="In the real cluster, new pods used at least twice the usual CPU for a minute or more after they were "
+        "ready, and the replicas rose by half or more meanwhile. The replay does not take that CPU for load.",
+        title="the warm-up of new pods took {object} from {before} to {most:replica}",
+        why=(
+            "each new pod used {cores} CPU more for {seconds:duration} after it was ready",
+            "its autoscaler took that CPU for load, since it ignores only pods that are not ready",
+        ),
+        traits=Trait.RECORDED,
+    ),
     "pods-killed": Code(
         when="Pods that run once, such as CI runners, Spark drivers and notebooks, were killed and not retried.",
         why=("that lost {lost:duration} of work",),
