@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -58,17 +58,20 @@ def daily_percentiles(times: Floats, values: Floats) -> Iterator[tuple[float, fl
 class Releases:
     """The releases of one workload."""
 
-    def __init__(self, usage: Sequence[Series], rollouts: Sequence[float], scaled_down: Collection[str]) -> None:
-        """Take the releases with the latest samples of `usage` as the current ones.
+    def __init__(self, usage: Sequence[Series], rollouts: Sequence[float], replicas: Mapping[str, int]) -> None:
+        """Take the releases with the latest samples of `usage` as the current ones, unless the snapshot knows better.
 
-        `rollouts` are the Unix times at which a workload without ReplicaSets got a new revision. `scaled_down` are the
-        ReplicaSets that the snapshot shows without replicas.
+        `rollouts` are the Unix times at which a workload without ReplicaSets got a new revision. `replicas` are those
+        of its ReplicaSets in the snapshot. Pods that keep crashing are current, although they have no late samples.
         """
         self._rollouts = np.unique(np.array(rollouts, dtype=np.float64))
         ends = {release: float(part.times[-1]) for release, part in sorted(self._parts(usage), key=_last_time)}
         end = max(ends.values(), default=0.0)
         latest = {release for release in ends if ends[release] == end}
-        self._current = {release for release in latest if release.replica_set not in scaled_down} or latest
+        self._current = {Release(name, 0) for name, count in replicas.items() if count}
+        self._current |= {release for release in latest if replicas.get(release.replica_set) != 0}
+        if self._current.isdisjoint(ends):
+            self._current |= latest
 
     def current(self, found: Sequence[Series]) -> list[Series]:
         """Return the samples of the current release."""

@@ -12,6 +12,7 @@ import numpy as np
 from msgspec.structs import replace
 
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.tuning.sizing import OFTEN
 from stowplan_autoscaling.tuning.usage import (
     DAY,
     WHOLE_DAY,
@@ -106,16 +107,16 @@ def lookback_of(objects: Sequence[Object], history: LongHistory, resolution: int
     changes = LastChanges(objects, history.owners, history.limits, owners)
     evictions, caches = (owners.grouped(history.owners.of(name)) for name in (Signal.EVICTIONS, Signal.MEMORY_PEAKS))
     rollouts = _rollouts(history.owners)
-    scaled_down = {
-        key_of(value) for value in objects if value["kind"] == "ReplicaSet" and dig(value, "spec", "replicas") == 0
-    }
+    replicas: dict[Key, dict[str, int]] = defaultdict(dict)
+    for value in objects:
+        if value["kind"] == "ReplicaSet" and isinstance(count := dig(value, "spec", "replicas"), int):
+            replicas[owners.top(key_of(value))][key_of(value).name] = count
     workloads = {}
     for key, each in _workloads(objects).items():
         if key in grouped[0] or key in grouped[2]:
             own = LongHistory._make([*(found.get(key, ()) for found in grouped), history.owners])
             evicted = max((float(series.times[-1]) for series in evictions.get(key, ())), default=None)
-            idle = {series.label("owner_name") for series in own.memory if owner_key(series) in scaled_down}
-            releases = Releases(own.busiest or own.memory, rollouts.get(key, ()), idle)
+            releases = Releases(own.busiest or own.memory, rollouts.get(key, ()), replicas[key])
             workloads[str(key)] = replace(
                 _use(key, each, own, changes, caches.get(key, ()), releases, is_scaled=key in scaled),
                 hpa_change=changes.of_hpa(key),
@@ -196,11 +197,15 @@ def _use(
 def _for_a_raise(history: LongHistory, releases: Releases) -> LongHistory:
     """Return a container's history without the usage, kills and throttling that only replaced releases had."""
     throttled, kills = history.throttled, history.oom_kills
+    steps = len(_joined(releases.current(history.memory), np.maximum)[0])
+    heavy = int((_joined(releases.current(throttled), np.maximum)[1] > _HEAVY).sum())
+    # A young release that is throttled too confirms the throttling before it. One step may be only that of its start.
+    is_confirmed = heavy > max(OFTEN * steps, 1) or heavy == steps or releases.recurs(throttled, _HEAVY)
     return history._replace(
         busiest=releases.capped(history.busiest, daily_percentiles),
         total=releases.capped(history.total, daily_percentiles),
         memory=releases.capped(history.memory, every_sample),
-        throttled=throttled if releases.recurs(throttled, _HEAVY) else releases.current(throttled),
+        throttled=throttled if is_confirmed else releases.current(throttled),
         oom_kills=kills if releases.recurs(kills) else releases.current(kills),
     )
 

@@ -91,7 +91,7 @@ def test_the_pods_of_a_custom_resource_are_summed_up_under_it():
     assert found.workloads["Cluster shop/pg"].containers["app"].memory.peak == 3000 * MI
 
 
-def released(*days, gigabytes=(), kills=(), cores=(), rss=None):
+def released(*days, gigabytes=(), kills=(), cores=(), throttled=(), rss=None, objects=()):
     """The use of a workload with a release at each of these days. The other arguments are (day, value) pairs."""
     signals, owners = {name: [] for name in LongHistory._fields[:-1]}, {Signal.REPLICASET_OWNERS: []}
     owners[Signal.MEMORY_PEAKS] = []
@@ -103,10 +103,11 @@ def released(*days, gigabytes=(), kills=(), cores=(), rss=None):
         signals["memory"].append(series([dict(gigabytes).get(at, 0.25) * 2**30 for at in day], name, times))
         signals["busiest"].append(series([dict(cores).get(at, 0.1) for at in day], name, times))
         signals["oom_kills"] += [series(1, name, np.array([at * DAY + 3600.0])) for at in kills if first <= at < last]
+        signals["throttled"].append(series([dict(throttled).get(at, 0) for at in day], name, times))
         if rss is not None:
             owners[Signal.MEMORY_PEAKS].append(series(rss, name, times, fact="rss"))
     history = History(start=0, end=END, step=HOUR, coarse_step=HOUR, rate_window=300, signals=owners)
-    found = lookback_of([deployment("web")], LongHistory(**signals, owners=history))
+    found = lookback_of([deployment("web"), *objects], LongHistory(**signals, owners=history))
     return found.workloads["Deployment shop/web"].containers["app"]
 
 
@@ -133,6 +134,18 @@ def test_only_the_current_release_or_a_level_that_comes_back_is_evidence_for_a_r
 def test_page_cache_is_no_evidence_for_a_raise_where_the_rss_is_recorded(rss, current):
     memory = released(gigabytes=[(13, 2)], rss=rss).memory
     assert (memory.current and memory.current.level, memory.is_cache) == (current, current is not None)
+
+
+@pytest.mark.parametrize(("days", "counts"), [((10, 11, 12, 13), True), ((10, 11, 12), False)])
+def test_a_young_release_that_is_throttled_too_confirms_the_throttling_before_it(days, counts):
+    cpu = released(11, 12, 13, 13.75, throttled=[(day, 0.5) for day in days]).cpu
+    assert (cpu.current or cpu).strain == (len(days) / 14 if counts else 0)
+
+
+def test_the_kills_of_a_replica_set_that_still_has_replicas_count_although_its_pods_no_longer_run():
+    crashing = {"kind": "ReplicaSet", "metadata": {"namespace": "shop", "name": "web-12"}, "spec": {"replicas": 1}}
+    memory = released(12, 13, kills=[12], objects=[crashing]).memory
+    assert (memory.strain, memory.current) == (1, None)
 
 
 def test_a_rollout_of_a_stateful_set_begins_a_release():

@@ -254,6 +254,12 @@ def test_plain_manifests_with_several_documents_need_no_program_and_keep_their_t
     )
 
 
+def test_no_request_passes_a_limit_that_is_not_synced_yet():
+    write({"plain/web.yaml": f"{WEB}          limits: {{memory: 1Gi}}\n"})
+    merge = merge_into(advised(in_cluster(WEB), ("web", MEMORY, "2Gi"))[0], Path("plain"))
+    assert (merge.changed, "lower limit than this request" in merge.left[0]) == ([], True)
+
+
 def test_json_stays_json():
     write({"plain/web.json": json.dumps(in_cluster(WEB)["web"], indent=2)})
     advice, after = advised(in_cluster(WEB), ("web", CPU, "250m"), ("web", LIMIT, "2Gi"))

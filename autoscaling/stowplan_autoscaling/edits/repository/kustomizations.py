@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections import defaultdict
 from collections.abc import Iterator
+from itertools import islice
 from pathlib import Path
 from typing import Any, Final
 
@@ -20,6 +21,8 @@ _INCLUDING: Final = ("resources", "bases", "components")
 _PLUGINS: Final = ("transformers", "generators")
 """The configuration of a built-in plugin may name more files."""
 _LONGEST_PATH: Final = 1000
+_MOST_FOLDERS: Final = 10_000
+"""Outside Git, the search for kustomizations may begin in a home directory, so it ends after so many folders."""
 
 
 def kustomization_in(folder: Path) -> Path | None:
@@ -75,7 +78,7 @@ class Includes:
         here = Path.cwd().resolve()
         root = git_root(folder) or (here if here in folder.parents else folder.parent)
         self._includers: dict[Path, set[Path]] = defaultdict(set)
-        for parent, _, names in folders_under(root):
+        for parent, _, names in islice(folders_under(root), None if git_root(folder) else _MOST_FOLDERS):
             for name in set(names).intersection(KUSTOMIZATIONS):
                 for value in _readable(parent / name):
                     for text in _texts([at(value).get(key) for key in _INCLUDING]):

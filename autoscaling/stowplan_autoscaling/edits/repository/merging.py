@@ -50,8 +50,7 @@ def merge_into(advice: Components, folder: Path) -> Merge:
         for includer in includes.of(folder) if drafts else ():
             with suppress(RenderError):
                 above = Overlay(includer)
-                merged = [advised for advised in record.objects if advised.target in files.targets]
-                merge.warnings += Effects(above, above.render({}), drafts, merged).left
+                merge.warnings += Effects(above, above.render({}), drafts, files.merged_parts(record.objects)).left
     merge.changed = sorted(str(file.relative_to(folder)) for file in drafts if not file.name.startswith("."))
     if drafts:
         write_together(folder, {str(file.relative_to(folder)): data for file, data in drafts.items()})

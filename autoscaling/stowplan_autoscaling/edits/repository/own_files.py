@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from stowplan_autoscaling.edits.adoption import MERGED_FILE
 from stowplan_autoscaling.edits.component import commented
 from stowplan_autoscaling.edits.edit import Object, written_key
-from stowplan_autoscaling.edits.fields import shown_field, value_at, with_field
+from stowplan_autoscaling.edits.fields import FieldEdit, shown_field, value_at, with_field
 from stowplan_autoscaling.edits.undo import ObjectRecord
 from stowplan_autoscaling.edits.yaml_text import YamlText
 from stowplan_autoscaling.inputs.errors import InputError
@@ -49,10 +52,12 @@ class OwnFiles:
         self._wanted: dict[Field, AdvisedValue] = {}
         self._blocked: set[tuple[str, ...]] = set()
 
-    @property
-    def targets(self) -> set[Key]:
-        """The objects that got advice."""
-        return {value.target for value in self._wanted.values()}
+    def merged_parts(self, records: Sequence[ObjectRecord]) -> list[ObjectRecord]:
+        """Return the records with only the fields that `drafts` wrote."""
+        edits: dict[Key, list[FieldEdit]] = defaultdict(list)
+        for value in self._wanted.values():
+            edits[value.target].append(value.edit)
+        return [replace(record, fields=tuple(edits[record.target])) for record in records if record.target in edits]
 
     def drafts(self, records: Sequence[ObjectRecord]) -> dict[Path, bytes]:
         """Return the files with all advice that takes effect. Raises InputError, OSError."""
@@ -97,6 +102,8 @@ class OwnFiles:
             self.merge.left.append(f"{value.text}. Set it by hand, once the new object exists")
         elif is_same(value_at(rendered, value.edit.path), value.edit.new):
             return
+        elif _passes_limit(value, rendered, record):
+            self._leave(value, "The folder gives a lower limit than this request")
         elif reason := self._against(value, rendered):
             self._leave(value, reason)
         else:
@@ -169,3 +176,13 @@ class OwnFiles:
         if names:
             message = f"is unchanged, since the edit would not render to the advice alone: {some_of(names)}"
             raise InputError(shown_path(self._folder), "", "", message)
+
+
+def _passes_limit(value: AdvisedValue, rendered: Object, record: ObjectRecord) -> bool:
+    """Return whether an advised request is above a limit that stays, which the API server would refuse."""
+    path = value.edit.path
+    if path[-2:-1] != ("requests",):
+        return False
+    limit = (*path[:-2], "limits", path[-1])
+    stays = all(edit.path != limit for edit in record.fields)
+    return stays and is_higher(value.edit.new, value_at(rendered, limit))
