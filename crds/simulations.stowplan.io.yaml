@@ -4850,7 +4850,7 @@ spec:
                           maxLength: 512
                           minLength: 1
                         container:
-                          description: The container. Empty for evictions, which stop the whole pod.
+                          description: The container. Empty for evictions and warm-ups, which are of the whole pod.
                           type: string
                           maxLength: 63
                         oomKills:
@@ -4914,6 +4914,30 @@ spec:
                           pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
+                        warmUp:
+                          description: 'How long new pods used more CPU after they were ready, if that added replicas. Default:
+                            0s.'
+                          type: string
+                          maxLength: 64
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        warmUpCPU:
+                          description: 'The cores that one pod used more during its warm-up. Default: 0.'
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          x-kubernetes-int-or-string: true
+                          maxLength: 64
+                        replicasBefore:
+                          description: 'The replicas at the beginning of the worst warm-up. Default: 0.'
+                          type: integer
+                          minimum: 0
+                          format: int64
+                        mostReplicas:
+                          description: 'The most replicas during that warm-up. Default: 0.'
+                          type: integer
+                          minimum: 0
+                          format: int64
                     maxItems: 100000
                     x-kubernetes-list-type: atomic
               sampling:

@@ -49,7 +49,7 @@ def warm_up_of(workload: Workload, history: History) -> WarmUp | None:
     def fitted(*pods: Floats) -> tuple[float, Floats]:
         """Return the share of the changes that these counts of pods leave unexplained, and the cores of one pod."""
         steps = np.diff(pods).T[is_near]
-        cores = np.linalg.lstsq(steps, changes[is_near])[0]
+        cores = np.linalg.lstsq(steps, changes[is_near])[0].astype(np.float64)
         return float(((changes[is_near] - steps @ cores) ** 2).sum() / (changes[is_near] ** 2).sum()), cores
 
     seconds = min(_LENGTHS, key=lambda length: fitted(starting, mean_pods(ends, ends + length, history))[0])
