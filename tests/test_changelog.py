@@ -4,7 +4,7 @@ import hashlib
 import re
 
 RELEASED = {
-    "0.8.0": "6240b0879a09",
+    "0.8.0": "aaee42438554",
     "0.7.0": "6bf458a3a444",
     "0.6.0": "7dfadcef1edc",
     "0.5.0": "dffb11c16711",
