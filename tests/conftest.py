@@ -21,6 +21,7 @@ from hypothesis import settings
 from stowplan_autoscaling.experiment import LocalExecutor
 from stowplan_autoscaling.experiment.runner import InProcess
 from stowplan_operator.garbage import relax_collector
+from support.shared_runs import sharing
 from support.sweeps import sampled
 
 if TYPE_CHECKING:
@@ -166,6 +167,12 @@ def _run_in_this_process(executor, cells, load, root, **options):
     return InProcess().run(cells, lambda cell: pickle.loads(pickle.dumps(load(cell))), root, **options)
 
 
+def _shared_runs_folder(config):
+    """Return a folder that all processes of this test run see. Their own temporary folders have one parent."""
+    own = config._tmp_path_factory.getbasetemp()
+    return (own.parent if hasattr(config, "workerinput") else own) / "shared-runs"
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
     """Run simulations in the test's own process, unless it is marked ``processes``.
@@ -173,7 +180,9 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
     A new worker takes longer to import Stowplan than most runs take. This is a hook so that it covers shared fixtures.
     """
     with pytest.MonkeyPatch.context() as patch:
-        if not item.get_closest_marker("processes"):
+        if item.get_closest_marker("shares_runs"):
+            patch.setattr(LocalExecutor, "run", sharing(_run_in_this_process, _shared_runs_folder(item.config)))
+        elif not item.get_closest_marker("processes"):
             patch.setattr(LocalExecutor, "run", _run_in_this_process)
         return (yield)
 

@@ -8,6 +8,8 @@ import pytest
 from support.commands import invoke
 from support.shown_answers import PAGES, TASK_PAGES, Terminal, excerpt
 
+pytestmark = pytest.mark.shares_runs
+
 
 @pytest.fixture(scope="module")
 def terminal(tmp_path_factory):

@@ -28,6 +28,8 @@ from stowplan_autoscaling.results import read_summary
 from stowplan_autoscaling.tuning import TuningReport
 from stowplan_operator.cli import cli
 
+pytestmark = pytest.mark.shares_runs
+
 HERE = Path(__file__).resolve().parent
 CRDS = HERE.parents[1] / "crds"
 

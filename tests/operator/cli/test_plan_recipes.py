@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from stowplan_operator.cli import cli
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.shares_runs]
 
 PAGE = Path(__file__).parents[3] / "docs/plan.md"
 

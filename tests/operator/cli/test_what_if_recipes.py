@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from stowplan_operator.cli import cli
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.shares_runs]
 
 DOCS = Path(__file__).parents[3] / "docs"
 PAGES = (DOCS / "reference/set.md").read_text() + (DOCS / "growth.md").read_text()
