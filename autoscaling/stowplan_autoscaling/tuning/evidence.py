@@ -173,7 +173,7 @@ class Evidence:
             return
         if self.start_cores:
             amount = rounded(CPU, 1000 * self.start_cores)
-            reason += f"; it uses {quantity(CPU, amount)} CPU while it starts"
+            reason += f". It uses {quantity(CPU, amount)} CPU while it starts"
             yield Hold("slow-start", f"{reason}. {_MORE_TIME}", amount)
         else:
             reason += ", but no start in the history shows how much CPU it needs"

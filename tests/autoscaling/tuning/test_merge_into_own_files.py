@@ -319,6 +319,21 @@ def test_a_component_names_the_patch_that_overrides_it(with_memory):
     assert (built(), Path("prod/advice/deployment_shop_web.yaml").exists()) == (expected, with_memory)
 
 
+def test_a_component_gets_no_hpa_target_without_the_cpu_request_that_it_was_checked_with():
+    overlay("patches: [{path: size.yaml}]\n", size=SIZE)
+    cluster = built()
+    overlay("patches: [{path: size.yaml}]\ncomponents: [advice]\n")
+    merge = merge_into(advised(cluster, ("web", CPU, "250m"), ("scaler", TARGET, 65))[0], Path("prod/advice"))
+    assert (built(), merge.merged, "only together" in merge.left[1]) == (cluster, [], True)
+
+
+@pytest.mark.parametrize("written", ["0.5", "'0.5'", ".5", "!!str 500m"])
+def test_a_quantity_is_found_however_it_is_spelled(written):
+    write({"plain/web.yaml": WEB.replace("500m", written)})
+    advice, after = advised(in_cluster(WEB), ("web", CPU, "250m"))
+    assert (merge_into(advice, Path("plain")).left, in_cluster(Path("plain/web.yaml").read_text())) == ([], after)
+
+
 def test_without_the_program_an_overlay_is_refused_and_a_component_is_not_checked(monkeypatch):
     overlay()
     advice, _ = advised(built(), ("web", CPU, "250m"))

@@ -22,7 +22,7 @@ from .places import Field, Places
 from .probing import Probe
 from .proof import differences, is_respelled, without_gone_containers
 from .rendering import Drafts, Overlay, RenderError, shown_path
-from .values import AdvisedValue, Merge, Rendered, is_same, leaves_of, values_of
+from .values import TIED, AdvisedValue, Merge, Rendered, is_same, leaves_of, values_of
 
 _EMPTY_COMPONENT: Final = b"apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\npatches: []\n"
 
@@ -94,7 +94,8 @@ def _merge_of(adoption: Adoption) -> Merge:
 class Effects:
     """What drafts do to an overlay that includes their folder.
 
-    `useless` are the advised objects on which they have no effect, or one that is not advised.
+    `useless` are the advised objects on which they have no effect, one that is not advised, or one that was checked
+    only together with advice that has no effect.
     """
 
     def __init__(
@@ -125,6 +126,12 @@ class Effects:
             for rendered in found[record.target][:1]:
                 overridden |= self._judge(record, rendered, old)
         self._name_overrides(overridden)
+        blocked = {value.group for value in overridden.values()}
+        for record in records:
+            values = list(values_of(record))
+            if found[record.target] and values and all(value.group in blocked for value in values):
+                self.useless.add(record.target)
+                self.left += [f"{value.text}. {TIED}" for value in values if value.text in self.merged]
         if absent := [str(target) for target, objects in found.items() if not objects]:
             self.left.append(f"{shown_path(overlay.folder)} gives no object with these names: {some_of(absent, 10)}")
 
@@ -137,15 +144,13 @@ class Effects:
                 f"{record.target}: the advice would also change {self.side_effects[key]}, so edit it by hand"
             )
             return {}
-        values, overridden = list(values_of(record)), {}
-        for value in values:
+        overridden = {}
+        for value in values_of(record):
             field = Field(rendered, value.edit.path)
             if not is_same(field.value, value.edit.new):
                 overridden[field] = value
             elif any(value_at(earlier, field.path) != field.value for earlier in old.named(key)):
                 self.merged.append(value.text)
-        if values and len(overridden) == len(values):
-            self.useless.add(record.target)
         return overridden
 
     def _name_overrides(self, overridden: Mapping[Field, AdvisedValue]) -> None:

@@ -24,7 +24,18 @@ from .places import Field, Place, Places
 from .probing import Probe
 from .proof import differences, is_respelled, without_gone_containers
 from .rendering import Overlay, Renderer, shown_path
-from .values import AdvisedValue, Merge, Rendered, as_written, effective_value, is_higher, is_same, item_of, values_of
+from .values import (
+    TIED,
+    AdvisedValue,
+    Merge,
+    Rendered,
+    as_written,
+    effective_value,
+    is_higher,
+    is_same,
+    item_of,
+    values_of,
+)
 
 _RECORD_COMMENT: Final = (
     "Written by --merge-into: the values that it merged last. Commit this file. A value that you have changed since "
@@ -137,7 +148,7 @@ class OwnFiles:
             for field, value in list(self._wanted.items()):
                 if value.group in self._blocked:
                     del self._wanted[field]
-                    self._leave(value, "It was checked only together with other advice that is not merged")
+                    self._leave(value, TIED)
             pending: dict[Field, Any] = {field: value.edit.new for field, value in self._wanted.items()}
             placed: dict[Field, Place] = {}
             for number, finder in enumerate(finders):

@@ -16,6 +16,8 @@ from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
 FieldPath = tuple[Step, ...]
 
+TIED: Final = "It was checked only together with other advice that is not merged"
+
 _DEFAULTS: Final = {"minReplicas": 1, "stabilizationWindowSeconds": 300, "averageUtilization": 80}
 """The API server gives an HPA these values where its manifest has none."""
 _REPAIRABLE: Final = frozenset({"cpu", "memory", "minReplicas", "maxReplicas", "minReplicaCount", "maxReplicaCount"})
