@@ -144,7 +144,10 @@ def test_every_panel_has_data_after_a_restart(site):
         site.operator.until(lambda: query(url, full_cost), "the series are scraped")
         assert query(url, full_cost)[0][1] == pytest.approx(MONTHLY, rel=0.001)
         assert query(url, "sum(stowplan_review_cost_per_month)")[0][1] == pytest.approx(MONTHLY, rel=0.001)
-        assert [text for text in dashboard_queries(of_review=True) if not query(url, text)] == []
+        # The history is too short to estimate the saving, and an unknown saving has no sample.
+        assert "savingPerMonth" not in status_of(site.api, "nightly")["lastResult"]["advice"]
+        (empty,) = (text for text in dashboard_queries(of_review=True) if not query(url, text))
+        assert "stowplan_review_saving_per_month" in empty
         ((_, request),) = query(url, 'stowplan_review_container_request{workload="search",resource="memory"}')
         assert request == 256 << 20
 

@@ -133,7 +133,7 @@ def test_a_readiness_gate_is_quoted_and_not_the_kubelet_s_word_about_it():
     ]
     gates = [{"conditionType": "example.com/health"}]
     objects = workload({"phase": "Running", "conditions": conditions}, readinessGates=gates)
-    assert quote(*objects).text == "Request timed out"
+    assert quote(*objects).text == "example.com/health: Request timed out"
 
 
 def test_a_claim_speaks_for_the_pods_that_wait_for_it():
@@ -180,6 +180,10 @@ def test_a_malformed_event_does_not_spoil_the_others(field, value):
 def test_a_text_is_one_short_printable_line_that_keeps_its_end():
     text = short_text("\x1b[2Jfailed:\n\t\u202e" + "because " * 5000 + "the disk is full")
     assert (text.isprintable(), len(text) <= LONGEST_TEXT, text.endswith("the disk is full")) == (True, True, True)
+
+
+def test_the_colours_of_a_log_are_dropped():
+    assert short_text("\x1b[1;31mFATAL\x1b[0m no such table") == "FATAL no such table"
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,7 @@ from stowplan_operator.snapshot.writing import stream_snapshot
 from support.broken_dumps import event, failing, node, workload
 from support.commands import invoke
 
-PRIVATE = "Liveness probe failed: <b>zebrafish</b> \x1b[31m[red]"
+PRIVATE = "Liveness probe failed: <b>zebrafish</b> \x1b[2J[red]"
 *OWNERS, POD = workload(failing())
 OBJECTS = [node(), *OWNERS, POD]
 PLAN = ("plan", "--no-replay", "--snapshot", "cluster.json", "-j1", "--results", "out")

@@ -25,6 +25,7 @@ _LONGEST_READ: Final = 4096
 """The kubelet cuts the last words of a container at this length."""
 _MOST_COUNT: Final = 2**31 - 1
 _GAP: Final = " ... "
+_COLOUR: Final = re.compile(r"\x1b\[[0-9;]*m")
 _PRIVATE_NAMES: Final = "password|passwd|pwd|secret|token|(api|access|account|secret)[_-]?key"
 _CREDENTIALS: Final = (
     # The password of a URL or of a DSN without a scheme
@@ -132,7 +133,7 @@ def short_text(text: str) -> str:
         # Whole words are dropped, so that no credential is cut off from the name by which it is found.
         half = _LONGEST_READ // 2
         words = [*text[:half].split()[:-1], _GAP.strip(), *text[-half:].split()[1:]]
-    line = " ".join(words)
+    line = _COLOUR.sub("", " ".join(words))
     for pattern in _CREDENTIALS:
         line = pattern.sub(r"\g<before>***", line)
     line = one_line(line)

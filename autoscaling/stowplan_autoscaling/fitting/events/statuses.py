@@ -107,8 +107,9 @@ def _closed_gates(pod: Object) -> Iterator[Object]:
     """Yield the conditions of a pod's readiness gates that are not true, such as a load balancer's health check."""
     gates = {text_in(gate, "conditionType") for gate in entries(at(pod, "spec"), "readinessGates")}
     for condition in entries(at(pod, "status"), "conditions"):
-        if text_in(condition, "type") in gates and str(condition.get("status")) != "True":
-            yield condition
+        gate, message = text_in(condition, "type"), text_in(condition, "message")
+        if gate in gates and message and str(condition.get("status")) != "True":
+            yield {**condition, "message": f"{gate}: {message}"}
 
 
 def _failed_scale_ups(text: str) -> Iterator[Object]:
