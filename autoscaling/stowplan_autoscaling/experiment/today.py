@@ -130,7 +130,12 @@ def _beside_survey(
     # A replay takes the CPU of starting pods for load, just as their HPA did.
     warming = {name for found in symptoms if found.evidence.get("is_peak") for name in found.objects}
     has_survey = bool(read_survey(plan.source))
+    explained = {found.objects[0] for found in symptoms if found.code == SYMPTOM and found.cause != "rollout"}
     for found in of_runs:
+        has_cause = "reason" in found.evidence or bool(found.evidence.get("detail"))
+        if found.code == "rollout-stalled" and not has_cause and found.objects[0] in explained:
+            # The snapshot shows why the new pods are stuck, and the run does not.
+            continue
         if found.code == NODE_KEPT and has_survey:
             if found.cause not in causes and not (has_no_timer and has_trait(found, Trait.TIMER)):
                 yield _restated(found, {**found.evidence, "names": "", "seen": "replay"})

@@ -40,17 +40,19 @@ def with_a_pool():
     return [pool, its_class, claim, empty, blocked, *waiting]
 
 
-@pytest.fixture(scope="module")
-def quotes(tmp_path_factory):
-    """The reason that each finding quotes, by its code and its first object."""
-    folder = tmp_path_factory.mktemp("quotes")
-    *owners, single = workload(READY, "single")
-    healthy = [*owners, single, event(single, "Unhealthy", "Readiness probe failed", "11:10")]
-    items = [node(), *crashing(), *healthy, *with_a_pool()]
+def quoted_reasons(folder, items):
+    """Return the reason that each finding quotes, by its code and its first object."""
     (path := folder / "cluster.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
     arguments = ("--no-replay", "--snapshot", path, "-j1", "--no-report", "--results", folder / "out", "-o", "json")
     findings = json.loads(invoke("plan", *arguments).stdout)["candidates"][0]["findings"]
     return {(found["code"], found["objects"][0]): (found["quote"] or {}).get("reason") for found in findings}
+
+
+@pytest.fixture(scope="module")
+def quotes(tmp_path_factory):
+    *owners, single = workload(READY, "single")
+    healthy = [*owners, single, event(single, "Unhealthy", "Readiness probe failed", "11:10")]
+    return quoted_reasons(tmp_path_factory.mktemp("quotes"), [node(), *crashing(), *healthy, *with_a_pool()])
 
 
 def test_a_crash_quotes_a_pod_that_crashes(quotes):
@@ -69,3 +71,19 @@ def test_a_risk_quotes_nothing(quotes):
     assert {reason for (code, _), reason in quotes.items() if code in {"no-spare-replica", "replicas-not-spread"}} == {
         None
     }
+
+
+def test_a_stalled_rollout_does_not_hide_why_its_pod_is_stuck(tmp_path):
+    deployment, old_set, old_pod = workload(READY)
+    *_, new_set, new_pod = workload(failing("ContainerCreating", "Pending", restarts=0))
+    new_set["metadata"] |= {"name": "api-new", "uid": "new", "annotations": {"deployment.kubernetes.io/revision": "2"}}
+    new_set["spec"]["template"]["spec"]["containers"][0]["image"] = "api:2"
+    deployment["spec"] = new_set["spec"] | {"progressDeadlineSeconds": 60}
+    deployment["status"] = {"conditions": [condition("Progressing", "False", "ProgressDeadlineExceeded", "timed out")]}
+    new_pod = dumped(
+        "Pod", "api-new-x", owner=new_set, labels={"app": "api"}, spec=new_pod["spec"], status=new_pod["status"]
+    )
+    items = [node(), deployment, old_set, old_pod, new_set, new_pod, event(new_pod, "FailedMount", "no such secret")]
+    found = quoted_reasons(tmp_path, items)
+    assert found["broken-in-snapshot", "Deployment shop/api"] == "FailedMount"
+    assert ("rollout-stalled", "Deployment shop/api") not in found
