@@ -69,7 +69,7 @@ def with_tried_fixes(report: ComparisonReport, runs: ShortRuns, progress: Progre
                 if not asked:
                     progress.step("trying the fixes on today's state", 0)
                 asked.update((candidate.name, found.objects, found.edits) for found in offering)
-                candidates[index] = _tried(candidate, offering, runs, progress, may_enlarge=rounds_left > 0)
+                candidates[index] = _tried(candidate, offering, runs, progress, rounds_left=rounds_left)
         report = replace(report, candidates=tuple(candidates))
     return report
 
@@ -95,15 +95,18 @@ def _shown(report: ComparisonReport, candidate: CandidateReport) -> list[Finding
 
 
 def _tried(
-    candidate: CandidateReport, offering: Sequence[Finding], runs: ShortRuns, progress: Progress, *, may_enlarge: bool
+    candidate: CandidateReport, offering: Sequence[Finding], runs: ShortRuns, progress: Progress, *, rounds_left: int
 ) -> CandidateReport:
+    is_first, may_enlarge = rounds_left == _ROUNDS - 1, rounds_left > 0
     results: dict[tuple[FixEdit, ...], _Result] = {}
     try:
         before = runs.unedited(candidate.name)
+        if is_first and runs.has_lost_history(before):
+            progress.note("the last ten minutes have too few samples, so the fixes run under the snapshot's load")
         _Trial(runs, before, candidate.findings, results, may_enlarge=may_enlarge).run_all(offering)
-    except InputError:
+    except InputError as error:
         # Today's state cannot be run, such as for a change of Jobs that are not running now.
-        pass
+        progress.note(f"the fixes were not tried on today's state: {error.message}")
     except Exception as error:  # noqa: BLE001 - the answer is complete without the trial, and must not be lost
         progress.note(f"not all fixes were tried: {type(error).__name__}: {error}".removesuffix(": "))
     findings = (

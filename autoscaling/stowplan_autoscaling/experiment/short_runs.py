@@ -83,6 +83,10 @@ class ShortRuns:
         source = self._today or self._plan.source
         return dict(read_document(source, Files(source)))
 
+    def has_lost_history(self, short: ShortRun) -> bool:
+        """Return whether a run has the snapshot's load, because the history's last minutes have too few samples."""
+        return self._plan.first.recording is not None and short.loaded.recording is None
+
     def unedited(self, candidate: str) -> ShortRun:
         """Return the run of a candidate as it is. It is made only once."""
         if candidate not in self._unedited:

@@ -13,10 +13,10 @@ NODE = "ip-10-0-0-1.ec2.internal"
 def test_a_node_says_why_it_stays_and_lists_its_pods(tmp_path):
     cluster = Cluster(karpenter=["on-demand"]).deployment("web", 3)
     text = plan(tmp_path, cluster, "--no-replay", f"--only=node/{NODE}")
-    assert f"Node {NODE} could go, but stays because consolidationPolicy is WhenEmpty in NodePool default." in text
+    assert f"Node {NODE} could go, but stays because consolidationPolicy is WhenEmpty in NodePool default," in text
     assert "shop/web-7d9c-0 500m" in text
     assert "web-7d9c-1" not in text
-    assert "cannot be scaled down" in text
+    assert "2 nodes are not needed, but stay" in text
 
 
 def test_a_pod_says_where_else_it_fits(tmp_path):
@@ -56,7 +56,7 @@ def test_a_pool_that_its_pod_slots_hold_names_the_limit(tmp_path):
     cluster = Cluster().deployment("web", 6, "10m")
     for node in cluster.of("Node"):
         node["status"]["allocatable"]["pods"] = "2"
-    text = plan(tmp_path, cluster, "--no-replay")
+    text = plan(tmp_path, cluster, "--no-replay", "--details")
     assert "3 3 pod slots 0 ###" in text
     assert "the limit of pods per node" in text
 

@@ -129,7 +129,7 @@ def test_a_long_fix_is_a_patch_that_plan_takes(tmp_path, monkeypatch):
     ],
 )
 def test_the_answer_about_a_cluster_says_what_holds_each_pool(tmp_path, cluster, words):
-    assert words in plan(tmp_path, cluster)
+    assert words in plan(tmp_path, cluster, "--no-replay", "--details")
 
 
 def test_unknown_memory_blocks_only_a_change_that_still_scales_on_it(tmp_path):

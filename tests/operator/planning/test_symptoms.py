@@ -3,6 +3,7 @@
 import pytest
 
 from stowplan_autoscaling.fitting.symptoms import symptoms_of
+from stowplan_autoscaling.results.findings.wording import edit_wording
 from support.drill_clusters import Cluster
 from support.eks_dump import SINCE, stored
 from support.priced_clusters import candidates, plan
@@ -45,7 +46,7 @@ def with_condition(kind, name, status, reason="", since=LONG_AGO):
         (waiting("ImagePullBackOff"), "cannot be pulled (container web: ImagePullBackOff)"),
         (waiting("CrashLoopBackOff"), "a failing container (container web: CrashLoopBackOff)"),
         (with_condition("Pod", "Ready", "False"), "without becoming Ready"),
-        (with_condition("Node", "Ready", "Unknown"), "Node ip-10-0-0-0.ec2.internal (Ready is Unknown)"),
+        (with_condition("Node", "Ready", "Unknown"), "ec2.internal: its condition Ready is Unknown"),
         (with_condition("Deployment", "ReplicaFailure", "True"), "refuses the pods of Deployment shop/web"),
         (with_condition("HorizontalPodAutoscaler", "ScalingActive", "False", "FailedGetPodsMetric"), "does not scale"),
     ],
@@ -96,7 +97,7 @@ def cordoned(*others, healthy=3, desired=3, allowed=0):
 def test_a_budget_is_blamed_for_a_cordon_only_if_it_alone_keeps_pods_there(cluster, cause, fix):
     (symptom,) = symptoms_of(cluster.items)
     assert symptom.cause == cause
-    assert fix in symptom.fix
+    assert fix in edit_wording(symptom)
 
 
 def sharing(mode, *names):
@@ -112,7 +113,7 @@ def sharing(mode, *names):
 
 def test_a_pod_that_waits_for_a_volume_names_the_workload_that_has_it():
     (symptom,) = symptoms_of(sharing("ReadWriteOnce", "api", "web").items)
-    assert "volume of shop/data, which a pod of Deployment shop/api has on another node" in symptom.message
+    assert "volume of shop/data: a pod of Deployment shop/api has that volume on another node" in symptom.message
     assert symptoms_of(sharing("ReadWriteMany", "web").items) == []
 
 
@@ -127,9 +128,9 @@ def test_a_failing_hpa_names_the_sidecar_without_a_request():
 def test_a_symptom_comes_before_the_cost_and_no_change_is_said_to_fix_it(tmp_path):
     text = plan(tmp_path, pending(shop()), "--quiet")
     assert "Something is wrong with shop/web. This cluster costs" in text
-    assert "stuck in Pending; the simulation does not reproduce this" in text
+    assert "1. Deployment shop/web has 1 pod stuck in Pending" in text
     text = plan(tmp_path, pending(shop()), "--set", "hpa/web:max=12")
-    assert "Already a problem - in the snapshot, Deployment shop/web" in text
+    assert "Deployment shop/web has 1 pod stuck in Pending" in text.partition("Already a problem")[2]
     assert "Fixed" not in text
 
 

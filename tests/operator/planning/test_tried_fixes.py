@@ -50,7 +50,7 @@ def pending(candidate):
 
 def test_an_edit_that_ends_its_symptom_is_a_fix_with_a_command(tmp_path):
     text = priced_clusters.plan(tmp_path, capped(), "--no-replay", "--quiet")
-    assert "Fix: raise the maximum size" in text
+    assert "Fix Raise the maximum size" in text
     assert "--set nodepool/work:max=6" in text
     assert priced_clusters.candidates(tmp_path)[0]["findings"][0]["trial"] == "fixed"
 
@@ -81,7 +81,7 @@ def test_the_edit_for_a_change_runs_on_top_of_it(tmp_path):
 
 def test_a_provisional_answer_has_no_command(tmp_path):
     provisional, _, final = priced_clusters.plan(tmp_path, capped()).partition("the whole cluster runs now")
-    assert "Try: raise the maximum size" in provisional
+    assert "Try Raise the maximum size" in provisional
     assert "--set" not in provisional
     assert "--set" in final
 
@@ -156,7 +156,7 @@ def test_a_trial_that_breaks_leaves_the_answer(tmp_path, monkeypatch, error):
 
     monkeypatch.setattr(ShortRuns, "compared", broken)
     text = priced_clusters.plan(tmp_path, capped(), "--no-replay")
-    assert "Try: raise the maximum size" in text
+    assert "Try Raise the maximum size" in text
     assert f"not all fixes were tried: {type(error).__name__}" in text
     assert priced_clusters.candidates(tmp_path)[0]["findings"][0]["trial"] == "not-run"
 

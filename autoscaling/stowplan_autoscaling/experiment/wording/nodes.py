@@ -116,7 +116,7 @@ def _reasons(size: PoolSize, nodes: Sequence[SurveyedNode], counts: _Counts) -> 
     """Yield what keeps more nodes in a pool than its requests need, the nodes that could go first."""
     total = len(size.nodes)
     if spare := [node for node in nodes if node.state == "spare"]:
-        yield (_main_keeper(spare) or _TIMERS).removeprefix("of ")
+        yield _main_keeper(spare) or _TIMERS
     if counts.needed > 1 and size.constraint in _RULES:
         yield _RULES[size.constraint].format(size.subject)
     if size.fixed == total:
@@ -198,5 +198,5 @@ def _node_row(node: SurveyedNode) -> list[Cell]:
         Cell(f"{node.memory:.0%}"),
         Cell("-" if node.monthly is None else f"{node.monthly:,.0f}"),
         Cell(node.state),
-        Cell("; ".join(keeper.clause.removeprefix("of ") for keeper in keepers_of([node])) or _STATES[node.state]),
+        Cell("; ".join(keeper.clause for keeper in keepers_of([node])) or _STATES[node.state]),
     ]
