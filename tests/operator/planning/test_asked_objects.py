@@ -16,7 +16,7 @@ def test_a_node_says_why_it_stays_and_lists_its_pods(tmp_path):
     assert f"Node {NODE} could go, but stays because consolidationPolicy is WhenEmpty in NodePool default," in text
     assert "shop/web-7d9c-0 500m" in text
     assert "web-7d9c-1" not in text
-    assert "2 nodes are not needed, but stay" in text
+    assert "Two nodes are not needed, but stay" in text
 
 
 def test_a_pod_says_where_else_it_fits(tmp_path):

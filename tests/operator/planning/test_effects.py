@@ -120,7 +120,7 @@ def test_a_long_fix_is_a_patch_that_plan_takes(tmp_path, monkeypatch):
         ),
         (
             grouped([("work", 3, 3, 5)], flags=None).deployment("web", 3),
-            "work 3 1 CPU 2 #.. the minimum size (3) of node group work",
+            "work 3 1 CPU 2 #.. node group work is at its minimum size (3)",
         ),
         (
             Cluster(karpenter=["on-demand"]).deployment("web", 3, cpu="2100m"),

@@ -8,6 +8,8 @@ from support.drill_clusters import Cluster
 from support.eks_dump import stored
 from support.priced_clusters import NODE, candidates, grouped, plan
 
+pytestmark = pytest.mark.slow
+
 LONG_AGO = "2026-01-04T09:00:00Z"
 
 
@@ -47,6 +49,11 @@ def with_pod_on_absent_node():
 def test_a_pod_on_a_node_that_the_dump_lacks_stays_ready(tmp_path):
     assert "the snapshot lacks Node storage-7" in plan(tmp_path, with_pod_on_absent_node())
     assert [found["code"] for found in candidates(tmp_path)[0]["findings"]] == []
+
+
+def test_no_edit_is_tried_on_a_node_that_the_dump_lacks(tmp_path):
+    (found,) = findings(tmp_path, with_pod_on_absent_node(), "--no-replay").values()
+    assert (found["code"], found["trial"]) == ("no-spare-replica", "not-run")
 
 
 def test_a_change_that_needs_the_absent_node_is_not_evaluated(tmp_path):

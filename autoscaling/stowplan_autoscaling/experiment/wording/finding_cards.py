@@ -25,7 +25,7 @@ def finding_card(found: Finding, command: str = "", *, seeds: int = 0) -> Findin
     lines = [LabelledLine("Where", found.where), LabelledLine("Why", " ".join(why))]
     if found.quote is not None:
         lines.append(LabelledLine("Cluster", quoted(found.quote), is_private=True))
-    if action := action_of(found):
+    if action := found.action or action_of(found):
         lines.append(LabelledLine(action.label, action.text))
         command = command if found.edits else action.command
     amount = ""

@@ -96,8 +96,11 @@ def _double_replicas(problem: Problem) -> Remedy:
 
 def _one_more(problem: Problem) -> Remedy:
     """Give the first stateless workload a spare replica. Those of kube-system belong to the cluster's provider."""
+    # No run can tell whether a node that the snapshot lacks would take the replica.
+    unknown = {name for gap in problem.origins.loaded.gaps if gap.code == "node-missing" for name in gap.workloads}
     for workload in problem.objects:
-        if traits_of(workload.kind).is_stateless and workload.namespace != "kube-system":
+        is_own = workload.namespace != "kube-system"
+        if traits_of(workload.kind).is_stateless and is_own and workload.described not in unknown:
             replicas = replicas_of(workload) + 1
             text = f"run {replicas} replicas of {workload.described}"
             return Remedy(settings=at_least(workload, replicas, problem.origins), text=text, caveat="if it allows that")
