@@ -104,7 +104,7 @@ def _with_facts(found: Finding, symptoms: Sequence[report.Finding]) -> Finding:
 
 def _restated(found: Finding, evidence: dict[str, int | float | str]) -> Finding:
     stated = merged([replace(found, evidence=evidence)])
-    return replace(stated, text=sentence(stated))
+    return replace(found, **asdict(stated) | {"text": sentence(stated)})
 
 
 def _kept_nodes(plan: Plan, run: Measures) -> Iterator[report.Finding]:
