@@ -25,11 +25,12 @@ class Cell(NamedTuple):
 class Column(NamedTuple):
     """A Column of a table. The terminal joins and wraps "text" columns, and shows a "detail" only with --details.
 
-    A table of figures may end with a "remark", which is wrapped in its column. The cells of a "bar" come from `bar`.
+    A "value" is a short text that is never wrapped. A table of figures may end with a "remark", which is wrapped in
+    its column. The cells of a "bar" come from `bar`.
     """
 
     title: str
-    kind: Literal["name", "status", "figure", "text", "detail", "bar", "remark"] = "text"
+    kind: Literal["name", "status", "value", "figure", "text", "detail", "bar", "remark"] = "text"
     subtitle: str = ""
     longest: int = 24
     """The terminal shortens a name to this many characters."""
@@ -174,6 +175,15 @@ class Answer:
     def unfolded(self) -> list[Block]:
         """Return the blocks that a reader sees at once."""
         return [each for each in self.filled if isinstance(each, Paragraph) or not each.is_folded]
+
+    @property
+    def outline(self) -> Answer:
+        """Return the headline, the first table and the titles of the findings. A longer answer follows these."""
+        shown = self.unfolded
+        blocks: list[Block] = [block for block in shown if isinstance(block, Paragraph) and block.role == "headline"]
+        blocks += [block for block in shown if isinstance(block, Table)][:1]
+        cards = [card for block in shown if isinstance(block, FindingList) for card in block.findings[: block.most]]
+        return replace(self, blocks=[*blocks, Listing("", [f"{card.title}." for card in cards])])
 
     @property
     def folded(self) -> list[Section]:

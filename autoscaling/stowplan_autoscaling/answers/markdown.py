@@ -100,6 +100,10 @@ def _list(listing: Listing, most: int) -> str:
 
 
 def _table(table: Table, most: int) -> str:
+    if not any(column.heading for column in table.columns):
+        # A Markdown table cannot do without headings.
+        items = [": ".join(cell.text for cell in row if cell.text) for row in table.rows]
+        return _list(Listing("", items), most if table.is_folded else min(most, table.most or most))
     rows = [
         [escaped(column.heading) for column in table.columns],
         ["--:" if column.kind == "figure" else ":--" for column in table.columns],

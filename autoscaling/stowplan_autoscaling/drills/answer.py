@@ -2,36 +2,63 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table, Tone
+from stowplan_autoscaling.answers.blocks import (
+    Answer,
+    Block,
+    Cell,
+    Column,
+    FindingList,
+    Listing,
+    Paragraph,
+    Table,
+    Tone,
+)
+from stowplan_autoscaling.answers.durations import seconds
+from stowplan_autoscaling.answers.sentences import as_sentences
 from stowplan_autoscaling.ecosystem.real_names import RealNames
+from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
+from stowplan_autoscaling.experiment.wording.harm_cards import gap_card
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 
 from . import wording
-from .result import DRAIN, DrillReport
+from .cards import harm_cards, small_findings
+from .result import DRAIN, DrillReport, DrillResult
 
-_COLUMNS: Final = (Column("drill", "name"), Column("status", "status"), Column("result"))
-_TONES: Final[Mapping[str, Tone]] = {"passed": "good", "degraded": "doubtful", "failed": "bad"}
+_TONES: Final[Mapping[str, Tone]] = {
+    "passed": "good",
+    "not evaluated": "doubtful",
+    "degraded": "doubtful",
+    "failed": "bad",
+}
+_OF_TARGETS: Final = ("node", "zone")
+_CARDS: Final = 2
+_LINES: Final = 40
 
 
 def answer_of(report: DrillReport) -> Answer:
-    """Return a row for each drill, with the top fixes and caveats."""
+    """Return the verdict, a row for each drill, the harm with its fixes, and what the drills assume."""
     report = RealNames(report.rollouts).view(report)
-    findings = [f"{drill.title}: {each.message}" for drill in report.drills for each in drill.findings]
+    worst = max((drill.status for drill in report.drills), key=lambda status: SEVERITY[status], default="not evaluated")
+    gaps = {gap.text: gap_card(gap) for drill in report.drills for gap in drill.gaps}
+    findings = [f"{drill.title}: {found.message}" for drill in report.drills for found in drill.findings]
     blocks: list[Block] = [
-        Paragraph(wording.heading(report), "headline"),
+        Paragraph(wording.heading(report), "headline", badge=Cell(worst, _TONES.get(worst, ""))),
         *_tables(report),
-        Listing("Findings", findings, is_folded=True),
-        Listing("Fixes", wording.fixes(report), most=4),
+        FindingList(harm_cards(report), most=_CARDS),
+        FindingList(list(gaps.values()), title="Not evaluated", most=_CARDS),
+        Listing("Smaller findings", small_findings(report), most=3),
         *_patches(report),
-        Listing("Caveats", wording.caveats(report), most=3),
+        Listing("Checked", wording.checked(report), most=5, least=2),
+        Listing("Findings of each drill", findings, is_folded=True),
+        Listing("All fixes", wording.fixes(report), is_folded=True),
         Listing("Warnings", report.warnings, is_folded=True),
     ]
-    return Answer("drills" if report.name == WRITTEN_NAME else f"drills of {report.name}", blocks, lines=24)
+    return Answer("drills" if report.name == WRITTEN_NAME else f"drills of {report.name}", blocks, lines=_LINES)
 
 
 def _patches(report: DrillReport) -> list[Listing]:
@@ -39,7 +66,7 @@ def _patches(report: DrillReport) -> list[Listing]:
     listings = []
     for written in report.patches:
         listings.append(Listing(f"Confirmed edits, in {written.folder}/", written.edits, is_folded=True))
-        listings.append(Listing("No patch does this", written.by_hand))
+        listings.append(Listing("No patch does this", list(map(as_sentences, written.by_hand))))
     return listings
 
 
@@ -49,8 +76,53 @@ def _tables(report: DrillReport) -> list[Table]:
     tables = []
     for name in names:
         own = replace(report, drills=tuple(drill for drill in report.drills if drill.candidate == name))
-        tables.append(Table(name if len(names) > 1 else "", _COLUMNS, rows_of(own)))
+        tables.append(_table(name if len(names) > 1 else "", own))
     return tables
+
+
+def _table(title: str, report: DrillReport) -> Table:
+    """Return a row for each drill. A column without a figure is left out."""
+    drills, rows = report.drills, [[name, status] for name, status, _ in rows_of(report)]
+    columns = [Column("Drill", "name"), Column("Result", "status")]
+    kind = drills[0].kind
+    if kind in _OF_TARGETS and all(drill.kind == kind and drill.target for drill in drills):
+        columns[0] = Column(kind.capitalize(), "name")
+        rows = [[Cell(name.text.removeprefix(f"{kind} ")), status] for name, status in rows]
+    waiting = "Pods that wait for a new node" if _is_narrow(rows) else "Need a node"
+    figures = {
+        Column("Downtime", "figure"): [_downtime(drill) for drill in drills],
+        Column("Back to normal", "figure"): [_time_to_normal(drill) for drill in drills],
+        Column(waiting, "figure"): [f"{drill.waiting_pods:,}" if drill.waiting_pods else "" for drill in drills],
+    }
+    for column, texts in figures.items():
+        if any(texts):
+            columns.append(column)
+            rows = [[*row, Cell(text or "-")] for row, text in zip(rows, texts, strict=True)]
+    return Table(title, columns, rows, is_plain=True)
+
+
+def _is_narrow(rows: Sequence[Sequence[Cell]]) -> bool:
+    """Return whether the names and results leave room for the longest heading."""
+    return sum(max(len(cell.text) for cell in cells) for cells in zip(*rows, strict=True)) <= 17
+
+
+def _downtime(drill: DrillResult) -> str:
+    if any(harm.is_down for harm in drill.harms):
+        return "stays down"
+    if longest := max((harm.down_seconds for harm in drill.harms), default=0.0):
+        return seconds(longest)
+    return "none" if drill.timeline and drill.kind != "traffic" else ""
+
+
+def _time_to_normal(drill: DrillResult) -> str:
+    if any(harm.missing for harm in drill.harms):
+        return "never"
+    if drill.weakened:
+        return "not fully"
+    if any(found.code in {"upgrade-blocked", "upgrade-timed-out"} for found in drill.findings):
+        return "never"
+    length = drill.recovery_seconds if drill.duration_seconds is None else drill.duration_seconds
+    return "" if length is None else seconds(length) if length else "at once"
 
 
 def rows_of(report: DrillReport) -> list[tuple[Cell, Cell, Cell]]:

@@ -37,6 +37,7 @@ class Focus:
         return replace(
             recovery,
             harms=tuple(harm for harm in recovery.harms if harm.workload in self),
+            need_new_node={name: pods for name, pods in recovery.need_new_node.items() if name in self},
             forced=self.among(recovery.forced),
             lost_majority=self.among(recovery.lost_majority),
         )

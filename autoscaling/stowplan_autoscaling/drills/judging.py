@@ -70,6 +70,7 @@ def judged(
         workloads=tuple(sorted({each.workload for each in (*harms, *(blockers if is_blocked else ()))} - {""})),
         harms=tuple(harms),
         killed_pods=sum(harm.killed for harm in recovery.harms),
+        waiting_pods=sum(recovery.need_new_node.values()),
         weakened=tuple(weakened),
         findings=tuple(sorted(findings, key=lambda each: each.code == "upgrade-slowed")),
         gaps=tuple(map(report_of, gaps)),

@@ -91,6 +91,8 @@ class DrillResult(ReportPart, frozen=True, kw_only=True):
     timeline: tuple[RecoveryPoint, ...] = ()
     nodes_before: int | None = None
     """The working nodes before the fault."""
+    waiting_pods: int = 0
+    """After the loss of nodes, the pods that fit on no remaining node, and so depend on a new one."""
     has_only_old_gaps: bool = False
     """The baseline has the same gaps, and the change does not affect them. A gate does not fail on such gaps."""
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from stowplan_autoscaling.answers.sentences import as_sentences
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
 from stowplan_autoscaling.experiment.wording import counted, money, seconds
 from stowplan_autoscaling.inputs.needs import Need
@@ -93,9 +94,9 @@ def notes(short_before: Sequence[str], runs: Mapping[str, Sequence[Recovery]], f
     found = []
     recoveries = [each for some in runs.values() for each in some]
     if short_before:
-        found.append(f"short of replicas, losing load or rolling out before any fault: {_short(short_before)}")
+        found.append(f"before any fault, these lack replicas, lose load or roll out: {_short(short_before)}")
     if "traffic" in runs and factor is None:
-        found.append("the status of traffic is that of 10% more load; ask about more with --factor")
+        found.append("the result of the traffic drill is that of 10% more load; ask about more with --factor")
     if any(each.ended_instances for each in recoveries):
         found.append(
             "the cloud deletes the Node of a lost instance; if it only hangs, its pods are evicted after 5 min, and "
@@ -107,19 +108,55 @@ def notes(short_before: Sequence[str], runs: Mapping[str, Sequence[Recovery]], f
 
 
 def heading(report: DrillReport) -> str:
-    """Return the sentence that opens the answer."""
-    statuses = [each.status for each in report.drills]
-    counts = [f"{statuses.count(each)} {each}" for each in reversed(SEVERITY) if each in statuses]
-    judged = [each for each in report.drills if each.status != "not evaluated"]
-    worse = sum(each.before is not None and each.before.is_worse for each in judged)
-    change = f" The change makes {counted(worse, 'drill') if worse else 'no drill'} worse."
-    if not worse and (report.is_interrupted or any(each.gaps for each in report.drills)):
-        change = " Whether the change makes a drill worse is not known."
-    start = f"the busiest moment ({report.start})" if report.is_peak else "the present load"
-    subject = f"Drills of {some_of(report.only, 2)}" if report.only else "Drills"
+    """Return the verdict on all drills, in one or two sentences."""
+    verdict = _verdict(report)
     if report.is_interrupted:
-        subject = f"Interrupted. {subject} so far,"
-    return f"{subject} at {start}: {', '.join(counts)}.{change * bool(report.baseline)}"
+        verdict = f"Interrupted, so drills are missing. {verdict}"
+    if not report.baseline:
+        return verdict
+    judged = [drill for drill in report.drills if drill.status != "not evaluated"]
+    if worse := sum(drill.before is not None and drill.before.is_worse for drill in judged):
+        return f"The change makes {counted(worse, 'drill')} worse. {verdict}"
+    if report.is_interrupted or any(drill.gaps for drill in report.drills):
+        return f"Whether the change makes a drill worse is not known. {verdict}"
+    return f"The change makes no drill worse. {verdict}"
+
+
+def _verdict(report: DrillReport) -> str:
+    drills = [drill for drill in report.drills if drill.status != "not applicable"]
+    subject = some_of(report.only, 2) if report.only else "The cluster"
+    if not drills:
+        return "No drill applies to this cluster."
+
+    def share(status: str) -> str:
+        own = [drill for drill in drills if drill.status == status]
+        if len(own) == 1:
+            return f"the drill {own[0].title}"
+        return f"{len(own)} of {len(drills)} drills" if own else ""
+
+    if failed := share("failed"):
+        return f"{subject} fails {failed}."
+    if degraded := share("degraded"):
+        harmed = dict.fromkeys(name for drill in drills if drill.status == "degraded" for name in drill.workloads)
+        who = f"{_short(list(harmed), 1)} {'is' if len(harmed) == 1 else 'are'}" if harmed else "Workloads are"
+        return f"{who} disrupted for a time in {degraded}."
+    if unknown := share("not evaluated"):
+        return f"Not evaluated: the result of {unknown} is not known."
+    condition = ", if a new node comes" if any(drill.waiting_pods for drill in drills) else ""
+    kinds = {drill.kind for drill in drills}
+    if kinds == {"node"} and not report.is_interrupted:
+        nodes = "any one node" if not any(drill.exposed for drill in drills) else "each node that was drilled"
+        return f"{subject} survives the loss of {nodes}{condition}."
+    passed = share("passed") if len(drills) == 1 else f"all {len(drills)} drills"
+    return f"{subject} passes {passed}{condition}."
+
+
+def checked(report: DrillReport) -> list[str]:
+    """Return the load of the drills, their assumptions, and why some do not apply."""
+    load = f"the load of the busiest moment ({report.start})" if report.is_peak else "the present load"
+    skipped = [drill for drill in report.drills if drill.status == "not applicable"]
+    reasons = [f"the drill {drill.title} does not apply: {drill.summary}" for drill in skipped]
+    return list(dict.fromkeys(map(as_sentences, (*report.notes, f"the drills ran at {load}", *reasons))))
 
 
 def table_rows(report: DrillReport) -> list[tuple[str, str, str]]:
@@ -168,9 +205,3 @@ def _fix_line(objects: Sequence[str], text: str, result: str) -> str:
 def _why_not(alike: Sequence[Fix]) -> str:
     untried = "it was not run" if any(fix.change for fix in alike) else "there is no edit to run"
     return next((fix.why_not for fix in alike if fix.why_not), untried)
-
-
-def caveats(report: DrillReport) -> list[str]:
-    """Return the gaps that bear on a drill, and then the notes."""
-    gaps = [gap.text for each in report.drills for gap in each.gaps]
-    return list(dict.fromkeys((*gaps, *report.notes)))

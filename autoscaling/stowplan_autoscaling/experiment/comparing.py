@@ -21,7 +21,7 @@ from .measuring import Measures
 from .plan import BACKTEST, Plan
 from .runner import Runner
 from .wording import counted
-from .wording.parts import backtest_sentence
+from .wording.parts import poor_replay
 from .wording.provisional import first_figures
 from .writing import write_comparison
 
@@ -166,7 +166,8 @@ class _EarlyLines:
             backtest = backtest_of(self._plan.first, _baseline_runs(self._plan, self._root, found)[:1])
             if backtest is not None:
                 self._has_backtest = True
-                self._tell(f"provisional: {backtest_sentence(backtest)}")
+                if doubt := poor_replay(backtest):
+                    self._tell(f"provisional: {doubt}")
         for line in () if self._has_figures else first_figures(self._plan, found):
             self._has_figures = True
             self._tell(line)

@@ -12,7 +12,7 @@ from stowplan_autoscaling.answers.blocks import Table
 from stowplan_autoscaling.answers.durations import seconds
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.tuning.answer import REQUESTS_TITLE, answer_of
+from stowplan_autoscaling.tuning.answer import CONTAINER, answer_of
 from stowplan_autoscaling.tuning.curves import Replicas, WorkloadCurves, read_curves
 from stowplan_autoscaling.tuning.result import ContainerAdvice, ResourceAdvice, TuningReport
 from stowplan_autoscaling.tuning.rules import CPU, MEMORY
@@ -49,7 +49,7 @@ _MEMORY: Final = _Resource(MEMORY, "Memory", "peak", "MiB", _MIB, _MIB)
 def advice_section(report: TuningReport, folder: Path, charts: Charts, *more: Child, chart: Child = None) -> Markup:
     """Return the section "Advice", with this table in the place of the terminal's."""
     answer, names = answer_of(report), RealNames(report.rollouts)
-    blocks = [block for block in answer.blocks if not (isinstance(block, Table) and block.title == REQUESTS_TITLE)]
+    blocks = [block for block in answer.blocks if not (isinstance(block, Table) and CONTAINER in block.columns)]
     table = _table(names.view(report), names.view(read_curves(folder)), charts)
     return answer_section("advice", replace(answer, blocks=blocks), *more, chart=chart, picture=Picture(table))
 
@@ -93,7 +93,7 @@ def _table(report: TuningReport, curves: dict[str, WorkloadCurves], charts: Char
             class_="controls",
         ),
         _legend(has_replicas=has_replicas) if curves else None,
-        scrolling(tag("table", tag("thead", head), tag("tbody", body)), label=REQUESTS_TITLE),
+        scrolling(tag("table", tag("thead", head), tag("tbody", body)), label="Requests by container"),
         tag("p", tag("button", "Show more", type="button", class_="more", hidden=True)),
         id="advice-table",
         data_page=str(_PAGE),

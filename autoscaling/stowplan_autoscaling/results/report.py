@@ -533,6 +533,8 @@ class Recovery(ReportPart, frozen=True, kw_only=True):
     uncertain_webhooks: tuple[str, ...] = ()
     lost_majority: tuple[str, ...] = ()
     """These StatefulSets, whose need is not known, kept a ready pod but not a majority."""
+    need_new_node: dict[str, int] = {}
+    """By workload, the pods that run on a node that came after the faults, and fit on none that is left."""
     hourly_before: float = 0.0
     hourly_after: float = 0.0
     nodes: tuple[NodeShare, ...] = ()

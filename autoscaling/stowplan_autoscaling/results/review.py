@@ -75,6 +75,9 @@ class StaticFinding(ReportPart, frozen=True, kw_only=True):
     """The reason behind it, or for a budget the cause of node-kept. docs/reference/findings.md lists them."""
     is_downtime: bool = False
     """Whether the workload loses ready pods, in each rollout or when the change is applied."""
+    title: str = ""
+    """With `why`, these are the parts of `message`, as in a finding of a run."""
+    why: tuple[str, ...] = ()
 
 
 class RolloutCourse(ReportPart, frozen=True, kw_only=True):

@@ -3,141 +3,208 @@
 from __future__ import annotations
 
 import math
+from dataclasses import replace
 from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table
+from stowplan_autoscaling.answers.sentences import as_sentences, headline_and_rest
 from stowplan_autoscaling.ecosystem.real_names import RealNames
-from stowplan_autoscaling.experiment.wording.parts import backtest_sentence
+from stowplan_autoscaling.experiment.wording import money
+from stowplan_autoscaling.experiment.wording.parts import backtest_sentence, is_poor
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.results.findings.templates import capitalized
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 
-from .result import ContainerAdvice, TuningReport
+from .result import ChangeReport, ContainerAdvice, ResourceAdvice, TuningReport
 from .rules import CPU, MEMORY
+from .sentences import totals
 from .settings import quantity
 from .usage import DAY
-from .wording import BY_HAND, COVERAGE, ELSEWHERE, evidence, how_to_resume, notes
+from .wording import BY_HAND, COVERAGE, ELSEWHERE, LEFT_ALONE, evidence, how_to_resume, notes
 
-REQUESTS_TITLE: Final = "Requests by container"
+CONTAINER: Final = Column("Container", "name")
+"""The first column of the table of requests."""
 
 _REASONS: Final = (Column("object"), Column("change"), Column("reason"))
-_TABLE_WIDTH: Final = 100
 _MIB: Final = 2**20
-_CONTAINERS: Final = 10
-_CHANGES: Final = 6
+_LINES: Final = 40
+_CONTAINERS: Final = 8
+_CHANGES: Final = 5
 _NOTES: Final = 3
+_EARLY_ROWS: Final = 5
 _SHORTER: Final = 0.5
 """The table shows each history if one is shorter than this share of the cluster's."""
-_MOST: Final = {BY_HAND: None, ELSEWHERE: _CHANGES}
-"""What the patches need from the user is never cut."""
 
 
 def provisional_answer(report: TuningReport) -> Answer:
     """Return the result and the largest changes of advice that is not checked yet."""
     report = RealNames(report.rollouts).view(report)
-    return Answer("provisional advice", [Paragraph(report.summary, "headline"), _requests(report)])
+    return Answer("provisional advice", [_headline(report)[0], replace(_requests(report), most=_EARLY_ROWS)])
 
 
 def answer_of(report: TuningReport, command: str = "stowplan tune") -> Answer:
     """Return the result, the changes, and then the notes. `command` checks what a quick search did not."""
     report = RealNames(report.rollouts).view(report)
-    repairs, savings = [], []
-    for change in report.changes:
-        cells = [Cell(change.subject), Cell(change.text), Cell(change.reason)]
-        if change.is_repair:
-            repairs.append(cells)
-        else:
-            savings.append(cells)
+    repairs = [_repair(report, change) for change in report.changes if change.is_repair]
+    savings = [
+        [Cell(change.subject), Cell(change.text), Cell(change.reason)]
+        for change in report.changes
+        if not change.is_repair
+    ]
     blocks: list[Block] = [
-        Paragraph(report.summary, "headline"),
-        Paragraph(_unchecked(report, command)),
-        Paragraph(how_to_resume(report)),
-        Paragraph(backtest_sentence(report.backtest)),
-        Table("Repairs", _REASONS, repairs, most=_CHANGES),
+        *_headline(report),
+        Listing("Repairs", repairs, most=_CHANGES, least=2),
+        Listing("Side effects", list(map(as_sentences, report.side_effects))),
         _requests(report),
+        _autoscalers(report),
         Listing("Other changes", _other_changes(report), most=_CHANGES, least=_NOTES),
     ]
     for title, items in notes(report):
-        if title != COVERAGE:
-            blocks.append(Listing(title, items, most=_MOST.get(title, _NOTES)))
-        else:
+        if title == COVERAGE:
             has_doubts = report.coverage and (report.coverage.gaps or report.coverage.warnings)
             blocks.append(Listing(title, items, is_folded=not has_doubts))
+        elif title == LEFT_ALONE:
+            blocks.append(Listing(title, items, most=_CHANGES, least=_NOTES))
+        else:
+            # What the patches need from the user is never cut.
+            blocks.append(Listing(title, items, most={BY_HAND: None, ELSEWHERE: _CHANGES}.get(title, _NOTES)))
+    checked, caveats = _checked(report, command), list(map(as_sentences, report.caveats))
     blocks += [
+        Listing("Checked", [*checked, *caveats], most=len(checked) + 1, least=max(len(checked), 1)),
         Table("Reasons for the savings", _REASONS, savings, is_folded=True),
-        Listing("Evidence", [evidence(report)] if report.status == "tuned" else [], is_folded=True),
+        Listing("Evidence", [totals(report), evidence(report)] if report.status == "tuned" else [], is_folded=True),
     ]
     title = "tuning advice" if report.name == WRITTEN_NAME else f"tuning {report.name}"
     if report.is_quick:
-        return Answer(f"quick {title}", blocks)
-    return Answer(f"{title}, not fully checked" if report.unchecked else title, blocks)
+        title = f"quick {title}"
+    elif report.unchecked:
+        title += ", not fully checked"
+    return Answer(title, blocks, lines=_LINES)
 
 
-def _unchecked(report: TuningReport, command: str) -> str:
-    if not report.is_quick:
-        return ""
-    *others, last = report.unchecked
-    what = "them, and what is left out," if report.left_out else "them"
-    return f"Unchecked: {', '.join(others)} and {last}. `{command}` checks {what} and measures the saving."
+def _headline(report: TuningReport) -> list[Paragraph]:
+    """Return the headline, and what else must be read before the changes."""
+    # A report without advice, or of an earlier release, has only its summary.
+    summary = as_sentences(report.summary.removesuffix(report.notice))
+    first, rest = (report.headline, "") if report.headline else headline_and_rest(summary)
+    if report.headline and report.saving is None:
+        rest = as_sentences(report.cost_basis)
+    rest = f"{rest} {as_sentences(how_to_resume(report))}".strip()
+    return [Paragraph(first, "headline"), Paragraph(rest, is_apart=True)]
+
+
+def _checked(report: TuningReport, command: str) -> list[str]:
+    """Return how the figures were made, and what was not tested."""
+    has_cost_doubt = bool(report.cost_basis) and report.saving is None
+    lines = [] if has_cost_doubt else [report.cost_basis]
+    # A close match of the totals would contradict a doubt about the cost.
+    if report.backtest and (not has_cost_doubt or is_poor(report.backtest)):
+        lines = [" ".join([*lines, backtest_sentence(report.backtest)])]
+    if report.repair_cost is not None and report.repair_cost > 0:
+        lines.append(f"The repairs alone add {money(report.repair_cost, report.currency)} a month.")
+    lines.append(report.notice)
+    if report.is_quick:
+        if any(row.hpa_edits for row in report.containers):
+            lines.append("The new HPA settings were not tested for a lost node.")
+        *others, last = report.unchecked
+        what = "them, and what is left out," if report.left_out else "them"
+        lines.append(
+            f"{', '.join(others)} and {last} were not checked. `{command}` checks {what} and measures the saving."
+        )
+    return [as_sentences(line) for line in lines if line]
+
+
+def _repair(report: TuningReport, change: ChangeReport) -> str:
+    """Say why a workload needs a repair. The tables have its edits, unless it has no containers there."""
+    name = Key.parse(change.subject).path
+    if not any(row.workload == change.subject for row in report.containers):
+        return as_sentences(f"{name}: {change.text}. {change.reason}")
+    if change.reason.startswith("It "):
+        return as_sentences(f"{name} {change.reason.removeprefix('It ')}")
+    return as_sentences(f"{name}: {change.reason}")
 
 
 def _requests(report: TuningReport) -> Table:
     """Return the table by container. It shows no amounts of money, as one patch alone may remove no node."""
     columns = [
-        Column("workload", "name"),
-        Column("container", "name", longest=11),
-        *(Column(resource, "figure", state) for resource in ("CPU", "RAM") for state in ("now", "new")),
-        Column("share", "figure", "of cuts"),
-        Column("CPU", "figure", "p95"),
-        Column("RAM", "figure", "peak"),
+        CONTAINER,
+        Column("CPU request", "value"),
+        Column("Memory request", "value"),
+        Column("CPU p95", "figure"),
+        Column("Memory peak", "figure"),
     ]
-    changed = list(filter(_is_changed, report.containers))
+    repaired = {change.subject for change in report.changes if change.is_repair}
+    # A repair matters more than any saving.
+    changed = sorted(filter(_is_changed, report.containers), key=lambda row: row.workload not in repaired)
     histories = {(row.workload, row.container): row.history for row in report.requests}
     lengths = [histories.get((row.workload, row.container), 0.0) for row in changed]
     shows_history = any(0 < length < _SHORTER * report.history for length in lengths)
     if shows_history:
-        columns.append(Column("history", "figure", "days"))
+        columns.append(Column("Days", "figure"))
     rows = []
     for row, length in zip(changed, lengths, strict=True):
         texts = [
-            Key.parse(row.workload).path,
-            row.container,
-            _amount(CPU, row.cpu.request),
-            _amount(CPU, row.cpu.advised_request),
-            _amount(MEMORY, row.memory.request),
-            _amount(MEMORY, row.memory.advised_request),
-            f"{row.share:.0%}",
+            _container_name(report, row),
+            _from_to(CPU, row.cpu.request, row.cpu.advised_request),
+            _from_to(MEMORY, row.memory.request, row.memory.advised_request),
             _amount(CPU, row.cpu.usage),
             _amount(MEMORY, math.ceil(row.memory.usage / _MIB) * _MIB),
         ]
         if shows_history:
             texts.append(f"{length / DAY:.1f}")
         rows.append([Cell(text) for text in texts])
-    return Table(REQUESTS_TITLE, columns, rows, most=_CONTAINERS, keeps_columns=True, width=_TABLE_WIDTH)
+    return Table("", columns, rows, most=_CONTAINERS, is_plain=True)
+
+
+def _container_name(report: TuningReport, row: ContainerAdvice) -> str:
+    """Return the workload, and the container too unless it is the only one."""
+    name = Key.parse(row.workload).path
+    is_alone = sum(other.workload == row.workload for other in report.containers) == 1
+    return name if is_alone else f"{name} {row.container}"
+
+
+def _autoscalers(report: TuningReport) -> Table:
+    """Return a row for each autoscaler that changes, and a column for each of their changed settings."""
+    edits = {row.workload: {edit.field: edit for edit in row.hpa_edits} for row in report.containers if row.hpa_edits}
+    fields = list(dict.fromkeys(field for own in edits.values() for field in own))
+    titles = [capitalized(f"{field.removeprefix('HPA ')} ").strip() for field in fields]
+    rows = []
+    for workload, own in edits.items():
+        texts = [f"{own[field].before} → {own[field].after}" if field in own else "-" for field in fields]
+        rows.append([Cell(text) for text in (Key.parse(workload).path, *texts)])
+    columns = [Column("HPA", "name"), *(Column(title, "value") for title in titles)]
+    return Table("", columns, rows, most=_CHANGES, is_plain=True)
 
 
 def _is_changed(row: ContainerAdvice) -> bool:
-    return row.share > 0 or any(amounts.request != amounts.advised_request for amounts in (row.cpu, row.memory))
+    return any(amounts.request != amounts.advised_request for amounts in (row.cpu, row.memory))
 
 
 def _amount(resource: str, amount: int) -> str:
     return quantity(resource, amount) if amount else "-"
 
 
+def _from_to(resource: str, before: int, after: int) -> str:
+    old, new = (quantity(resource, amount) if amount else "none" for amount in (before, after))
+    return old if old == new else f"{old} → {new}"
+
+
 def _other_changes(report: TuningReport) -> list[str]:
-    """Return what the table lacks: settings of the cluster, lower limits and HPA settings."""
+    """Return what the tables lack: settings of the cluster, and limits."""
     lines = []
     for change in report.changes:
         if change.is_cluster_setting:
-            saving = f", saving {report.saving * change.share:,.0f} {report.currency}/month" if report.saving else ""
-            lines.append(f"{change.subject}: {change.text}{saving}")
-    repairs = {
-        (Key.parse(change.subject).path, edit) for change in report.changes if change.is_repair for edit in change.edits
-    }
+            line = f"{change.subject}: {change.text}."
+            if report.saving:
+                line += f" That saves {money(report.saving * change.share, report.currency)} a month."
+            lines.append(line)
     for row in report.containers:
-        name = Key.parse(row.workload).path
-        if any(amounts.advised_limit < amounts.limit for amounts in (row.cpu, row.memory)):
-            lines.append(f"{name}: the limits of {row.container} fall with its requests")
-        if edits := [edit.text for edit in row.hpa_edits if (name, edit) not in repairs]:
-            untested = " (not tested for a lost node)" if report.is_quick else ""
-            lines.append(f"{name}: {', '.join(edits)}{untested}")
-    return list(dict.fromkeys(lines))
+        resources: dict[str, ResourceAdvice] = {CPU: row.cpu, MEMORY: row.memory}
+        limits = [
+            f"{resource} limit {_from_to(resource, amounts.limit, amounts.advised_limit)}"
+            for resource, amounts in resources.items()
+            if amounts.limit != amounts.advised_limit
+        ]
+        if limits:
+            lines.append(f"{_container_name(report, row)}: {', '.join(limits)}.")
+    return lines

@@ -174,5 +174,9 @@ class TuningReport(ReportPart, frozen=True, kw_only=True):
     """Whether only the workloads that scale were validated in runs. The saving is then an estimate, or is missing."""
     left_out: tuple[Note, ...] = ()
     """The advice of a quick search that only runs of the whole cluster can check."""
+    headline: str = ""
+    """With `cost_basis` and `side_effects`, the parts of the `summary` of a search that has advice."""
+    cost_basis: str = ""
+    side_effects: tuple[str, ...] = ()
     has_short_history: bool = False
     """Whether `history` is less than a week. The summary then ends with `notice`."""

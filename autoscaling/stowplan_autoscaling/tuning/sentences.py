@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.experiment.wording import amount, counted, money, percent
+from stowplan_autoscaling.experiment.wording import amount, counted, money, percent, share_of
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.results.review import StaticFinding
@@ -23,6 +23,42 @@ from .usage import WEEK, Lookback
 
 _FEWER: Final = 0.95
 _UNEVEN: Final = 1.5
+
+
+class CostEffect(NamedTuple):
+    """What advice does to the cost: the words that follow "This advice", and a sentence on how that is known."""
+
+    clause: str = ""
+    basis: str = ""
+
+
+UNPRICED: Final = CostEffect()
+"""The effect of provisional advice, which nothing has priced yet."""
+
+
+def with_summary(
+    report: TuningReport, repaired: Sequence[Subject], cost: CostEffect, side_effects: Sequence[str]
+) -> TuningReport:
+    """Return the report of some advice with its headline, and with a summary that is made of all parts."""
+    clauses = [cost.clause or ("frees room" if len(repaired) < len(report.changes) else "")]
+    if repaired:
+        clauses.append(f"repairs {'one workload' if len(repaired) == 1 else counted(len(repaired), 'workload')}")
+    headline = f"This advice {', and '.join(filter(None, clauses))}."
+    if report.unchecked and not report.is_quick:
+        headline = f"Not fully checked: {' and '.join(report.unchecked)} did not finish. {headline}"
+    elif report.trade_offs:
+        headline += f" It makes {counted(len(report.trade_offs), 'drill')} worse."
+    elif not cost.clause and len(repaired) < len(report.changes) and cost != UNPRICED:
+        headline += " No saving is shown."
+    sentences = [headline, _repairs(repaired, report) if repaired else "", totals(report), cost.basis, *side_effects]
+    summary = " ".join(filter(None, sentences))
+    return replace(report, summary=summary, headline=headline, cost_basis=cost.basis, side_effects=tuple(side_effects))
+
+
+def monthly_clause(saving: float, share: float, currency: str, *, is_estimate: bool) -> str:
+    """Return the clause for a monthly saving, which is negative for an added cost."""
+    size = f"{money(abs(saving), currency)} a month ({share_of(share)})"
+    return f"{'saves' if saving > 0 else 'adds'} {'an estimated ' if is_estimate else ''}{size}"
 
 
 def saving_reason(subject: Subject, setting: Setting, before: Use, after: Use, on_queue: str) -> str:
@@ -50,17 +86,18 @@ def saving_reason(subject: Subject, setting: Setting, before: Use, after: Use, o
     return " ".join(sentences)
 
 
-def request_changes(report: TuningReport) -> str:
-    """Say in a clause how the cluster's replicas and requests change."""
+def totals(report: TuningReport) -> str:
+    """Say how the cluster's replicas and requests change."""
     before, after = report.totals
-    return ", ".join(
+    changes = ", ".join(
         f"{title} {percent(getattr(after, name) / getattr(before, name) - 1)}"
         for title, name in (("replica-hours", "replica_hours"), ("CPU requests", "cpu"), ("memory requests", "memory"))
         if getattr(before, name)
     )
+    return f"In total: {changes}." if changes else ""
 
 
-def repairs(repaired: Sequence[Subject], report: TuningReport) -> str:
+def _repairs(repaired: Sequence[Subject], report: TuningReport) -> str:
     """Say how many workloads have too little of what, and what their repair adds."""
     cores = gib = 0.0
     lacking = set()
@@ -79,8 +116,8 @@ def repairs(repaired: Sequence[Subject], report: TuningReport) -> str:
     text = f"{counted(len(repaired), 'workload')} {fault}"
     adds = [f"{added:,.2f} {unit}" for added, unit in ((cores, "cores"), (gib, "GiB")) if added]
     if report.repair_cost is not None and report.repair_cost > 0:
-        adds.append(f"{money(report.repair_cost, report.currency)}/month")
-    return f"{text}; the repair adds {' and '.join(adds)}." if adds else f"{text}."
+        adds.append(f"{money(report.repair_cost, report.currency)} a month")
+    return f"{text}. The repair adds {' and '.join(adds)}." if adds else f"{text}."
 
 
 def _lacking(today: Setting, repaired: Setting) -> set[str]:
@@ -115,8 +152,8 @@ def in_batches(report: TuningReport) -> Iterator[str]:
     """Yield a sentence if the patches are too many to apply at once."""
     if report.batches > 1:
         yield (
-            f"Apply the patches in at least {report.batches} batches of similar size, and let each finish its rollout: "
-            "all at once, they would saturate kube-controller-manager and delay scale-ups."
+            f"Apply the patches in at least {report.batches} batches of similar size, and let each finish its rollout. "
+            "All at once, they would saturate kube-controller-manager and delay scale-ups."
         )
 
 
@@ -131,7 +168,7 @@ def nothing_to_change(report: TuningReport, subjects: Mapping[str, Subject]) -> 
     if any(subject.sizing.faults or subject.sizing.unrepaired for subject in subjects.values()):
         return "Nothing is patched, although workloads need repairs: see why below."
     if held := [subject for subject in subjects.values() if subject.held_back]:
-        return f"Nothing is patched: the advice for {counted(len(held), 'workload')} is held back; see why below."
+        return f"Nothing is patched: the advice for {counted(len(held), 'workload')} is held back. See why below."
     if report.by_hand or any(subject.choice for subject in subjects.values()):
         return "Nothing is patched, but there are changes to consider: see below."
     if report.dropped:

@@ -8,7 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Difference
-from stowplan_autoscaling.experiment.wording import money, percent, seconds, share_of
+from stowplan_autoscaling.experiment.wording import percent, seconds
 from stowplan_autoscaling.experiment.wording.parts import cost_range
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
@@ -25,15 +25,16 @@ from .releases import release_notes
 from .result import SCHEMA, ChangeReport, ContainerAdvice, Note, Point, TuningReport
 from .search import Search
 from .sentences import (
+    CostEffect,
     estimated_prices,
     in_batches,
+    monthly_clause,
     nothing_to_change,
-    repairs,
-    request_changes,
     saving_reason,
     slower_rollouts,
     usage_caveats,
     with_history,
+    with_summary,
 )
 from .trials import Run
 from .unpatched import operator_notes
@@ -121,10 +122,9 @@ def _result_of(search: Search, comparison: ComparisonReport | None) -> TuningRep
         containers=tuple(_containers(search, confirmed, changes)),
         saving=round(-cost.median, 2) if cost and is_saving else None,
     )
-    sentences = [_summary(search, report, comparison), *_about_drills(search), *in_batches(report)]
-    if report.unchecked:
-        sentences.insert(0, f"Not fully checked: {' and '.join(report.unchecked)} did not finish.")
-    return replace(report, summary=" ".join(sentences))
+    repaired = [search.subjects[change.subject] for change in changes if change.is_repair]
+    side_effects = [*_about_drills(search), *_side_effects(search, comparison), *in_batches(report)]
+    return with_summary(report, repaired, _cost_effect(search, report, comparison), side_effects)
 
 
 def _containers(search: Search, confirmed: Confirmed, changes: Sequence[ChangeReport]) -> list[ContainerAdvice]:
@@ -246,36 +246,32 @@ def _reason(search: Search, change: Change, confirmed: Confirmed) -> str:
     return saving_reason(subject, setting, before, after, on_queue)
 
 
-def _summary(search: Search, report: TuningReport, comparison: ComparisonReport) -> str:
-    """Say what is repaired and at what cost, what all changes together do, and what gets worse for it."""
-    assert search.confirmed is not None
+def _cost_effect(search: Search, report: TuningReport, comparison: ComparisonReport) -> CostEffect:
     before, after = report.totals
-    effects = request_changes(report)
-    repaired = [search.subjects[change.subject] for change in report.changes if change.is_repair]
-    sentences = [repairs(repaired, report)] if repaired else []
-    lead = "With the savings" if 0 < len(repaired) < len(report.changes) else "In total" if repaired else "Frees room"
     cost = _cost_difference(comparison)
     if doubt := _doubt_about_cost(search, comparison):
         shown = f" (the runs show {percent(after.cost / before.cost - 1)})" if before.cost else ""
-        sentences.append(f"{lead}: {effects}. The effect on cost is not evaluated{shown}: {doubt}.")
-    elif cost is not None and cost.outcome in {"better", "worse"}:
-        verb = "Saves" if cost.outcome == "better" else "Adds"
-        size = f"{'an estimated ' * comparison.is_estimate}{money(abs(cost.median), report.currency)}/month"
-        sentences.append(f"{verb} {size} ({share_of(cost.share or 0.0)}){' in total' * bool(repaired)}: {effects}.")
-    elif not has_autoscaler(search.trials.today):
-        sentences.append(f"{lead}: {effects}. The cost stays, because no node autoscaler adds or removes nodes.")
-    elif abs(after.cost - before.cost) > SAME_COST * before.cost:
-        sentences.append(
-            f"{lead}: {effects}. The change in cost, {percent(after.cost / before.cost - 1)}, is inconclusive."
-        )
-    else:
-        sentences.append(f"{lead}: {effects}. The cost stays, because the same nodes run.")
+        return CostEffect(basis=f"The effect on cost is not evaluated{shown}: {doubt}.")
+    if cost is not None and cost.outcome in {"better", "worse"}:
+        clause = monthly_clause(-cost.median, cost.share or 0.0, report.currency, is_estimate=comparison.is_estimate)
+        return CostEffect(clause)
+    if not has_autoscaler(search.trials.today):
+        return CostEffect(basis="The cost stays, because no node autoscaler adds or removes nodes.")
+    if abs(after.cost - before.cost) > SAME_COST * before.cost:
+        return CostEffect(basis=f"The change in cost, {percent(after.cost / before.cost - 1)}, is inconclusive.")
+    return CostEffect(basis="The cost stays, because the same nodes run.")
+
+
+def _side_effects(search: Search, comparison: ComparisonReport) -> list[str]:
+    """Say what gets worse for the advice."""
+    assert search.confirmed is not None
+    sentences = []
     accepted = search.judge.accepted_downtime(*search.confirmed[:3])
     if down := [
         Key.parse(name).path for name in sorted(accepted, key=lambda name: -accepted[name]) if accepted[name] > 0
     ]:
         sentences.append(
-            f"Side effect: removing nodes evicts workloads that have no spare replica, so {some_of(down, 2)} "
+            f"Removing nodes evicts workloads that have no spare replica. So {some_of(down, 2)} "
             f"{'is' if len(down) == 1 else 'are'} down up to {seconds(max(accepted.values()))} longer in all. "
             "Add a replica and a PDB, or refuse that with --allow downtime=0s."
         )
@@ -284,11 +280,11 @@ def _summary(search: Search, report: TuningReport, comparison: ComparisonReport)
         sentences.append(f"Jobs of {some_of(late, 2)} wait up to {seconds(max(waits.values()))} longer for a node.")
     for ruling in comparison.rulings_of(TUNED, "price"):
         if family_of(ruling.metric) == "workRepeated":
-            sentences.append(f"Side effect: evicted jobs begin again, which {ruling.text}.")
+            sentences.append(f"Evicted jobs begin again, which {ruling.text}.")
             break
     if comparison.review is not None:
         sentences += slower_rollouts(comparison.review.slowed)
-    return " ".join(sentences)
+    return sentences
 
 
 def _unconfirmed(search: Search) -> str:

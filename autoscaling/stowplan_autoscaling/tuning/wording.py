@@ -6,8 +6,10 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import Final
 
+from stowplan_autoscaling.answers.sentences import as_sentences
 from stowplan_autoscaling.experiment.wording import amount, counted, percent, seconds
 from stowplan_autoscaling.experiment.wording.parts import coverage_lines
+from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.errors import some_of
 
 from .changes import Change
@@ -18,7 +20,10 @@ from .trials import Run
 BY_HAND: Final = "By hand"
 ELSEWHERE: Final = "Outside the Kustomize component"
 COVERAGE: Final = "Coverage"
+LEFT_ALONE: Final = "Left alone"
 
+_NAMED_FIRST: Final = 2
+_MOST_NAMED: Final = 15
 _WEEK: Final = 7 * 86_400
 
 
@@ -86,13 +91,12 @@ def how_to_resume(report: TuningReport) -> str:
 def notes(report: TuningReport) -> list[tuple[str, list[str]]]:
     """Return the report's lists of notes that are not empty, with their headings."""
     found = (
-        (BY_HAND, [f"{each.subject}: {each.manual}" for each in report.changes if each.manual]),
-        (ELSEWHERE, [f"{each.subject}: {each.reason}." for each in report.by_hand]),
+        (BY_HAND, [as_sentences(f"{each.subject}: {each.manual}") for each in report.changes if each.manual]),
+        (ELSEWHERE, [as_sentences(f"{each.subject}: {each.reason}") for each in report.by_hand]),
         ("Opportunities", _by_reason(report.opportunities)),
         ("Left out", _by_reason(report.left_out)),
         ("Dropped", _by_reason(report.dropped)),
-        ("Left alone", _by_reason(report.left_alone)),
-        ("Caveats", list(report.caveats)),
+        (LEFT_ALONE, _by_reason(report.left_alone)),
         (COVERAGE, coverage_lines(report.coverage)),
     )
     return [(heading, items) for heading, items in found if items]
@@ -102,4 +106,9 @@ def _by_reason(found: Sequence[Note]) -> list[str]:
     subjects: dict[str, list[str]] = defaultdict(list)
     for each in found:
         subjects[each.reason].append(each.subject)
-    return [f"{some_of(names)}: {reason}." for reason, names in subjects.items()]
+    lines = []
+    for reason, names in subjects.items():
+        first, others = names[:_NAMED_FIRST], [Key.parse(name).path or name for name in names[_NAMED_FIRST:]]
+        also = f" The same holds for {some_of(others, _MOST_NAMED)}." if others else ""
+        lines.append(as_sentences(f"{', '.join(first)}: {reason}") + also)
+    return lines

@@ -49,6 +49,9 @@ class Showing:
     """The options that name the cluster and its history. Only the terminal shows them, as pages are shared."""
     price_options: Sequence[str] = ()
     """Those of them that name files which a recording does not hold."""
+    change_files: Sequence[str] | None = None
+    """The options that name the files of the change, or None if a suggested command cannot repeat the change."""
+    sets: Sequence[str] = ()
     reads_history: bool = False
     """Whether the command has --history, and not --duration."""
     quiet: bool = False
@@ -82,6 +85,7 @@ def ask(question: Question, showing: Showing) -> int:
         check_parquet()
     terminal = _Terminal(question, showing)
     with ExitStack() as lock:
+        lock.callback(terminal.release_warnings)
         with file_errors(question.results or "the results"):
             answer = lock.enter_context(answered(replace(question, stop=terminal.is_stopped), terminal))
         report, root, showing = answer.report, answer.results, terminal.showing
@@ -92,6 +96,7 @@ def ask(question: Question, showing: Showing) -> int:
         if showing.parquet:
             _write_parquet(report, root)
         page = (showing.report or str(Path(root, _PAGE))) if showing.with_report else ""
+        terminal.release_warnings(report)
         with reader_may_leave():
             if answer.drills is not None:
                 _show_drills(answer.drills, showing)
@@ -114,6 +119,8 @@ class _Terminal(Listener):
         self.shows_early_figures = not showing.quiet
         self.stop = Stop()
         self._warned: set[str] = set()
+        self._held: dict[str, str] = {}
+        """The lines of the warnings that the answer may state itself, by their texts."""
 
     def is_stopped(self) -> bool:
         """Return whether a signal has asked the runs to stop."""
@@ -139,11 +146,11 @@ class _Terminal(Listener):
         from .output.answer import print_answer
 
         text = StringIO()
-        print_answer(answer_of(report, options=self.showing.input_options), text, {})
+        print_answer(answer_of(report).outline, text, {})
         if report.scope.is_replayed:
-            self.note("provisional: the answer of a small run follows; --quick would stop at it")
+            self.note("provisional: the answer of a small run follows. --quick would stop at it")
         else:
-            self.note("provisional: the answer without a replay follows; --no-replay would stop at it")
+            self.note("provisional: the answer without a replay follows. --no-replay would stop at it")
         if self._display is not None:
             self._display.show(text.getvalue().rstrip())
         self.note("the whole cluster runs now, and decides")
@@ -175,7 +182,7 @@ class _Terminal(Listener):
         showing = self.showing
         _check_report(showing, results)
         if not showing.quiet:
-            _warn(plan, self._warned)
+            self._warn(plan)
         if self._results is None:
             say(f"results go to {results}; use --results DIR to choose another directory", quiet=showing.quiet)
         faster = FASTER_REPLAY if showing.reads_history else FASTER_SIMULATION
@@ -187,6 +194,29 @@ class _Terminal(Listener):
             if plan.can_grow:
                 self._display.seeds = range(plan.seeds[0], plan.seeds[0] + plan.most_seeds)
             yield self._display
+
+    def _warn(self, plan: Plan) -> None:
+        """Print each new warning. Those about the recording wait for the answer, if a person reads that too."""
+        from stowplan_autoscaling.spec.option_terms import worded_for
+
+        recording = plan.first.spec.recording
+        held = (*recording.notes, *recording.warnings) if recording and self.showing.output == "table" else ()
+        of_recording = {worded_for(plan.first.simulation, text) for text in held}
+        for warning, line in _warning_lines(plan).items():
+            if warning not in self._warned:
+                self._warned.add(warning)
+                if warning in of_recording:
+                    self._held[warning] = line
+                else:
+                    click.echo(line, err=True)
+
+    def release_warnings(self, report: ComparisonReport | None = None) -> None:
+        """Print the warnings that have waited, except those whose first clause the answer about `report` shows."""
+        shown = " ".join(_screen(report, self.showing).lower().split()) if report and self._held else ""
+        for warning, line in self._held.items():
+            if warning.partition(";")[0].lower() not in shown:
+                click.echo(line, err=True)
+        self._held.clear()
 
     @contextmanager
     def drilling(self) -> Iterator[Progress]:
@@ -257,20 +287,20 @@ def executor_of(address: str | None, jobs: int | None) -> Executor:
         raise BadInput(f"--executor: {error}") from None
 
 
-def _warn(plan: Plan, warned: set[str]) -> None:
-    """Each warning once, with the candidates that it is about unless that is all of them."""
+def _warning_lines(plan: Plan) -> dict[str, str]:
+    """Return the line of each warning, with the candidates that it is about unless that is all of them."""
     from stowplan_autoscaling.spec.option_terms import is_from_options
 
     about: dict[str, list[str]] = {}
     for name, loaded in plan.loaded.items():
         for warning in loaded.warnings:
-            if warning not in warned:
-                about.setdefault(warning, []).append(name)
-    warned.update(about)
+            about.setdefault(warning, []).append(name)
     source = "" if is_from_options(plan.first.simulation) else f"{plan.source}: "
+    lines = {}
     for warning, names in about.items():
         whose = "" if len(names) == len(plan.loaded) else f"candidate{'s' * (len(names) > 1)} {', '.join(names)}: "
-        click.echo(one_line(f"stowplan: warning: {source}{whose}{warning}"), err=True)
+        lines[warning] = one_line(f"stowplan: warning: {source}{whose}{warning}")
+    return lines
 
 
 def _kept(report: ComparisonReport, root: str) -> str:
@@ -322,10 +352,23 @@ def _damage(report: ComparisonReport, root: str) -> str:
     return ""
 
 
+def _screen(report: ComparisonReport, showing: Showing) -> str:
+    """Return the text that the terminal will show of an answer."""
+    from stowplan_autoscaling.experiment.wording.answer import answer_of
+
+    from .output.answer import print_answer
+
+    text = StringIO()
+    print_answer(answer_of(report, details=showing.details), text, {}, details=showing.details)
+    return text.getvalue()
+
+
 def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> None:
     from stowplan_autoscaling.experiment.wording.answer import answer_of
 
     if showing.output == "table":
+        from stowplan_autoscaling.experiment.wording.repeating import GivenChange
+
         from .output.answer import print_answer
         from .output.compare_tables import print_comparison
 
@@ -338,8 +381,9 @@ def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> N
                 from stowplan_autoscaling.experiment.fix_patches import fix_patches
 
                 patches = fix_patches(report, root)
-            answer = answer_of(report, options=showing.input_options, patches=patches)
-            print_answer(answer, sys.stdout, {"results": root, "report": page})
+            change = None if showing.change_files is None else GivenChange(showing.change_files, showing.sets)
+            answer = answer_of(report, options=showing.input_options, patches=patches, change=change)
+            print_answer(answer, sys.stdout, {"map" if report.nodes else "report": page} if page else {"results": root})
     elif showing.output == "markdown":
         from stowplan_autoscaling.answers.markdown import markdown
 

@@ -85,7 +85,7 @@ def run_drill(options: Mapping[str, Any], of_cluster: Sequence[str]) -> int:
 
 def _print(report: DrillReport, options: Mapping[str, Any]) -> None:
     results = options["results"]
-    paths = {"results": str(Path(results))}
+    paths = {} if report.patches else {"results": str(Path(results))}
     if report.patches:
         paths["patches"] = ", ".join(str(Path(results, written.folder)) for written in report.patches)
     if not options["no_report"] and not report.is_interrupted:

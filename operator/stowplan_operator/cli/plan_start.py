@@ -47,6 +47,7 @@ def run_plan(options: Mapping[str, Any]) -> int:
         all_rows=options["all_rows"],
         quick=options["quick"],
         replays=not options["no_replay"],
+        tries_small_edits=options["details"] or options["output"] == "json",
         executor=lambda: executor_of(options["executor"], options["jobs"]),
     )
     price_options = []
@@ -59,6 +60,8 @@ def run_plan(options: Mapping[str, Any]) -> int:
         with_report=not options["no_report"],
         input_options=options.get("input_options", ()),
         price_options=price_options,
+        change_files=_change_files(question.proposal),
+        sets=question.proposal.sets,
         reads_history=True,
         quiet=options["quiet"],
     )
@@ -68,6 +71,16 @@ def run_plan(options: Mapping[str, Any]) -> int:
         if options["output"] == "markdown" and _is_in_change(failure.error, question.proposal):
             _show_mistake(failure.error)
         raise
+
+
+def _change_files(proposal: Proposal) -> list[str] | None:
+    """Return the options that name the files of a change, or None unless --set can be added to it."""
+    if proposal.base or proposal.migrate or proposal.scheduler_for or STDIN in (*proposal.files, *proposal.patches):
+        return None
+    words = ["--namespace", proposal.namespace] if proposal.namespace else []
+    for option, paths in (("-f", proposal.files), ("--patch", proposal.patches)):
+        words += [word for path in paths for word in (option, path)]
+    return words
 
 
 def _is_in_change(error: InputError, proposal: Proposal) -> bool:

@@ -129,7 +129,7 @@ class _Terminal(Listener):
         self.display.note("provisional: this advice is from the recorded usage, and is not checked yet")
         self.display.show(text.getvalue().rstrip())
         if not self._is_quick:
-            self.display.note("the whole cluster runs now, and decides; --quick would check this advice without that")
+            self.display.note("the whole cluster runs now, and decides. --quick would check this advice without that")
 
 
 @contextmanager
@@ -150,10 +150,8 @@ def _print(result: TuningReport, options: Mapping[str, Any]) -> None:
     root = Path(options["results"])
     with reader_may_leave():
         if options["output"] == "table":
-            paths = {"results": str(root)}
-            for name, folder in (("patches", PATCHES_FOLDER), ("undo", UNDO_FOLDER)):
-                if (root / folder).exists():
-                    paths[name] = str(root / folder)
+            has_patches = (root / PATCHES_FOLDER).exists()
+            paths = {"patches": str(root / PATCHES_FOLDER)} if has_patches else {"results": str(root)}
             if (root / COMPARISON_FILE).exists() and not options["no_report"]:
                 paths["report"] = str(root / REPORT_PAGE)
             command = shlex.join(["stowplan", "tune", *options["repeated_options"]])

@@ -5,14 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-from msgspec.structs import replace
-
 from stowplan_autoscaling.answers.blocks import Paragraph
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference, Finding
 from stowplan_autoscaling.experiment.wording import money, sentence
 from stowplan_autoscaling.experiment.wording.answer import answer_of, causes_of
-from stowplan_autoscaling.experiment.wording.changes import change_blocks
+from stowplan_autoscaling.experiment.wording.changes import change_lines
 from stowplan_autoscaling.experiment.wording.cluster_answer import cluster_findings
 from stowplan_autoscaling.experiment.wording.headline import cost_doubt
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY
@@ -87,9 +85,7 @@ def _candidate(answer: Answer, report: ComparisonReport, name: str) -> dict[str,
 
 def _changes(report: ComparisonReport, name: str) -> list[str]:
     """Return a line for each of the first objects that a candidate changes."""
-    own = tuple(candidate for candidate in report.candidates if candidate.is_baseline or candidate.name == name)
-    blocks = change_blocks(replace(report, candidates=own), details=False)
-    lines = list(blocks[0].items) if blocks else []
+    lines = change_lines(report, name)
     if len(lines) > MAX_ITEMS:
         return [*lines[: MAX_ITEMS - 1], f"and {len(lines) - MAX_ITEMS + 1:,} more"]
     return lines

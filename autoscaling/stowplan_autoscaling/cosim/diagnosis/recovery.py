@@ -29,6 +29,7 @@ from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.report import DrainBlocker, NodeShare, Recovery, RecoveryPoint, WorkloadHarm
 from stowplan_autoscaling.supply.pools import SPOT
 
+from .new_nodes import needing_new_nodes
 from .obstacles import Obstacle, drain_obstacles, owner_name
 from .settling import ScaleDowns
 from .shortages import Shortages, preemption_of, waits_for_node
@@ -136,6 +137,7 @@ class RecoveryWatch:
         self._scale_downs = ScaleDowns(world)
         self._shortages = Shortages(assembly)
         self._short_before: list[str] = []
+        self._old_nodes: set[str] = set()
         self._held: Counter[Obstacle] = Counter()
         self._timeline: list[RecoveryPoint] = []
         self._last = self._hourly = 0.0
@@ -251,6 +253,7 @@ class RecoveryWatch:
         """Follow the cluster before the faults. Without faults, the run ends when no more pods come or go."""
         workloads = self._workloads
         self._hourly = self._world.recorder.hourly
+        self._old_nodes = set(self._assembly.server.all("Node"))
         self._short_before = sorted(
             name
             for name, each in workloads.items()
@@ -380,6 +383,7 @@ class RecoveryWatch:
         else:
             changes = [self._begin + point.seconds for point in self._timeline[1:]]
             took = min((each for each in changes if each > self._troubled), default=self._troubled)
+        is_loss = upgrade is None and any(fault.traffic is None for fault in self._world.spec.faults)
         last = [point._replace(seconds=rounded(seconds - self._begin)) for point in self._timeline[-1:]]
         return Recovery(
             end=self._end,
@@ -404,6 +408,7 @@ class RecoveryWatch:
             may_return=() if upgrade is None else tuple(sorted(upgrade.may_return)),
             uncertain_webhooks=tuple(sorted(self._assembly.components.uncertain_webhooks)),
             lost_majority=tuple(sorted(filter(self._may_lack_quorum, self._workloads))),
+            need_new_node=needing_new_nodes(self._assembly, self._old_nodes) if is_loss else {},
             misrouted_seconds=max(
                 (each.misrouted_seconds for each in self._workloads.values() if each.loads), default=0.0
             ),

@@ -1,45 +1,46 @@
-"""Lay out the answer of `plan` and `compare`: verdict, old → new, cost, workloads, and harm with its fix."""
+"""Lay out the answer of `plan` and `compare`: the verdict, harm with its cause, the figures, the change, the checks."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import filterfalse
 from typing import Final
 
-import msgspec
-
-from stowplan_autoscaling.answers.blocks import Answer, Block, Listing, Paragraph, Table
+from stowplan_autoscaling.answers.blocks import Answer, Block, FindingCard, FindingList, Listing, Paragraph
+from stowplan_autoscaling.answers.sentences import as_sentences, headline_and_rest
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding, Ruling
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.results.findings import chains, identity, is_harmful, merged, rank
+from stowplan_autoscaling.results.findings import chains, identity, is_harmful, rank
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.findings.wording import has_trait, kept_by
-from stowplan_autoscaling.results.report import FindingCost
-from stowplan_autoscaling.spec.measures import measure_of
 
-from . import cost_tables, counted, parts, seconds, sentence
+from . import cost_tables, counted, parts, sentence
 from .changes import change_blocks
-from .cluster_answer import Patches, cluster_answer, is_about_cluster
-from .effect import mean_nodes, rebuilt_sentence, rollout_lines
+from .checked import checked_blocks
+from .cluster_answer import cluster_answer, is_about_cluster
+from .effect import mean_nodes
 from .explanations import change_explanations
-from .growth import first_limits, growth_headline, limit_listing
-from .headline import cost_sentence, headline, rulings_to_list
+from .finding_cards import Patches, finding_card
+from .growth import first_limits, growth_headline, limit_blocks
+from .harm_cards import CommandOf, gap_card, harm_cards, of_candidates
+from .headline import headline, rulings_to_list
 from .jobs import job_table
 from .labels import labels_of, with_group_names, with_labels
 from .narrowing import narrowed
 from .payback import payback_blocks
-from .sizes import alternative_blocks, workload_blocks
-from .small_changes import scope_sentence
+from .repeating import GivenChange, command_with_change
+from .sizes import alternative_blocks, comparison_blocks
 from .subject import Subject
 from .transitions import transition_blocks
 
 _LINES: Final = 30
+_LINES_OF_CHANGE: Final = 40
 _PAYBACK_LINES: Final = 15
-_FINDING_LINES: Final = 5
-_HARM_WORDS: Final = 40
+_CARDS: Final = 2
 
 
 def answer_of(
@@ -49,188 +50,161 @@ def answer_of(
     options: Sequence[str] = (),
     details: bool = False,
     patches: Patches | None = None,
+    change: GivenChange | None = None,
 ) -> Answer:
     """Return the answer. Without `with_costs`, it has no tables of who costs what.
 
-    `options` are those that a suggested command must repeat. With `details`, all blocks will be shown beside a table
-    of all metrics, so those that only sum up others are left out. `patches` stand in for long fixes in commands.
+    `options` and `change` are what a suggested command must repeat. With `details`, all blocks will be shown beside a
+    table of all metrics, so those that only sum up others are left out. `patches` stand in for long fixes in commands.
     """
     report = RealNames(report.rollouts).view(report)
     if is_about_cluster(report):
         return with_group_names(
-            cluster_answer(narrowed(report), options, with_costs=with_costs, patches=patches), report.node_groups
+            cluster_answer(narrowed(report), options, with_costs=with_costs, patches=patches, details=details),
+            report.node_groups,
         )
-    current, *others = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
     verdict = growth_headline(report) or headline(report)
-    if report.review is not None and (doubt := parts.poor_replay(report.backtest)):
-        verdict = replace(verdict, text=f"{verdict.text} {doubt}")
-    subjects = [Subject(report, candidate) for candidate in others]
-    causes = {one.name: causes_of(report, one) for one in others}
-    figures = _figures(report, current, others, details=details)
-    leading: list[Block] = []
-    following: list[Block] = []
+    first, rest = headline_and_rest(as_sentences(verdict.text))
+    blocks: list[Block] = [replace(verdict, text=first), Paragraph(rest, is_apart=True), parts.incomplete(report)]
     told: list[Finding] = []
-    if report.review is not None:
-        told = [finding for own in causes.values() for finding in own]
-        remaining = {subject.candidate.name: _remaining(subject, told) for subject in subjects}
-        told += [finding for own in remaining.values() for finding in own]
-        fixed = {
-            subject.candidate.name: [_fixed_line(subject, found) for found in subject.fixed()] for subject in subjects
-        }
-        left = {name: [finding.text for finding in own] for name, own in remaining.items()}
-        leading = [
-            *_harm(report, verdict, causes),
-            Listing("Fixed", parts.by_candidate(fixed), most=2),
-            Listing("Still a problem", parts.by_candidate(left), most=2),
-        ]
-        rollouts = {
-            other.name: [line for line in rollout_lines(report, other.name) if line not in verdict.text]
-            for other in others
-        }
-        sentences = {other.name: rebuilt_sentence(report, other.name) for other in others}
-        rebuilt = {name: [] if text in verdict.text else [text] for name, text in sentences.items()}
-        following = [
-            *map(Paragraph, parts.by_candidate(rebuilt)),
-            Listing("Next rollout", parts.by_candidate(rollouts)),
-            *_consequences(report, verdict, subjects),
-        ]
-        if len(others) == 1:
-            following.append(change_explanations(others[0], subjects[0].objects))
-    changes = change_blocks(report, details=details)
-    # Of several alternatives, the table is the answer.
-    middle = [*leading, *changes, *figures] if len(others) == 1 else [*changes, *figures, *leading]
-    blocks: list[Block] = [parts.incomplete(report), verdict, *middle, *following]
+    lines = _LINES
+    if report.review is None:
+        blocks += _ranking(report)
+    else:
+        command_of = partial(command_with_change, options=options, change=change)
+        of_change, told = _change_blocks(report, verdict.text, command_of, details=details)
+        blocks += of_change
+        lines = _LINES_OF_CHANGE
     if report.seeds:
-        elsewhere = _remaining_harm(narrowed(report)) if report.review else {}
-        lines = {name: [finding.text for finding in own if finding not in told] for name, own in elsewhere.items()}
-        blocks.append(Listing("Already a problem", parts.by_candidate(lines), most=2))
-        told += [finding for own in elsewhere.values() for finding in own]
         blocks += _background(narrowed(report), told, with_costs=with_costs)
     warnings = [text for text in parts.warnings(report) if sentence(text) not in report.assumptions]
     blocks.append(Listing("Warnings", warnings, is_folded=True))
-    # The rows of many changed workloads take no room from the harm.
-    rows = sum(len(table.rows) for table in figures if isinstance(table, Table) and table.keeps_columns)
-    # Nor do the findings that it fixes or leaves take room from the change.
-    if any(subject.fixed() or subject.remaining() for subject in subjects):
-        rows += _FINDING_LINES
-    if report.review and report.review.undo and len(others) == 1:
+    if report.review and report.review.undo and len(report.candidates) == 2:
         blocks = payback_blocks(report, report.review.undo, blocks)
-        rows += _PAYBACK_LINES
-    answer = with_labels(Answer(report.name, blocks, lines=_LINES + rows), labels_of(report))
+        lines += _PAYBACK_LINES
+    answer = with_labels(Answer(report.name, blocks, lines=lines), labels_of(report))
     return with_group_names(answer, report.node_groups)
 
 
-def _figures(
-    report: ComparisonReport, current: CandidateReport, others: Sequence[CandidateReport], *, details: bool
-) -> list[Block]:
+def _change_blocks(
+    report: ComparisonReport, verdict: str, command_of: CommandOf, *, details: bool
+) -> tuple[list[Block], list[Finding]]:
+    """Return the blocks below the headline about a change of a real cluster, and the findings that they tell."""
+    subjects = [Subject(report, candidate) for candidate in report.candidates if not candidate.is_baseline]
+    causes = {subject.candidate.name: causes_of(report, subject.candidate) for subject in subjects}
+    told = [found for own in causes.values() for found in own]
+    remaining = {subject.candidate.name: _remaining(subject, told) for subject in subjects}
+    told += [found for own in remaining.values() for found in own]
+    elsewhere = _remaining_harm(narrowed(report)) if report.seeds else {}
+    elsewhere = {name: [found for found in own if found not in told] for name, own in elsewhere.items()}
+    told += [found for own in elsewhere.values() for found in own]
+    fixed = {subject.candidate.name: [_fixed_line(subject, found) for found in subject.fixed()] for subject in subjects}
+    objections = [*_harm(report, causes, command_of), *_open_questions(report, verdict, subjects)]
+    figures = _figures(report, subjects, details=details)
+    # Of several alternatives, the table is the answer.
+    blocks: list[Block] = [*objections, *figures] if len(subjects) == 1 else [*figures, *objections]
+    blocks += [
+        *_side_effects(report, verdict, subjects),
+        *change_blocks(report, details=details),
+        Listing("Fixed", parts.by_candidate(fixed), most=2),
+        FindingList(_cards(remaining, command_of), title="Still a problem", most=_CARDS),
+        FindingList(_cards(elsewhere, command_of), title="Already a problem", most=1),
+    ]
+    if len(subjects) == 1 and not causes[subjects[0].candidate.name]:
+        blocks.append(change_explanations(subjects[0].candidate, subjects[0].objects))
+    return [*blocks, *checked_blocks(report, subjects, verdict)], told
+
+
+def _cards(findings: Mapping[str, Sequence[Finding]], command_of: CommandOf) -> list[FindingCard]:
+    return of_candidates(
+        {name: [finding_card(found, command_of(found)) for found in own] for name, own in findings.items()}
+    )
+
+
+def _ranking(report: ComparisonReport) -> list[Block]:
+    """Return the candidates of a Simulation that describes no real cluster, with their outcomes."""
     if not report.seeds:
         return []
-    basis = Paragraph(_basis(report), "note", link=("See the curves", "backtest") if report.backtest else None)
-    ranking = parts.ranking_table(report)
-    if report.review is None or report.has_own_goals:
-        return [ranking, Paragraph(parts.table_note(report), "note"), *transition_blocks(report), basis]
-    jobs = job_table([current, *others], is_relevant=any(Subject(report, other).concerns_jobs for other in others))
-    blocks: list[Block]
-    if len(others) == 1:
-        cost = Paragraph(cost_sentence(report, current, others[0]), is_apart=True)
-        spread = Paragraph(parts.cost_range(report, others[0].name))
-        blocks = [cost, spread, *transition_blocks(report), *workload_blocks(report, others[0]), jobs, basis]
-    else:
-        spreads = {one.name: [text] if (text := parts.cost_range(report, one.name)) else [] for one in others}
-        blocks = [
-            *alternative_blocks(report),
-            *map(Paragraph, parts.by_candidate(spreads)),
-            *transition_blocks(report),
-            jobs,
-            basis,
-        ]
-    return blocks if details else [*blocks, replace(ranking, title="Before and after", is_folded=True)]
-
-
-def _basis(report: ComparisonReport) -> str:
-    """Say what was run, and how well it matches the real cluster."""
-    if report.review is None:
-        return parts.backtest_sentence(report.backtest)
-    seeds = counted(len(report.seeds), "seed")
-    if report.backtest is None:
-        text = f"Simulated {seconds(report.duration)} of the present load with {seeds}, without history."
-    else:
-        window = f"{seconds(report.backtest.duration)} from {report.start[:10]}"
-        # The changed workloads have their own marks and gaps, and the error of the others does not matter here.
-        totals = msgspec.structs.replace(report.backtest, workloads=())
-        text = f"{window}, {seeds}. {parts.backtest_sentence(totals)}"
-    if scope := scope_sentence(report):
-        text = f"{scope} {text}"
-    if report.coverage and (elsewhere := [gap for gap in report.coverage.gaps if not gap.candidates]):
-        text += f" The details list {counted(len(elsewhere), 'gap')} elsewhere in the cluster."
-    return text
-
-
-def _harm(report: ComparisonReport, verdict: Paragraph, causes: dict[str, list[Finding]]) -> list[Listing]:
-    """Return the harm to any workload of the cluster, with its cause and its fix."""
-    harms = {name: _ruling_lines(report, name, report.rulings_of(name, "harm"), verdict) for name in causes}
-    checks = report.review.findings if report.review else ()
-    for name, lines in harms.items():
-        failed = [check for check in checks if check.candidate == name]
-        # Harm in the run comes before harm to the next rollout.
-        place = len(lines) if causes[name] and all(check.check == "rollout" for check in failed) else 0
-        lines[place:place] = [f"{check.message}. Try: {check.fix}" for check in failed]
-    limits = first_limits(report, causes)
-    found = {name: [finding.text for finding in own if finding != limits.get(name)] for name, own in causes.items()}
-    fixes = {name: [] if own else _usual_fixes(report.rulings_of(name, "harm")) for name, own in causes.items()}
+    basis = parts.backtest_sentence(report.backtest)
     return [
-        limit_listing(report, limits),
-        parts.within("New harm", parts.by_candidate(harms), _HARM_WORDS),
-        Listing("Cause and fix", parts.by_candidate(found), most=1),
-        Listing("Try", parts.by_candidate(fixes), most=1),
+        parts.ranking_table(report),
+        Paragraph(parts.table_note(report), "note"),
+        *transition_blocks(report),
+        Paragraph(basis, "note", link=("See the curves", "backtest") if report.backtest else None),
     ]
 
 
-def _consequences(report: ComparisonReport, verdict: Paragraph, subjects: Sequence[Subject]) -> list[Listing]:
-    """Return what else may get worse, and what could not be evaluated."""
-    undecided, by_chance, side_effects, gaps = {}, {}, {}, {}
+def _figures(report: ComparisonReport, subjects: Sequence[Subject], *, details: bool) -> list[Block]:
+    if not report.seeds:
+        return []
+    if report.has_own_goals or not subjects:
+        return [parts.ranking_table(report), Paragraph(parts.table_note(report), "note")]
+    blocks = comparison_blocks(subjects[0]) if len(subjects) == 1 else alternative_blocks(report)
+    candidates = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
+    blocks.append(job_table(candidates, is_relevant=any(subject.concerns_jobs for subject in subjects)))
+    if not details:
+        blocks.append(replace(parts.ranking_table(report), title="Before and after", is_folded=True))
+    return blocks
+
+
+def _harm(report: ComparisonReport, causes: dict[str, list[Finding]], command_of: CommandOf) -> list[Block]:
+    """Return the harm to any workload of the cluster, with its cause and its fix."""
+    limits = first_limits(report, causes)
+    cards = {
+        name: harm_cards(report, name, [found for found in own if found != limits.get(name)], command_of)
+        for name, own in causes.items()
+    }
+    title = "Harm" if limits else ""
+    return [*limit_blocks(report, limits), FindingList(of_candidates(cards), title=title, most=_CARDS)]
+
+
+def _open_questions(report: ComparisonReport, verdict: str, subjects: Sequence[Subject]) -> list[Block]:
+    """Return what the seeds leave open, and what could not be evaluated."""
+    undecided, gaps = {}, {}
     for subject in subjects:
         name = subject.candidate.name
-        rulings = report.rulings_of(name, "undecided")
-        undecided[name] = _ruling_lines(report, name, list(filterfalse(subject.is_chance, rulings)), verdict)
-        by_chance[name] = _ruling_lines(report, name, list(filter(subject.is_chance, rulings)), verdict)
-        side_effects[name] = _ruling_lines(report, name, report.rulings_of(name, "price"), verdict)
-        gaps[name] = [gap.text for gap in report.coverage.gaps_of(name)] if report.coverage else []
-    warned = set(map(sentence, report.coverage.warnings if report.coverage else ()))
-    all_harm = all(report.rulings_of(name, "harm") for name in gaps)
+        undecided[name] = _ruling_lines(filterfalse(subject.is_chance, report.rulings_of(name, "undecided")), verdict)
+        gaps[name] = [gap_card(gap) for gap in report.coverage.gaps_of(name)] if report.coverage else []
+    is_moot = _all_do_harm(subjects)
+    is_open = any(ruling.blocks and ruling.kind == "undecided" for ruling in report.rulings) and not is_moot
+    has_verdict = len(subjects) > 1 or any(ruling.blocks for ruling in report.rulings)
     return [
-        Listing("Undecided", parts.by_candidate(undecided), most=2, is_folded=all_harm),
-        Listing("Not evaluated", parts.by_candidate(gaps), most=2),
-        Listing("Side effects", parts.by_candidate(side_effects), most=2, is_folded=all_harm),
-        Listing("Perhaps by chance", parts.by_candidate(by_chance), is_folded=True),
-        Listing("Warning", [text for text in report.premises if text in warned], most=2),
-        Listing("This assumes", [text for text in report.premises if text not in warned], most=2, is_folded=all_harm),
+        Listing("Undecided", parts.by_candidate(undecided), most=2, is_folded=is_moot),
+        Paragraph(f"More runs may settle this: add --seeds {max(2 * len(report.seeds), 8)}." if is_open else ""),
+        FindingList(of_candidates(gaps), title="Not evaluated" if has_verdict else "", most=_CARDS + 1),
     ]
 
 
-def _ruling_lines(report: ComparisonReport, name: str, rulings: list[Ruling], verdict: Paragraph) -> list[str]:
-    """Return rulings of a candidate, without those that the verdict or a failed check states."""
-    failed = {check.check for check in report.review.findings if check.candidate == name} if report.review else set()
-    is_alone = len(report.candidates) == 2
-    lines = []
-    for ruling in rulings_to_list(rulings):
-        is_told = (is_alone and ruling.text in verdict.text) or (ruling.kind == "harm" and ruling.check in failed)
-        if not is_told:
-            lines.append(sentence(ruling.text))
-    return lines
+def _side_effects(report: ComparisonReport, verdict: str, subjects: Sequence[Subject]) -> list[Listing]:
+    """Return what gets worse without counting as harm."""
+    prices, by_chance = {}, {}
+    for subject in subjects:
+        name = subject.candidate.name
+        prices[name] = _ruling_lines(report.rulings_of(name, "price"), verdict)
+        by_chance[name] = _ruling_lines(filter(subject.is_chance, report.rulings_of(name, "undecided")), verdict)
+    return [
+        Listing("Side effects", parts.by_candidate(prices), most=2, is_folded=_all_do_harm(subjects)),
+        Listing("Perhaps by chance", parts.by_candidate(by_chance), is_folded=True),
+    ]
+
+
+def _all_do_harm(subjects: Sequence[Subject]) -> bool:
+    return all(subject.report.rulings_of(subject.candidate.name, "harm") for subject in subjects)
+
+
+def _ruling_lines(rulings: Iterable[Ruling], verdict: str) -> list[str]:
+    """Return rulings as sentences, without those that the verdict states. A reason after a colon gets its own."""
+    texts = (ruling.text for ruling in rulings_to_list(list(rulings)) if ruling.text not in verdict)
+    return [" ".join(map(as_sentences, f"it {text}".split(": ", 1))) for text in texts]
 
 
 def _fixed_line(subject: Subject, found: Finding) -> str:
     """Return a problem that a change ends. The cost of its spare capacity is left out, as it is not the saving."""
     if found.code != "node-kept":
-        return (
-            merged([msgspec.structs.replace(found, cost=FindingCost())]).message
-            if found.cost.monthly
-            else found.message
-        )
+        return as_sentences(finding_card(found).title)
     kept, freed = int(found.evidence["nodes"]), round(mean_nodes(subject.baseline) - mean_nodes(subject.candidate))
     cause = kept_by(found.cause, found.objects, str(found.evidence.get("detail", "")))
-    return f"{cause}; this kept {counted(kept, 'node') if kept <= freed else 'nodes'}"
+    return f"{as_sentences(cause)} This kept {counted(kept, 'node') if kept <= freed else 'nodes'}."
 
 
 def _remaining(subject: Subject, told: Sequence[Finding]) -> list[Finding]:
@@ -282,7 +256,7 @@ def _background(report: ComparisonReport, told: Sequence[Finding], *, with_costs
         *blocks,
         Listing("Coverage", coverage, is_folded=is_folded or not has_gaps),
         Listing("Findings", parts.finding_lines(report, told), most=parts.TOP_FINDINGS, least=0, is_folded=is_folded),
-        Listing("Assumptions", assumptions, most=5, least=0, is_folded=is_folded),
+        Listing("Assumptions", list(map(as_sentences, assumptions)), most=5, least=0, is_folded=is_folded),
         Listing("Evidence", list(filter(None, evidence)), is_folded=True),
     ]
 
@@ -312,8 +286,3 @@ def causes_of(report: ComparisonReport, proposed: CandidateReport) -> list[Findi
     own = [each for each in harmful if harmed & {Key.parse(name).path for name in each.objects}]
     new_elsewhere = [each for each in harmful if each in new] if is_total else []
     return chains([each for each in own if each in new] or own or new_elsewhere)
-
-
-def _usual_fixes(harms: Sequence[Ruling]) -> list[str]:
-    measures = filter(None, (measure_of(harm.metric) for harm in harms))
-    return list(dict.fromkeys(measure.advice for measure in measures if measure.advice))

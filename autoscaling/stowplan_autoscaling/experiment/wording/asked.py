@@ -15,8 +15,8 @@ from .nodes import stay_sentence
 _MIB: Final = 2**20
 _PODS: Final = 8
 _COLUMNS: Final = (
-    Column("pod", "name", longest=40),
-    *(Column(resource, "figure", state) for resource in ("CPU", "RAM") for state in ("requested", "used")),
+    Column("Pod", "name", longest=40),
+    *(Column(title, "figure") for title in ("CPU request", "Used", "Memory request", "Used")),
 )
 
 
@@ -39,12 +39,11 @@ def asked_blocks(report: ComparisonReport) -> Iterator[Block]:
     for node in report.asked.nodes:
         pods = sorted((pod for pod in report.asked.hosted if pod.node == node.name), key=lambda pod: -pod.cpu)
         yield Paragraph(_description(node, pods, report.currency), is_apart=True)
-        yield Table(f"Pods on {node.name}", _COLUMNS, list(map(_row, pods)), most=_PODS, keeps_columns=True)
-    yield Table("", _COLUMNS, list(map(_row, report.asked.pods)), keeps_columns=True)
+        yield Table(f"Pods on {node.name}", _COLUMNS, list(map(_row, pods)), most=_PODS, is_plain=True)
+    yield Table("", _COLUMNS, list(map(_row, report.asked.pods)), is_plain=True)
     if any(pod.node and not pod.belongs_to_node for pod in report.asked.pods):
         yield Paragraph(
-            "Among the nodes that fit when a pod was created, the scheduler took the one with the highest score. It "
-            "does not move the pod later.",
+            "The scheduler took the node with the highest score when a pod was created. It never moves the pod.",
             "note",
         )
 

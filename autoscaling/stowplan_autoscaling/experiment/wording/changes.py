@@ -2,44 +2,71 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answers.blocks import Listing
+from stowplan_autoscaling.answers.blocks import Cell, Column, Table
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.results.review import FieldChange, ObjectChange
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
-from . import counted, parts
+from . import counted
 from .field_phrases import field_text, phrases_of, short_name
+from .labels import labels_of
 
 _FIELDS: Final = 3
 """So many fields of an object fit on its line."""
 _OBJECTS: Final = 3
 """More objects of one kind, in which the same amounts change, share a line."""
-_CHANGE_WORDS: Final = 60
+_ROWS: Final = 6
+_ROW_WORDS: Final = 16
+_OBJECT: Final = Column("", "name", longest=40)
+
+_Row = tuple[str, str]
+"""An object, and what changes in it."""
 
 
-def change_blocks(report: ComparisonReport, *, details: bool) -> list[Listing]:
-    """Return a line for each change, and a folded list of every field if those lines leave some out."""
-    if report.review is None:
-        return []
-    diffs = {
-        one.name: _harmful_first(report, one.name, _with_new_profiles(report.review.diff_of(one.name)))
-        for one in report.candidates
-        if not one.is_baseline
-    }
-    everything = parts.by_candidate({name: _field_lines(diff) for name, diff in diffs.items()})
+def change_blocks(report: ComparisonReport, *, details: bool) -> list[Table]:
+    """Return a row for each change, and a folded table of every field if those rows leave some out."""
+    diffs = {one.name: _diff_of(report, one.name) for one in report.candidates if not one.is_baseline}
+    everything = _table("Change", {name: _field_rows(diff) for name, diff in diffs.items()}, labels_of(report))
     if details:
-        return [Listing("Change", everything)]
-    lines = {name: _short_lines(diff) for name, diff in diffs.items()}
-    shown = parts.within("Change", parts.by_candidate(lines), _CHANGE_WORDS)
-    is_cut = any(map(_is_cut, diffs.values()))
-    return [shown, Listing("All changed fields", everything if is_cut else (), is_folded=True)]
+        return [everything]
+    shown = _table("Change", {name: _short_rows(diff) for name, diff in diffs.items()}, labels_of(report))
+    if len(shown.rows) <= _ROWS and not any(map(_is_cut, diffs.values())):
+        return [shown]
+    return [
+        dataclasses.replace(shown, most=_ROWS),
+        dataclasses.replace(everything, title="All changed fields", is_folded=True),
+    ]
+
+
+def change_lines(report: ComparisonReport, name: str) -> list[str]:
+    """Return a line for each row of a candidate's change."""
+    return [": ".join(filter(None, row)) for row in _short_rows(_diff_of(report, name))]
+
+
+def _diff_of(report: ComparisonReport, name: str) -> list[ObjectChange]:
+    return _harmful_first(report, name, _with_new_profiles(report.review.diff_of(name))) if report.review else []
+
+
+def _table(title: str, rows: Mapping[str, Sequence[_Row]], labels: Mapping[str, str]) -> Table:
+    """Return each row once. Unless all candidates have the same rows, it begins with those that have it."""
+    owners: dict[_Row, list[str]] = defaultdict(list)
+    for name, own in rows.items():
+        for row in dict.fromkeys(own):
+            owners[row].append(labels.get(name, name))
+    columns, cells = [_OBJECT, Column("")], [[Cell(subject), Cell(text)] for subject, text in owners]
+    if any(len(names) < len(rows) for names in owners.values()):
+        whose = [some_of(names) if len(names) < len(rows) else "all" for names in owners.values()]
+        columns = [Column("", "name"), *columns]
+        cells = [[Cell(names), *row] for names, row in zip(whose, cells, strict=True)]
+    return Table(title, columns, cells, is_plain=True, is_indented=True)
 
 
 def _harmful_first(report: ComparisonReport, candidate: str, diff: Sequence[ObjectChange]) -> list[ObjectChange]:
@@ -63,14 +90,17 @@ def _incidental(diff: Sequence[ObjectChange]) -> list[ObjectChange]:
     return added if len(added) > 1 and any(change.bearing == "capacity" for change in diff) else []
 
 
-def _short_lines(diff: Sequence[ObjectChange]) -> list[str]:
+def _short_rows(diff: Sequence[ObjectChange]) -> list[_Row]:
     if incidental := _incidental(diff):
-        rest = _short_lines([change for change in diff if change not in incidental])
-        return [*rest, f"{len(incidental):,} more objects are added, which do not affect capacity"]
+        rest = _short_rows([change for change in diff if change not in incidental])
+        return [*rest, (f"{len(incidental):,} more objects", "added, and do not affect capacity")]
     groups = _similar(diff)
     summed = {id(change) for group in groups for change in group}
-    others = _grouped([change for change in diff if id(change) not in summed])
-    return [*map(_summary, groups), *(f"{some_of(objects, 2)}: {text}" for text, objects in others.items())]
+    rows = list(map(_summary, groups))
+    for phrases, objects in _grouped([change for change in diff if id(change) not in summed]).items():
+        text = ", ".join(phrases)
+        rows += [(some_of(objects, 2), part) for part in ([text] if len(text.split()) <= _ROW_WORDS else phrases)]
+    return rows
 
 
 def _similar(diff: Sequence[ObjectChange]) -> list[list[ObjectChange]]:
@@ -84,8 +114,8 @@ def _similar(diff: Sequence[ObjectChange]) -> list[list[ObjectChange]]:
     return [group for group in groups.values() if len(group) > _OBJECTS]
 
 
-def _summary(group: Sequence[ObjectChange]) -> str:
-    """Return one line such as "40 Deployments in shop: requests.cpu -30%"."""
+def _summary(group: Sequence[ObjectChange]) -> _Row:
+    """Return one row such as "40 Deployments in shop: requests.cpu -30%"."""
     by_name: dict[str, list[FieldChange]] = defaultdict(list)
     for change in group:
         for field in change.fields:
@@ -93,7 +123,7 @@ def _summary(group: Sequence[ObjectChange]) -> str:
     subject = counted(len(group), group[0].kind.replace("HorizontalPodAutoscaler", "HPA"))
     if namespaces := sorted({change.namespace for change in group} - {""}):
         subject += f" in {', '.join(namespaces) if len(namespaces) <= 2 else counted(len(namespaces), 'namespace')}"
-    return f"{subject}: {'; '.join(f'{name} {_common_step(fields)}' for name, fields in by_name.items())}"
+    return subject, ", ".join(f"{name} {_common_step(fields)}" for name, fields in by_name.items())
 
 
 def _common_step(fields: Sequence[FieldChange]) -> str:
@@ -140,20 +170,20 @@ def _is_name(field: FieldChange) -> bool:
     return field.path == "schedulerName" and field.old is None
 
 
-def _grouped(diff: Sequence[ObjectChange]) -> dict[str, list[str]]:
-    """Return the text of each change, with the objects that share it."""
-    objects: dict[str, list[str]] = defaultdict(list)
+def _grouped(diff: Sequence[ObjectChange]) -> dict[tuple[str, ...], list[str]]:
+    """Return the phrases of each change, with the objects that share them."""
+    objects: dict[tuple[str, ...], list[str]] = defaultdict(list)
     for change in diff:
-        objects[_change_text(change)].append(_name(change))
+        objects[_change_phrases(change)].append(_name(change))
     return objects
 
 
-def _field_lines(diff: Sequence[ObjectChange]) -> list[str]:
-    lines = []
+def _field_rows(diff: Sequence[ObjectChange]) -> list[_Row]:
+    rows = []
     for change in diff:
         texts = [*_action(change), *(field_text(change, field) for field in change.fields)]
-        lines += [f"{_name(change)}: {text}" for text in texts]
-    return lines
+        rows += [(_name(change), text) for text in texts]
+    return rows
 
 
 def _name(change: ObjectChange) -> str:
@@ -176,10 +206,10 @@ def _shown_phrases(phrases: list[str]) -> list[str]:
     return phrases if len(phrases) <= _FIELDS + 1 else phrases[:_FIELDS]
 
 
-def _change_text(change: ObjectChange) -> str:
+def _change_phrases(change: ObjectChange) -> tuple[str, ...]:
     phrases = phrases_of(change)
     shown = _shown_phrases(phrases)
     texts = [*_action(change), *shown]
     if len(phrases) > len(shown):
         texts.append(counted(len(phrases) - len(shown), "more field"))
-    return "; ".join(texts)
+    return tuple(texts)

@@ -11,16 +11,17 @@ from stowplan_autoscaling.spec.errors import some_of
 from . import counted, money, parts, seconds
 from .subject import Subject
 
-_SAME_REPLICAS: Final = "under this load, the replicas are the same without it, and `stowplan drill traffic` tries more"
-_SAME_NODES: Final = "the nodes are the same without it, and a longer --history may have a scale-down"
-_SAME_VOLUMES: Final = "the present volumes stay, and more replicas of a StatefulSet would need new ones"
-_SAME_FIGURES: Final = "every figure is the same without it, and `stowplan drill` tries it under a fault"
+_NEVER: Final = "The change never took effect in the run."
+_SAME_REPLICAS: Final = "Under this load, the replicas are the same without it. `stowplan drill traffic` tries more."
+_SAME_NODES: Final = "The nodes are the same without it. A longer --history may have a scale-down."
+_SAME_VOLUMES: Final = "The present volumes stay. More replicas of a StatefulSet would need new ones."
+_SAME_FIGURES: Final = "Every figure is the same without it. `stowplan drill` tries it under a fault."
 _WHY_IDLE: Final = {
     "HorizontalPodAutoscaler": _SAME_REPLICAS,
     "ScaledObject": _SAME_REPLICAS,
     "NodePool": _SAME_NODES,
     "Autoscaler": _SAME_NODES,
-    "PodDisruptionBudget": "no eviction depended on it, and `stowplan drill` tries it on a drain",
+    "PodDisruptionBudget": "No eviction depended on it. `stowplan drill` tries it on a drain.",
     "StorageClass": _SAME_VOLUMES,
     "CSIStorageCapacity": _SAME_VOLUMES,
 }
@@ -49,9 +50,17 @@ def no_effect_sentence(subject: Subject) -> str:
         return ""
     if rollout_lines(report, candidate.name) or subject.fixed() or report.rulings_of(candidate.name, "price"):
         return ""
-    reasons = {_WHY_IDLE.get(change.kind) for change in changes}
-    reason = reasons.pop() if len(reasons) == 1 else None
-    return f"The change never took effect in the run: {reason or _SAME_FIGURES}."
+    return _NEVER
+
+
+def why_no_effect(subject: Subject) -> str:
+    """Say why no run reached a change and how to test it, or name the workloads that it did not reach."""
+    review, text = subject.report.review, no_effect_sentence(subject)
+    if text != _NEVER or review is None:
+        return text
+    changes = [change for change in review.diff_of(subject.candidate.name) if change.bearing == "capacity"]
+    reasons = {_WHY_IDLE.get(change.kind, _SAME_FIGURES) for change in changes}
+    return reasons.pop() if len(reasons) == 1 else _SAME_FIGURES
 
 
 def has_same_runs(subject: Subject) -> bool:
@@ -65,34 +74,31 @@ def _replaces_pods(change: ObjectChange) -> bool:
     return is_of_template or change.action == "renamed" or change.kind in _MOVES_PODS
 
 
-def rebuilt_sentence(report: ComparisonReport, name: str) -> str:
-    """Return what a change governs in the rebuilt cluster, before and after, or "" if it has none."""
+def rebuilt_sentences(report: ComparisonReport, name: str) -> str:
+    """Return what the rebuilt cluster of a candidate shows. A count of nodes is given only if it changes."""
     rebuilt = report.review.rebuilt_of(name) if report.review else None
     if rebuilt is None:
         return ""
     before, after = rebuilt.before, rebuilt.after
-    figures = [] if rebuilt.is_replayed else [_count(before.nodes, after.nodes, "node")]
+    lines = ["Every pod still finds a node once pods and nodes are replaced."]
+    if after.missing_pods:
+        missing = f"{counted(after.missing_pods, 'pod')} cannot run ({before.missing_pods:,} without the change)"
+        lines = [f"Once pods and nodes are replaced, {missing}."]
+    if before.nodes != after.nodes and not rebuilt.is_replayed:
+        lines.append(f"The usual replicas then need {_count(before.nodes, after.nodes, 'node')}.")
     if rebuilt.has_other_cost and rebuilt.rise is not None and rebuilt.rise < 0:
-        figures.append(f"{money(-rebuilt.rise, report.currency)} a month less")
-    if before.missing_pods or after.missing_pods:
-        figures.append(f"{_count(before.missing_pods, after.missing_pods, 'pod')} without a place")
-    else:
-        figures.append("no pod without a place")
+        lines.append(f"The cluster then costs {money(-rebuilt.rise, report.currency)} a month less.")
     placed_today = [workload for workload in after.spreads if before.spreads[workload].nodes]
     for workload in placed_today[:_MOST_SPREADS]:
         old, new = before.spreads[workload], after.spreads[workload]
         zones = f" in {_count(old.zones, new.zones, 'zone')}" if old.zones or new.zones else ""
-        figures.append(f"{workload} on {_count(old.nodes, new.nodes, 'node')}{zones}")
-    sentence = f"Once pods and nodes are replaced: {', '.join(figures)}."
-    has_fewer_nodes_than_replay = mean_nodes(report.candidates[0]) > before.nodes + 1
-    if has_fewer_nodes_than_replay and not rebuilt.is_replayed:
-        sentence += " That counts only the nodes that the usual replicas need."
-    return sentence
+        lines.append(f"{workload} then runs on {_count(old.nodes, new.nodes, 'node')}{zones}.")
+    return " ".join(lines)
 
 
 def _count(before: int, after: int, noun: str) -> str:
-    """Return a text such as "2 → 6 nodes", or "2 nodes as before"."""
-    return f"{counted(after, noun)} as before" if before == after else f"{before:,} → {counted(after, noun)}"
+    """Return a text such as "2 → 6 nodes", or "2 nodes" if the number stays."""
+    return counted(after, noun) if before == after else f"{before:,} → {counted(after, noun)}"
 
 
 def rollout_lines(report: ComparisonReport, name: str) -> list[str]:

@@ -2,28 +2,40 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Cell, Paragraph
+from stowplan_autoscaling.answers.sentences import first_and_rest, fits_headline
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference, Ruling
 from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
 from stowplan_autoscaling.experiment.judging.outcomes import COSTS, FOOTPRINT, HARMS
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
 
-from . import amount, counted, money, parts, percent, share_of
-from .effect import has_same_runs, mean_nodes, no_effect_sentence, rebuilt_sentence, rollout_lines, saving_source
+from . import counted, money, parts, share_of
+from .effect import has_same_runs, no_effect_sentence
 from .sizes import requests_sentence
-from .small_changes import is_priced_rise, pricing_remark
+from .small_changes import is_priced_rise
 from .subject import Subject
 from .summary import more_evictions
 
 _UNJUDGED: Final = frozenset({"no results", "unknown", "pods missing", "misses a limit"})
 """The rulings alone do not explain these statuses."""
+_MOST_WORDS: Final = 25
 
 
 def headline(report: ComparisonReport) -> Paragraph:
     """Say whether one change of a real cluster is safe. Of several, or with the user's goals, say which is best."""
+    verdict = _verdict(report)
+    if report.review is not None and (doubt := parts.poor_replay(report.backtest)):
+        # The doubt matters more than any figure, so it follows the verdict at once.
+        first, rest = first_and_rest(verdict.text)
+        return replace(verdict, text=f"{first} {doubt} {rest}".strip())
+    return verdict
+
+
+def _verdict(report: ComparisonReport) -> Paragraph:
     others = [candidate for candidate in report.candidates if not candidate.is_baseline]
     if report.review is not None and not report.has_own_goals:
         if len(others) == 1:
@@ -31,7 +43,9 @@ def headline(report: ComparisonReport) -> Paragraph:
         for best in others:
             if best.name == report.verdict.recommended and report.is_complete:
                 text = f"Best: {best.name}. {_safety(report, best).text}"
-                return Paragraph(text, "headline", badge=_recommendation(report))
+                if not is_open(report, best.name):
+                    text = f"No harm found at {best.name}, the best alternative. {_effect(Subject(report, best))}"
+                return Paragraph(text.strip(), "headline", badge=_recommendation(report))
         if report.is_complete and any(_is_harmful(report, candidate.name) for candidate in others):
             return outcomes_headline(report)
         if no_effect := _without_effect(report, others):
@@ -119,44 +133,43 @@ def _safety(report: ComparisonReport, candidate: CandidateReport) -> Paragraph:
 
 
 def _harmless(report: ComparisonReport, candidate: CandidateReport) -> str:
-    verdict, told = "No harm found", ""
+    """Return the verdict with its worst side effect, and one sentence on what the change brings."""
     # A rollout that waits for room is no news, and its line has the scheduler's message.
     slower = {slow.message for slow in report.review.slowed if not slow.is_downtime} if report.review else set()
     rulings = rulings_to_list(report.rulings_of(candidate.name, "price"))
     subject = Subject(report, candidate)
-    if side_effects := [ruling for ruling in rulings if ruling.text not in slower and subject.is_about(ruling)]:
-        verdict += f", but it {side_effects[0].text}"
+    side_effects = [ruling.text for ruling in rulings if ruling.text not in slower and subject.is_about(ruling)]
+    verdict, effect = "No harm found.", _effect(subject)
+    if side_effects:
+        verdict = f"No harm found, but it {side_effects[0]}."
+        if not fits_headline(verdict, effect) or len(verdict.split()) > _MOST_WORDS or ";" in verdict:
+            verdict = "No harm found, but it has a side effect."
     elif evictions := more_evictions(_difference(report, candidate, "evictions")):
-        verdict, told = f"{verdict}; {evictions}", "evictions"
-    is_same, no_effect = has_same_runs(subject), no_effect_sentence(subject)
-    outcome = "" if is_same and no_effect else subject.outcome(without=told)
-    rollouts = rollout_lines(report, candidate.name) if len(report.candidates) == 2 else []
-    # Where no metric of the replay shows what the change governs, the rebuilt cluster is the answer.
-    rebuilt = (
-        rebuilt_sentence(report, candidate.name)
-        if (is_same or _has_spreads(report, candidate)) and not no_effect
-        else ""
-    )
-    sentences = [f"{verdict}.", no_effect, *rollouts[:1], outcome, rebuilt, _gains(report, candidate)]
+        verdict = f"No harm found, but it causes {evictions}."
+    return f"{verdict} {effect}".strip()
+
+
+def _effect(subject: Subject) -> str:
+    """Return the sentence on the cost or, if that stays, on what else the change does."""
+    report, candidate = subject.report, subject.candidate
     cost = _difference(report, candidate, parts.MONTHLY)
-    if cost is None or (cost.outcome == "no difference" and not is_priced_rise(candidate, cost)):
-        sentences.append(requests_sentence(report, candidate))
-    elif parts.is_negligible(cost):
-        sentences.append("The cost is about the same.")
-    elif cost.median > 0:
-        sentences.append(f"Costs {_monthly(report, cost)} more.")
-    else:
-        verb = "May save" if _is_small_saving(report, cost) else "Saves"
-        sentences.insert(0, f"{verb} {_monthly(report, cost)}.")
-        sentences.append(saving_source(subject, cost))
-    if len(report.seeds) == 1 and not is_same:
-        sentences.append("With one seed, any difference may be chance.")
-    return " ".join(filter(None, sentences))
-
-
-def _has_spreads(report: ComparisonReport, candidate: CandidateReport) -> bool:
+    if cost is not None and (cost.outcome != "no difference" or is_priced_rise(candidate, cost)):
+        if parts.is_negligible(cost):
+            return "The cost is about the same."
+        if cost.median > 0:
+            return f"Costs {_monthly(report, cost)} more."
+        return f"{'May save' if _is_small_saving(report, cost) else 'Saves'} {_monthly(report, cost)}."
+    if no_effect := no_effect_sentence(subject):
+        return no_effect
+    for news in (subject.outcome(without="evictions"), requests_sentence(report, candidate), _gains(report, candidate)):
+        if news:
+            return news
     rebuilt = report.review.rebuilt_of(candidate.name) if report.review else None
-    return rebuilt is not None and bool(rebuilt.after.spreads)
+    if rebuilt and rebuilt.has_other_cost:
+        return "" if rebuilt.costs_more else "It costs less once pods and nodes are replaced."
+    if cost is None:
+        return ""
+    return "The cost does not clearly change." if cost.median else "The cost stays the same."
 
 
 def rulings_to_list(rulings: list[Ruling]) -> list[Ruling]:
@@ -176,7 +189,7 @@ def _gains(report: ComparisonReport, candidate: CandidateReport) -> str:
     # A total only repeats what its workloads say.
     totals = {family_of(metric) for metric in better if family_of(metric) != metric}
     told = [titles[metric] for metric in better if metric not in totals]
-    return f"Better: {some_of(told, 2)}." if told else ""
+    return f"It improves {some_of(told, 2)}." if told else ""
 
 
 def _monthly(report: ComparisonReport, cost: Difference) -> str:
@@ -192,31 +205,9 @@ def _monthly(report: ComparisonReport, cost: Difference) -> str:
     return text if shown == cost.median else f"about {text}"
 
 
-def cost_sentence(report: ComparisonReport, current: CandidateReport, proposed: CandidateReport) -> str:
-    """Return the cluster's cost and mean number of nodes before and after, with any reason to doubt the difference."""
-    cost = _difference(report, proposed, parts.MONTHLY) or _difference(report, proposed, "nodeHours")
-    if cost is None:
-        return ""
-    # The difference is paired by seed, and is what --max-cost-increase reads.
-    values = current.metrics[cost.metric].median, current.metrics[cost.metric].median + cost.median
-    if cost.metric == parts.MONTHLY:
-        title = "Estimated cost a month" if report.is_estimate else "Cost a month"
-        before, after = (money(value, report.currency) for value in values)
-    else:
-        title = "Node-hours (no node has a price)"
-        before, after = (amount(value, "h") for value in values)
-    if before == after:
-        # A change that the run leaves out has no effect on its cost.
-        has_gaps = bool(report.coverage and report.coverage.gaps_of(proposed.name))
-        return "" if has_gaps else f"{title}: unchanged at {before}."
-    if parts.is_negligible(cost):
-        return f"{title}: about the same, at {before}."
-    remarks = [] if cost.share is None else [percent(cost.share)]
-    if doubt := pricing_remark(proposed, cost) or cost_doubt(report, cost):
-        remarks.append(doubt)
-    text = f"{title}: {before} → {after} ({', '.join(remarks)})." if remarks else f"{title}: {before} → {after}."
-    nodes = [amount(mean_nodes(side), "nodes") for side in (current, proposed) if "nodes.mean" in side.metrics]
-    return f"{text} Nodes: {' → '.join(nodes)}." if len(set(nodes)) > 1 and not doubt else text
+def cost_of(report: ComparisonReport, candidate: CandidateReport) -> Difference | None:
+    """Return a candidate's difference in the monthly cost, or in node-hours if no node has a price."""
+    return _difference(report, candidate, parts.MONTHLY) or _difference(report, candidate, "nodeHours")
 
 
 def cost_doubt(report: ComparisonReport, cost: Difference) -> str:

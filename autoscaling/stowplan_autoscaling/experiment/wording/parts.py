@@ -10,7 +10,8 @@ from math import ceil, floor, log10
 from statistics import median
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Cell, Column, Listing, Paragraph, Table, Tone
+from stowplan_autoscaling.answers.blocks import Cell, Column, Paragraph, Table, Tone
+from stowplan_autoscaling.answers.sentences import as_sentences
 from stowplan_autoscaling.experiment.comparison import (
     CandidateReport,
     ComparisonReport,
@@ -68,8 +69,8 @@ def incomplete(report: ComparisonReport) -> Paragraph:
         return Paragraph("")
     runs = [run for each in report.candidates for run in each.runs]
     missing = sum(not run.is_complete for run in runs)
-    text = f"Not complete. {missing} of {len(runs)} runs are missing; the same command resumes."
-    return Paragraph(text, badge=Cell("not complete", "bad"))
+    text = f"Not complete. {missing} of {len(runs)} runs are missing. The same command resumes."
+    return Paragraph(text, badge=Cell("not complete", "bad"), is_apart=True)
 
 
 def heading(report: ComparisonReport) -> str:
@@ -94,10 +95,10 @@ def backtest_sentence(backtest: Backtest | None) -> str:
     if largest <= _CLOSE_BACKTEST:
         text = f"The replay matches the recording within {share_of(max(ceil(1000 * largest), 1) / 1000)}"
     if missed := [Key.parse(wait.workload).path for wait in backtest.missed_waits]:
-        text = f"The replay misses the recorded waits of {some_of(missed, _WORST)}; other errors: {totals}"
+        text = f"The replay misses the recorded waits of {some_of(missed, _WORST)}. Other errors: {totals}"
     worst = [figure for figure in backtest.workloads if abs(figure.error or 0.0) > _POOR_BACKTEST][:_WORST]
     if worst:
-        text += "; furthest off: " + ", ".join(f"{Key.parse(one.name).path} {error(one.error)}" for one in worst)
+        text += ". Furthest off: " + ", ".join(f"{Key.parse(one.name).path} {error(one.error)}" for one in worst)
     return f"{text}. This is a poor match: do not rely on the figures." if is_poor(backtest) else f"{text}."
 
 
@@ -106,18 +107,18 @@ def is_negligible(cost: Difference) -> bool:
     return cost.metric == MONTHLY and abs(cost.median) < _PETTY_AMOUNT and abs(cost.share or 1.0) < _PETTY_SHARE
 
 
-def cost_range(report: ComparisonReport, name: str) -> str:
+def cost_range(report: ComparisonReport, name: str, runs: str = "the runs") -> str:
     """Return the range of a candidate's saving or added cost over the seeds, or "" if they all agree."""
     amounts = cost_by_seed(report, name)
     if not amounts:
         return ""
-    noun, sign = ("saving", -1) if median(amounts) < 0 else ("added cost", 1)
+    verb, sign = ("saved", -1) if median(amounts) < 0 else ("added", 1)
     low, high = (money(bound(sign * amount for amount in amounts), report.currency) for bound in (min, max))
     if max(amounts) - min(amounts) <= _SAME_COST * abs(median(amounts)) or low == high:
         return ""
-    text = f"The {noun} varies by seed, from {low} to {high} a month."
+    text = sentence(f"{runs} {verb} between {low} and {high} a month")
     if len(amounts) < _ENOUGH_SEEDS:
-        text += f" The real one may lie outside; --seeds {_ENOUGH_SEEDS} narrows the estimate."
+        text += f" --seeds {_ENOUGH_SEEDS} narrows that."
     return text
 
 
@@ -161,9 +162,9 @@ def coverage_lines(coverage: Coverage | None, *, with_blocking: bool = True) -> 
     blocking, others = [], []
     for gap in coverage.gaps:
         if gap.candidates:
-            blocking.append(f"Gap{f' ({some_of(gap.candidates)})' * (not is_alone)}: {gap.text}.")
+            blocking.append(as_sentences(f"Gap{f' ({some_of(gap.candidates)})' * (not is_alone)}: {gap.text}"))
         else:
-            others.append(f"Gap{' elsewhere' * bool(coverage.change)}: {gap.text}.")
+            others.append(as_sentences(f"Gap{' elsewhere' * bool(coverage.change)}: {gap.text}"))
     # With several candidates, the gaps say all that matters about the changes.
     parts = [_change_sentence(coverage.change[0])] if is_alone else []
     load = coverage.load
@@ -177,7 +178,7 @@ def coverage_lines(coverage: Coverage | None, *, with_blocking: bool = True) -> 
         facts.insert(0, f"{load.frozen:.1%} of the requests are frozen")
     if load.cpu is not None and load.requests is not None and min(load.cpu, load.requests) < 1:
         facts.insert(0, f"replayed {load.cpu:.0%} of the recorded CPU usage and {load.requests:.0%} of the requests")
-    parts += [f"Load: {'; '.join(facts)}."] * bool(facts)
+    parts += [as_sentences(f"Load: {'; '.join(facts)}")] * bool(facts)
     errors = [
         f"{figure.title} {'none recorded' if figure.error is None else percent(figure.error)}"
         for figure in coverage.fit
@@ -345,17 +346,6 @@ def by_candidate(lines: Mapping[str, Sequence[str]]) -> list[str]:
         for text in dict.fromkeys(own):
             about.setdefault(text, []).append(name)
     return [text if len(names) == len(lines) else f"{some_of(names)}: {text}" for text, names in about.items()]
-
-
-def within(title: str, lines: Sequence[str], words: int) -> Listing:
-    """Return a list that shows its first line, and as many more as stay within a number of words."""
-    count = 0
-    for line in lines:
-        words -= len(line.split())
-        if words < 0:
-            break
-        count += 1
-    return Listing(title, lines, most=max(count, 1))
 
 
 def listed_metrics(report: ComparisonReport) -> list[MetricReport]:

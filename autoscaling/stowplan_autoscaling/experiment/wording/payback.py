@@ -7,6 +7,7 @@ from math import isclose
 from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Block, Cell, Listing, Paragraph
+from stowplan_autoscaling.answers.sentences import headline_and_rest
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
 from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
@@ -17,7 +18,7 @@ from . import counted, money, parts, share_of
 _MONTH: Final = HOURS_PER_MONTH * 3600
 _SAME_START: Final = "Both runs start from the same nodes, so waste that builds up slowly shows only in a long history."
 _NO_SCALE_DOWN: Final = (
-    "both runs start from the nodes that the change has left, and neither removes one. Plan the undo on a history in "
+    "neither run removes a node. Both start from the nodes that the change has left. Plan the undo on a history in "
     "which the load rises and falls"
 )
 
@@ -45,8 +46,10 @@ def payback_blocks(report: ComparisonReport, undo: UndoReport, rollback: Sequenc
         text, badge = _result(report, current, cost)
     if undo.undone < undo.edits:
         text += f" This covers {undo.undone} of its {counted(undo.edits, 'edit')}."
+    first, rest = headline_and_rest(text)
     blocks: list[Block] = [
-        Paragraph(text, "headline", badge=badge),
+        Paragraph(first, "headline", badge=badge),
+        Paragraph(rest, is_apart=True),
         Listing(
             "Estimated cost a month" if report.is_estimate else "Cost a month", _costs(report, undo, current, cost)
         ),
@@ -94,7 +97,7 @@ def _result(report: ComparisonReport, current: CandidateReport, cost: Difference
     if not cost.median:
         return "The change makes no difference to the cost.", Cell("no difference")
     if cost.outcome == "no difference" or cost.backtest_error is not None or 0 < cost.median < LEAST_SAVING * without:
-        text = f"The change has no clear effect on the cost: it {effect}, which is within the error of the runs."
+        text = f"The change has no clear effect on the cost. It {effect}, which is within the error of the runs."
         return text, Cell("no difference")
     if cost.median < 0:
         return f"The change {effect}.", Cell("costs more", "doubtful")

@@ -12,7 +12,7 @@ from stowplan_autoscaling.spec.measures import BACKLOG, MESSAGE_WAIT
 
 from . import seconds
 
-QUEUE_COLUMNS: Final = (Column("p95 wait", "figure"), Column("backlog", "figure"))
+QUEUE_COLUMNS: Final = (Column("p95 wait", "figure"), Column("Backlog", "figure"))
 
 
 def workers_among(report: ComparisonReport, workloads: Iterable[str]) -> list[str]:
@@ -38,5 +38,5 @@ def queue_table(report: ComparisonReport, candidate: CandidateReport, workloads:
     for name in workers_among(report, workloads):
         pairs = zip(queue_cells(baseline, [name]), queue_cells(candidate, [name]), strict=True)
         rows.append([Cell(name), *(old if old == new else Cell(f"{old.text} → {new.text}") for old, new in pairs)])
-    columns = [Column("queue of", "name"), Column("p95 wait", "figure"), Column("largest backlog", "figure")]
-    return Table("", columns, rows, keeps_columns=True)
+    columns = [Column("Queue of", "name"), Column("p95 wait", "figure"), Column("Largest backlog", "figure")]
+    return Table("", columns, rows, is_plain=True)

@@ -2,79 +2,159 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
+from math import isclose
 from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Block, Cell, Column, Paragraph, Table
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, WorkloadEffect, WorkloadSize
 from stowplan_autoscaling.experiment.workload_metrics import member_names
+from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.errors import some_of
 
-from . import parts, percent, share_of
+from . import money, parts, percent, share_of
+from .effect import mean_nodes
 from .queues import QUEUE_COLUMNS, queue_cells, queue_table, workers_among
+from .subject import Subject
 
 _GIB: Final = 2**30
 _MISFIT: Final = 0.1
 _ROWS: Final = 10
 _NOTABLE: Final = 0.02
 """The surge pods of a rollout move a workload's mean requests by less than this share."""
-_SIZES: Final = (Column("replicas", "figure"), Column("cores requested", "figure"), Column("GiB requested", "figure"))
-_DOUBTS: Final = {"backtest": "the workload's backtest error", "noise": "the variation between seeds"}
+_SIZES: Final = (Column("Replicas", "figure"), Column("Cores", "figure"), Column("GiB", "figure"))
+_SIDES: Final = (Column("", "name", longest=40), Column("Today", "figure"), Column("With the change", "figure"))
+_DOUBTS: Final = {"backtest": "its backtest error", "noise": "the variation between seeds"}
+
+_Row = tuple[str, str, str]
+"""A title, with the figure of today and that with the change."""
 
 
-def workload_blocks(report: ComparisonReport, candidate: CandidateReport) -> list[Block]:
-    """Return a row for each changed or selected workload, the largest change first. Rows past the tenth are folded."""
+def comparison_blocks(subject: Subject) -> list[Block]:
+    """Return the figures of today beside those with one change. Several changed workloads get a table of their own."""
+    report, candidate = subject.report, subject.candidate
     effects = sorted(_selected(report, candidate), key=_size_of_change, reverse=True)
     workloads = [effect.workload for effect in effects]
     if report.review is not None and report.review.diff is not None and not report.only:
         # A commit may touch many workloads, of which few change their size.
         effects = list(filter(_is_resized, effects))
+    rows = _cluster_rows(subject)
+    blocks: list[Block] = []
+    if len(effects) == 1 and not report.only:
+        rows += _workload_rows(effects[0])
+    else:
+        blocks = _workload_tables(report, candidate, effects)
+    cells = [list(map(Cell, row)) for row in rows]
+    return [Table("", _SIDES, cells, is_plain=True), *blocks, queue_table(report, candidate, workloads[:_ROWS])]
+
+
+def _cluster_rows(subject: Subject) -> list[_Row]:
+    """Return the cost, and the nodes and evictions if they change."""
+    report, today, changed = subject.report, subject.baseline, subject.candidate
+    differences = {found.metric: found for found in report.differences if found.candidate == changed.name}
+    cost = differences.get(parts.MONTHLY) or differences.get("nodeHours")
+    has_gaps = bool(report.coverage and report.coverage.gaps_of(changed.name))
+    # A change that the run leaves out has no effect on its cost.
+    if cost is None or (has_gaps and not cost.median):
+        return []
+    # The difference is paired by seed, and is what --max-cost-increase reads.
+    before = today.metrics[cost.metric].median
+    after = before if parts.is_negligible(cost) else before + cost.median
+    if cost.metric == parts.MONTHLY:
+        title = f"{report.currency} a month{', estimated' if report.is_estimate else ''}"
+        old, new = (money(value, report.currency).removesuffix(f" {report.currency}") for value in (before, after))
+        rows = [(title, old, new)]
+    else:
+        rows = [("Node-hours (no node has a price)", _number(before), _number(after))]
+    others: list[_Row] = []
+    if changed.priced_by == "nodes" and "nodes.mean" in today.metrics and "nodes.mean" in changed.metrics:
+        others.append(_side_by_side("Nodes", mean_nodes(today), mean_nodes(changed)))
+    if subject.has_moved("evictions"):
+        evictions = (side.metrics["evictions"].median for side in (today, changed))
+        others.append(_side_by_side("Evictions", *evictions))
+    return [*rows, *(row for row in others if row[1] != row[2])]
+
+
+def _side_by_side(title: str, before: float, after: float) -> _Row:
+    """Return a row in which a whole number gets a decimal if the other figure has one."""
+    old, new = _number(before), _number(after)
+    if ("." in old) != ("." in new) and min(before, after) >= 1:
+        old, new = f"{before:,.1f}", f"{after:,.1f}"
+    return title, old, new
+
+
+def _workload_rows(effect: WorkloadEffect) -> list[_Row]:
+    """Return the replicas if they change, and the requests if the size of a pod does."""
+    before, after = _totals([effect.before]), _totals([effect.after])
+    name = Key.parse(effect.workload).path
+    rows = [_side_by_side(f"Replicas of {name}", before[0], after[0])]
+    for title, old, new in (("Cores", before[1], after[1]), ("GiB", before[2], after[2])):
+        if not (before[0] and after[0] and isclose(old / before[0], new / after[0], rel_tol=_NOTABLE)):
+            rows.append(_side_by_side(f"{title} requested by {name}", old, new))
+    return [row for row in rows if row[1] != row[2]]
+
+
+def _workload_tables(
+    report: ComparisonReport, candidate: CandidateReport, effects: Sequence[WorkloadEffect]
+) -> list[Block]:
+    """Return a row for each workload, with its requests. Rows past the tenth are folded."""
     names = member_names(effect.workload for effect in effects)
-    columns = [Column("workload", "name"), *_SIZES]
+    columns = [Column("Workload", "name", longest=40), *_SIZES]
     if report.currency and parts.MONTHLY not in candidate.unknown_metrics:
-        columns.append(Column(f"{report.currency}/month", "figure"))
+        columns.append(Column(f"{report.currency} a month", "figure"))
     rows = [_row(names[effect.workload], [effect])[: len(columns)] for effect in effects]
     shown = rows[:_ROWS]
     if len(rows) > 1:
-        shown.append(_row(f"(all {len(rows):,})", effects)[: len(columns)])
-    rest, is_noise = _rest_of_cluster(report, candidate, effects)
-    marked = {effect.doubt for effect in effects} | {"noise" if is_noise else ""}
-    doubts = [text for doubt, text in _DOUBTS.items() if doubt in marked]
+        shown.append(_row(f"All {len(rows):,}", effects)[: len(columns)])
     return [
-        Table("", columns, [*shown, *rest], keeps_columns=True),
-        Paragraph(f"? is a change within {' or '.join(doubts)}." if doubts else "", "note"),
-        Paragraph(_misfit_note(effects, names), "note"),
-        queue_table(report, candidate, workloads[:_ROWS]),
-        Table("More workloads", columns, rows[_ROWS:], is_folded=True),
+        Table("", columns, shown, is_plain=True),
+        Table("More workloads", columns, rows[_ROWS:], is_folded=True, is_plain=True),
     ]
+
+
+def size_doubts(report: ComparisonReport, candidate: CandidateReport) -> list[str]:
+    """Return a sentence for each reason to doubt the replicas of the changed or selected workloads."""
+    effects = _selected(report, candidate)
+    names = member_names(effect.workload for effect in effects)
+    lines = []
+    for doubt, reason in _DOUBTS.items():
+        if doubted := [names[effect.workload] for effect in effects if effect.doubt == doubt]:
+            lines.append(f"The change in the replicas of {some_of(doubted, 2)} is within {reason}.")
+    misfits = filter(_is_misfit, effects)
+    if errors := [f"{names[effect.workload]} ({percent(effect.backtest_error or 0.0)})" for effect in misfits]:
+        lines.append(f"The backtest is off for {some_of(errors, 2)}, so those replicas are rough.")
+    return lines
 
 
 def alternative_blocks(report: ComparisonReport) -> list[Block]:
     """Return the candidates with their cost and nodes, and the size of the workloads that any of them changes."""
     has_transition = any(candidate.transition for candidate in report.candidates)
     table = parts.ranking_table(report, [parts.MONTHLY, "nodes.settled" if has_transition else "nodes.mean"])
+    titles = {"cost/month": f"{report.currency} a month", "candidate": "Alternative"}
+    columns = [Column(titles.get(column.title, column.title.capitalize()), column.kind) for column in table.columns]
+    # Only the first figure has room for its change.
+    rows = [[*row[:3], *(Cell(cell.text) for cell in row[3:])] for row in table.rows]
     effects = {candidate.name: _selected(report, candidate) for candidate in report.candidates}
     before = {effect.workload: effect.before for own in effects.values() for effect in own}
     if not before:
-        return [table]
+        return [replace(table, columns=columns, rows=rows, is_plain=True)]
     sizes = {name: [effect.after for effect in own] for name, own in effects.items()}
     sizes[report.baseline] = list(before.values())
     candidates = {candidate.name: candidate for candidate in report.candidates}
     workers = workers_among(report, before)
-    columns, subject = _SIZES, "Replicas and requests"
+    added, subject = _SIZES, "Replicas and requests"
     if len(workers) == len(before):
-        columns, subject = (_SIZES[0], *QUEUE_COLUMNS), "Replicas, the wait of messages and the largest backlog"
-    rows = []
-    for row in table.rows:
+        added, subject = (_SIZES[0], *QUEUE_COLUMNS), "Replicas, the wait of messages and the largest backlog"
+    for row in rows:
         own = sizes[row[0].text]
         is_known = len(own) > 0 and candidates[row[0].text].allocation is not None
         cells = [Cell(_number(total) if is_known else "-") for total in _totals(own)[: len(_SIZES)]]
         if len(workers) == len(before):
             cells[1:] = queue_cells(candidates[row[0].text], workers)
-        rows.append([*row, *cells])
+        row.extend(cells)
     return [
-        replace(table, columns=[*table.columns, *columns], rows=rows, most=None, keeps_columns=True),
+        replace(table, columns=[*columns, *added], rows=rows, most=None, is_plain=True),
         Paragraph(f"{subject} are those of {some_of(list(member_names(before).values()), 2)}.", "note"),
     ]
 
@@ -121,32 +201,6 @@ def _is_resized(effect: WorkloadEffect) -> bool:
     return any(abs(new - old) > _NOTABLE * old for old, new in sizes)
 
 
-def _rest_of_cluster(
-    report: ComparisonReport, candidate: CandidateReport, effects: Sequence[WorkloadEffect]
-) -> tuple[list[list[Cell]], bool]:
-    """Return the rows that lead from the workloads' costs to the cluster's, and whether that changes within noise.
-
-    There are none if the workloads account for the whole change.
-    """
-    costs = {found.candidate: found for found in report.differences if found.metric == parts.MONTHLY}
-    cost, after = costs.get(candidate.name), candidate.predicted(parts.MONTHLY)
-    before = next(one for one in report.candidates if one.is_baseline).metrics.get(parts.MONTHLY)
-    if cost is None or before is None or after is None or not report.currency or not any(map(_is_resized, effects)):
-        return [], False
-    old, new = sum(effect.before.monthly for effect in effects), sum(effect.after.monthly for effect in effects)
-    if round(new - old) == round(cost.median):
-        return [], False
-    is_same = parts.is_negligible(cost) or not cost.median
-    total = before.median if is_same else after.median
-    is_noise = cost.is_noise and not is_same
-    mark = "? " if is_noise else ""
-    rows = [
-        ("(the rest)", mark + _from_to(max(before.median - old, 0.0), max(total - new, 0.0))),
-        ("(whole cluster)", mark + _from_to(before.median, total)),
-    ]
-    return [[Cell(name), *(Cell("") for _ in _SIZES), Cell(monthly)] for name, monthly in rows], is_noise
-
-
 def _from_to(before: float, after: float) -> str:
     old, new = _number(before), _number(after)
     return old if old == new else f"{old} → {new}"
@@ -156,20 +210,9 @@ def _is_misfit(effect: WorkloadEffect) -> bool:
     return not effect.doubt and abs(effect.backtest_error or 0.0) > _MISFIT
 
 
-def _misfit_note(effects: Sequence[WorkloadEffect], names: Mapping[str, str]) -> str:
-    misfits = filter(_is_misfit, effects)
-    errors = [f"{names[effect.workload]} ({percent(effect.backtest_error or 0.0)})" for effect in misfits]
-    return f"~ is a rough figure, because the backtest is off for {some_of(errors, 2)}." if errors else ""
-
-
 def _row(name: str, effects: Sequence[WorkloadEffect]) -> list[Cell]:
     before, after = _totals([effect.before for effect in effects]), _totals([effect.after for effect in effects])
-    replicas, *others = map(_from_to, before, after)
-    if all(effect.doubt for effect in effects):
-        replicas = f"? {replicas}"
-    elif all(map(_is_misfit, effects)):
-        replicas = f"~ {replicas}"
-    return [Cell(text) for text in (name, replicas, *others)]
+    return [Cell(text) for text in (name, *map(_from_to, before, after))]
 
 
 def _totals(sizes: Collection[WorkloadSize]) -> tuple[float, float, float, float]:

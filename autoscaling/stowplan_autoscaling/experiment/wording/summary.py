@@ -254,7 +254,7 @@ def _monthly(evidence: Evidence) -> str:
     if evidence.monthly is None:
         return ": there is nothing to compare it with"
     cost = money(evidence.monthly, evidence.metrics["costPerMonth"].unit)
-    return f": it costs {'an estimated ' * evidence.is_estimate}{cost}/month"
+    return f": it costs {'an estimated ' * evidence.is_estimate}{cost} a month"
 
 
 def _gains(found: Judgement, evidence: Evidence) -> str:
@@ -273,7 +273,7 @@ def _losses(name: str, goals: Sequence[GoalReport], evidence: Evidence) -> str:
 
 
 def _bill(name: str, evidence: Evidence, outcome: str = "") -> str:
-    """As in "saves 81 USD/month (9.2%)", if the cost has that outcome. A goal on cost sets the tolerance."""
+    """As in "saves 81 USD a month (9.2%)", if the cost has that outcome. A goal on cost sets the tolerance."""
     monthly = evidence.against_baseline(name, "costPerMonth")
     metric = next((goal.metric for goal in evidence.goals if goal.metric in _BILLS), "costPerMonth")
     judged = evidence.against_baseline(name, metric)
@@ -281,7 +281,7 @@ def _bill(name: str, evidence: Evidence, outcome: str = "") -> str:
         return ""
     size = "an estimated " * evidence.is_estimate + money(abs(monthly.median), evidence.metrics["costPerMonth"].unit)
     share = "" if monthly.share is None else f" ({share_of(monthly.share)})"
-    return f"saves {size}/month{share}" if monthly.median < 0 else f"costs {size}/month more{share}"
+    return f"saves {size} a month{share}" if monthly.median < 0 else f"costs {size} a month more{share}"
 
 
 def _changes(name: str, goals: Sequence[GoalReport], evidence: Evidence) -> str:

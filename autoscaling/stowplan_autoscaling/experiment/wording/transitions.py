@@ -18,13 +18,18 @@ _SAME: Final = 0.01
 
 
 def transition_blocks(report: ComparisonReport) -> list[Paragraph]:
-    """Return a line for each change that has a transition, and one if the unchanged cluster has one too."""
-    current, *others = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
-    own = {other.name: _transition_lines(report, current, other) for other in others}
-    lines = parts.by_candidate(own)
+    """Return the same as `transition_lines` for all candidates."""
+    others = [candidate for candidate in report.candidates if not candidate.is_baseline] or report.candidates
+    return list(map(Paragraph, parts.by_candidate({other.name: transition_lines(report, other) for other in others})))
+
+
+def transition_lines(report: ComparisonReport, candidate: CandidateReport) -> list[str]:
+    """Return a line if a change has a transition, and one if the unchanged cluster has one too."""
+    current = min(report.candidates, key=lambda other: not other.is_baseline)
+    lines = _transition_lines(report, current, candidate)
     if present := present_cost(report, current):
-        lines.append(f"Today's nodes cost {present} a month; the run changes them even without this change.")
-    return [Paragraph(line) for line in lines]
+        lines.append(f"Today's nodes cost {present} a month. The run changes them even without this change.")
+    return lines
 
 
 def present_cost(report: ComparisonReport, current: CandidateReport) -> str:

@@ -16,7 +16,7 @@ from stowplan_autoscaling.experiment.pricing.placement import CPU, MEMORY
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.experiment.reviewing import without_runs
 from stowplan_autoscaling.experiment.spare_replicas import without_spare_replica
-from stowplan_autoscaling.experiment.wording import counted, money, seconds, share_of
+from stowplan_autoscaling.experiment.wording import counted, seconds
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.results.review import Review
@@ -29,6 +29,7 @@ from stowplan_autoscaling.tuning.figures import Demanded, Use, total, use_betwee
 from stowplan_autoscaling.tuning.job_groups import JobGroups
 from stowplan_autoscaling.tuning.releases import release_notes
 from stowplan_autoscaling.tuning.result import SCHEMA, ChangeReport, ContainerAdvice, Note, Point, TuningReport
+from stowplan_autoscaling.tuning.sentences import CostEffect
 from stowplan_autoscaling.tuning.unpatched import operator_notes
 
 from .drains import evicted_workloads
@@ -118,7 +119,8 @@ class _Reporter:
             batches=batches_of(self._changes),
             saving=round(self._saving * HOURS_PER_MONTH, 2) if self._saving > 0 else None,
         )
-        return replace(report, summary=" ".join(self._summary(report)))
+        repaired = [self._subjects[change.subject] for change in report.changes if change.is_repair]
+        return sentences.with_summary(report, repaired, self._cost_effect(report), list(self._side_effects(report)))
 
     def _uses(self, effects: Mapping[str, Effect], begin: float = 0.0) -> dict[str, Use]:
         uses = {}
@@ -195,39 +197,31 @@ class _Reporter:
         if self._saving and self._loaded.estimated_prices:
             yield sentences.estimated_prices(search.lookback)
 
-    def _summary(self, report: TuningReport) -> Iterator[str]:
-        repaired = [self._subjects[change.subject] for change in report.changes if change.is_repair]
-        if repaired:
-            yield sentences.repairs(repaired, report)
-        yield self._cost_sentence(report, is_total=bool(repaired))
+    def _side_effects(self, report: TuningReport) -> Iterator[str]:
         if self._may_remove_nodes and (single := self._moved_without_spare()):
             yield (
-                f"Side effect: removing nodes briefly stops {counted(len(single), 'workload')} without a spare "
+                f"Removing nodes briefly stops {counted(len(single), 'workload')} without a spare "
                 f"replica ({some_of(single, 2)})."
             )
         yield from sentences.slower_rollouts(self._search.slowed)
         yield from sentences.in_batches(report)
-        if report.left_out:
-            yield f"It leaves out {counted(len(report.left_out), 'change')} that could not be checked."
 
-    def _cost_sentence(self, report: TuningReport, *, is_total: bool) -> str:
-        effects, saving = sentences.request_changes(report), self._search.saving
-        freed = f"{'In total' if is_total else 'Frees room'}: {effects}."
+    def _cost_effect(self, report: TuningReport) -> CostEffect:
+        saving = self._search.saving
         if saving is None:
-            return freed
+            return sentences.UNPRICED
         if saving.doubt:
-            return f"{freed} The effect on cost is not estimated: {saving.doubt}."
+            return CostEffect(basis=f"The effect on cost is not estimated: {saving.doubt}.")
         if not has_autoscaler(self._loaded):
-            return f"{freed} The cost stays, because no node autoscaler adds or removes nodes."
+            return CostEffect(basis="The cost stays, because no node autoscaler adds or removes nodes.")
         if saving.hourly is None:
-            return f"{freed} Only a replay can price that: give the patches to `stowplan plan --patch`."
+            return CostEffect(basis="Only a replay can price that: give the patches to `stowplan plan --patch`.")
         source = f"one run of {seconds(saving.run_seconds)}" if saving.run_seconds else "the requests"
         if not saving.hourly:
-            return f"{freed} The cost stays, going by {source}."
-        verb = "Saves" if saving.hourly > 0 else "Adds"
-        monthly = money(abs(saving.hourly) * HOURS_PER_MONTH, report.currency)
-        size = f"{monthly}/month ({share_of(saving.share)}){' in total' if is_total else ''}"
-        return f"{verb} an estimated {size}, going by {source}: {effects}."
+            return CostEffect(basis=f"The cost stays, going by {source}.")
+        monthly = saving.hourly * HOURS_PER_MONTH
+        clause = sentences.monthly_clause(monthly, saving.share, report.currency, is_estimate=True)
+        return CostEffect(clause, f"The {'saving' if monthly > 0 else 'added cost'} is from {source}.")
 
     @property
     def _may_remove_nodes(self) -> bool:

@@ -41,16 +41,22 @@ _LABEL: Final = 9
 _BEFORE_UNIT: Final = re.compile(r"(?<=\d) (?=(?:ms|s|min|h|[A-Z]{3})\b)")
 _GLUE: Final = "\N{NO-BREAK SPACE}"
 _TONES: Final = {"": "", "good": "green", "doubtful": "yellow", "bad": "red"}
+_WRITTEN: Final = {
+    "results": "The results are in {}.",
+    "report": "The report is in {}.",
+    "map": "The node map is in {}.",
+    "patches": "The patches are in {}, and their undo is beside them.",
+}
 _ROLES: Final = {"headline": "bold", "plain": "", "note": "dim"}
 
 
 def print_answer(answer: Answer, file: IO[str], paths: Mapping[str, str], *, details: bool = False) -> None:
-    """Print the answer, and then the `paths` that were written, by title. With `details`, nothing is left out."""
+    """Print the answer, and then the `paths` that were written, by kind. With `details`, nothing is left out."""
     console = console_of(file)
     has_blocks = console.is_terminal and not console.options.ascii_only
     layout = _Layout(console.width, details=details, has_blocks=has_blocks)
     # Paths are not wrapped, so that they can be copied.
-    written = [Text(one_line(f"{name + ':':8} {path}")) for name, path in paths.items() if path]
+    written = [Text(one_line(_WRITTEN[name].format(path)), "dim") for name, path in paths.items() if path]
     if details:
         lines = [line for block in answer.filled for line in layout.lines(block, None)]
     else:
@@ -167,19 +173,16 @@ class _Layout:
         margin = "  " if table.is_indented else ""
         places = [place for place, column in enumerate(table.columns) if self._details or column.kind != "detail"]
         wrapped = places.pop() if table.columns[places[-1]].kind in {"text", "remark", "detail"} else None
+        texts = self._plain_texts(table, rows, places)
         heading, lines = Text(), [Text() for _ in rows]
-        for place in places:
-            column, cells = table.columns[place], [row[place] for row in rows]
-            texts = [_plain(f"{cell.text} ({cell.change})" if cell.change else cell.text) for cell in cells]
-            if column.kind in {"name", "bar"}:
-                texts = self._labels(column, cells, share=2)
+        for place, (title, *own) in texts.items():
             if place == places[0]:
-                texts = [margin + text for text in texts]
-            title = _plain(column.heading)
-            align, width = str.rjust if column.kind == "figure" else str.ljust, max(map(len, [title, *texts]))
+                own = [margin + text for text in own]
+            align = str.rjust if table.columns[place].kind == "figure" else str.ljust
+            width = max(map(len, [title, *own]))
             heading.append(align(title, width) + _PLAIN_GAP, "bold")
-            for line, text, cell in zip(lines, texts, cells, strict=True):
-                line.append(align(text, width), _TONES[cell.tone]).append(_PLAIN_GAP)
+            for line, text, row in zip(lines, own, rows, strict=True):
+                line.append(align(text, width), _TONES[row[place].tone]).append(_PLAIN_GAP)
         if wrapped is not None:
             starts, lines = lines, []
             longest = max(len(row[wrapped].text) for row in rows)
@@ -194,9 +197,23 @@ class _Layout:
                     lines += [start, *self._hanging(Text(margin + _GAP), cell.text, _TONES[cell.tone])]
         return [heading, *lines] if heading.plain.strip() else lines
 
-    def _labels(self, column: Column, cells: Sequence[Cell], share: int = 3) -> list[str]:
+    def _plain_texts(self, table: Table, rows: Sequence[Sequence[Cell]], places: Sequence[int]) -> dict[int, list[str]]:
+        """Return the heading and the cells of these columns. Names are shortened only if the figures lack room."""
+        texts = {}
+        for place in places:
+            column, cells = table.columns[place], [row[place] for row in rows]
+            own = [_plain(f"{cell.text} ({cell.change})" if cell.change else cell.text) for cell in cells]
+            texts[place] = [_plain(column.heading), *(self._labels(column, cells) if column.kind == "bar" else own)]
+        excess = sum(max(map(len, own)) + len(_PLAIN_GAP) for own in texts.values()) - len(_PLAIN_GAP)
+        excess -= self._terminal_width
+        first = texts[places[0]]
+        if excess > 0 and table.columns[places[0]].kind == "name" and not self._details:
+            first[1:] = shortened_apart(first[1:], max(max(map(len, first)) - excess, _SHORTEST_NAME))
+        return texts
+
+    def _labels(self, column: Column, cells: Sequence[Cell]) -> list[str]:
         if column.kind == "name" and not self._details:
-            return shortened_apart([cell.text for cell in cells], min(column.longest, self._width // share))
+            return shortened_apart([cell.text for cell in cells], min(column.longest, self._width // 3))
         if column.kind == "bar":
             return [cell.text.translate(self._bar_signs) for cell in cells]
         return [one_line(cell.text) for cell in cells]

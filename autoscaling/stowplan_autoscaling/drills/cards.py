@@ -1,0 +1,107 @@
+"""Tell each cause of harm once for all drills, with the fix that was run for it."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import replace
+
+from stowplan_autoscaling.answers.blocks import FindingCard, LabelledLine
+from stowplan_autoscaling.answers.sentences import as_sentences
+from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
+from stowplan_autoscaling.experiment.wording import counted, money
+from stowplan_autoscaling.experiment.wording.finding_cards import finding_card
+from stowplan_autoscaling.results.findings.causes.traits import Trait
+from stowplan_autoscaling.results.findings.templates import named
+from stowplan_autoscaling.results.findings.wording import has_trait
+from stowplan_autoscaling.results.report import Finding
+from stowplan_autoscaling.spec.errors import some_of
+
+from .result import DrillReport, DrillResult, Fix
+
+_Seen = tuple[DrillResult, Finding]
+
+
+def harm_cards(report: DrillReport) -> list[FindingCard]:
+    """Return a card for each cause. Those of the gravest drills come first, and among them those with a fix."""
+    groups: dict[tuple[str, str], list[_Seen]] = defaultdict(list)
+    for drill in sorted(report.drills, key=_gravity):
+        for found in drill.findings:
+            if not has_trait(found, Trait.HARMLESS):
+                groups[found.code, found.cause].append((drill, found))
+    has_several = len({drill.candidate for drill in report.drills}) > 1
+    return [_card(same, has_several=has_several) for same in groups.values() if not _is_only_a_limit(same)]
+
+
+def small_findings(report: DrillReport) -> list[str]:
+    """Return a line for what harms nothing: the headroom, lost redundancy, a slow drain, and the cost without spot."""
+    has_several = len({drill.candidate for drill in report.drills}) > 1
+    drills: dict[str, list[str]] = defaultdict(list)
+    for drill in report.drills:
+        texts = [finding_card(found).title for found in drill.findings if has_trait(found, Trait.HARMLESS)]
+        if drill.headroom is not None and drill.status != "not evaluated":
+            texts.append(_headroom(drill))
+        if drill.killed_pods and not any(found.code == "drill-jobs-killed" for found in drill.findings):
+            texts.append(f"It kills {counted(drill.killed_pods, 'running job')}")
+        if drill.hourly_cost_before and drill.hourly_cost_after and drill.status != "failed":
+            old, new = (money(cost, report.currency) for cost in (drill.hourly_cost_before, drill.hourly_cost_after))
+            texts.append(f"An hour then costs {new}, and not {old}")
+        for text in texts:
+            drills[text].append(_name(drill, has_several=has_several))
+    lines = {text: f"{as_sentences(text)[:-1]} ({some_of(names, 2)})." for text, names in drills.items()}
+    return list(lines.values())
+
+
+def _headroom(drill: DrillResult) -> str:
+    text = f"the cluster serves {'at least' if drill.is_at_least else 'up to'} {drill.headroom:g} times the load"
+    if drill.status == "passed" and drill.findings:
+        card = finding_card(drill.findings[0])
+        why = " ".join(line.text for line in card.lines if line.label == "Why")
+        return f"{text}. Beyond that, {card.title}. {why}".strip()
+    return text
+
+
+def _gravity(drill: DrillResult) -> tuple[bool, int, bool]:
+    is_worse = drill.before is not None and drill.before.is_worse
+    return not is_worse, -SEVERITY[drill.status], not any(fix.confirmed for fix in drill.fixes)
+
+
+def _is_only_a_limit(same: Sequence[_Seen]) -> bool:
+    """Return whether a cause only ends the headroom of a traffic drill that passed."""
+    return all(drill.kind == "traffic" and drill.status == "passed" for drill, _ in same)
+
+
+def _name(drill: DrillResult, *, has_several: bool) -> str:
+    return f"{drill.title} of {drill.candidate}" if has_several else drill.title
+
+
+def _card(same: Sequence[_Seen], *, has_several: bool) -> FindingCard:
+    drill, found = same[0]
+    card = finding_card(found)
+    names = list(dict.fromkeys(_name(own, has_several=has_several) for own, _ in same))
+    where = [f"In the {'drill' if len(names) == 1 else 'drills'} {some_of(names, 2)}."]
+    if others := list(dict.fromkeys(name for _, other in same for name in other.objects if name not in found.objects)):
+        where.append(f"Also {named(others)}.")
+    where += [as_sentences(line.text) for line in card.lines if line.label == "Where"]
+    lines = [LabelledLine("Where", " ".join(where)), *(line for line in card.lines if line.label == "Why")]
+    fixes = [fix for fix in drill.fixes if fix.text and _is_for(fix, found)]
+    if fixes:
+        lines.append(_action(drill, max(fixes, key=lambda fix: fix.confirmed), found))
+    return replace(card, lines=lines, command="")
+
+
+def _is_for(fix: Fix, found: Finding) -> bool:
+    return not set(fix.objects).isdisjoint(found.objects) if found.objects else not fix.objects
+
+
+def _action(drill: DrillResult, fix: Fix, found: Finding) -> LabelledLine:
+    """Return "Fix" for an edit with which the drill passed, "Try" for any other edit, and else "Next"."""
+    text = as_sentences(fix.text)
+    if not set(found.objects) <= set(fix.objects):
+        text += f" That is for {named(fix.objects)}."
+    if fix.confirmed:
+        others = " and its other fixes" if len(drill.fixes) > 1 else ""
+        return LabelledLine("Fix", f"{text} The drill {drill.title} passes with that{others}.")
+    if fix.change:
+        return LabelledLine("Try", f"{text} {as_sentences(fix.why_not or 'it was not run')}")
+    return LabelledLine("Next", text)

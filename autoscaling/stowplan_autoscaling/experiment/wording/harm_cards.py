@@ -1,0 +1,178 @@
+"""Tell each harm of a change once, with its cause, whether a check, the replay or the rebuilt cluster found it."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Final
+
+from stowplan_autoscaling.answers.blocks import FindingCard, LabelledLine
+from stowplan_autoscaling.answers.sentences import as_sentences, first_and_rest
+from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding, Ruling
+from stowplan_autoscaling.experiment.judging.outcomes import NOT_RUNNING
+from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.results.coverage import GapReport
+from stowplan_autoscaling.results.findings.templates import named
+from stowplan_autoscaling.results.review import StaticFinding
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.measures import family_of, measure_of
+
+from . import seconds
+from .finding_cards import finding_card
+from .headline import rulings_to_list
+
+_SHORTAGES: Final = {"capacityWait": 1, NOT_RUNNING: 3600}
+"""The metrics of missing pods, with the seconds of their units."""
+
+CommandOf = Callable[[Finding], str]
+"""Return the command that plans the change again with a finding's edits, or ""."""
+
+
+def harm_cards(
+    report: ComparisonReport, name: str, causes: Sequence[Finding], command_of: CommandOf
+) -> list[FindingCard]:
+    """Return a card for each cause of a candidate's harm, and one for each harmed workload that has no known cause."""
+    checks = [check for check in report.review.findings if check.candidate == name] if report.review else []
+    harms = _measured_harms(report, name, {check.check for check in checks})
+    cards = []
+    for found, *alike in _by_fix(causes):
+        paths = {_path(owner) for cause in (found, *alike) for owner in cause.objects}
+        own_checks = [check for check in checks if _path(check.workload) in paths or _has_fix(found, check.fix)]
+        if own_checks and not (found.edits or "reason" in found.evidence):
+            # The run shows only a symptom, and the check knows why.
+            continue
+        paths |= {_path(check.workload) for check in own_checks}
+        own_harms = [harm for harm in harms if _path(harm.workload) in {*paths, ""}]
+        own_harms.sort(key=lambda harm: _path(harm.workload) not in map(_path, found.objects))
+        others = [check for check in own_checks if not _is_same_cause(found, check)]
+        card = _with_why(finding_card(found, command_of(found)), [], [_in_full(check) for check in others[:1]])
+        harmed = [*(owner for cause in alike for owner in cause.objects), *(check.workload for check in own_checks)]
+        cards.append(_led_by(own_harms, card, [name for name in harmed if name not in found.objects]))
+        harms = [harm for harm in harms if harm not in own_harms]
+        checks = [check for check in checks if check not in own_checks]
+    for same in _by_cause(checks):
+        paths = {_path(check.workload) for check in same}
+        own_harms = [harm for harm in harms if _path(harm.workload) in paths]
+        others = [check.workload for check in same if check.workload != same[0].workload]
+        cards.append(_led_by(own_harms, _check_card(same[0]), others))
+        harms = [harm for harm in harms if harm not in own_harms]
+    return [*cards, *_unexplained(harms)]
+
+
+def gap_card(gap: GapReport) -> FindingCard:
+    """Return what could not be evaluated, and how to have it evaluated."""
+    title, why = first_and_rest(as_sentences(gap.reason))
+    return FindingCard(title.removesuffix("."), lines=_lines(Why=why, Next=as_sentences(gap.remedy)))
+
+
+def of_candidates(cards: Mapping[str, Sequence[FindingCard]]) -> list[FindingCard]:
+    """Return each card once, with the names of the candidates that have it unless all do."""
+    every = [card for own in cards.values() for card in own]
+    shown = []
+    for card in (card for place, card in enumerate(every) if card not in every[:place]):
+        names = [name for name, own in cards.items() if card in own]
+        shown.append(card if len(names) == len(cards) else replace(card, title=f"{some_of(names)}: {card.title}"))
+    return shown
+
+
+def _path(name: str) -> str:
+    """Return the namespace and name. An HPA usually has those of its workload."""
+    return Key.parse(name).path if name else ""
+
+
+def _by_fix(causes: Sequence[Finding]) -> list[list[Finding]]:
+    """Group the findings that the same edits would end."""
+    groups: dict[object, list[Finding]] = defaultdict(list)
+    for place, found in enumerate(causes):
+        groups[found.edits or place].append(found)
+    return list(groups.values())
+
+
+def _has_fix(found: Finding, fix: str) -> bool:
+    """Return whether a fix is that of a finding, and edits an object that workloads share, such as a pool."""
+    return bool(fix) and fix == found.fix and any(edit.object not in found.objects for edit in found.edits)
+
+
+def _is_same_cause(found: Finding, check: StaticFinding) -> bool:
+    return _has_fix(found, check.fix) or check.cause in {found.cause, found.evidence.get("reason")}
+
+
+def _measured_harms(report: ComparisonReport, name: str, failed_checks: set[str]) -> list[Ruling]:
+    """Return the harms that no failed check states. A total only repeats what its workloads say."""
+    harms = [harm for harm in rulings_to_list(report.rulings_of(name, "harm")) if harm.check not in failed_checks]
+    by_workload = {family_of(harm.metric) for harm in harms if harm.workload and harm.metric}
+    own = [harm for harm in harms if harm.workload or family_of(harm.metric) not in by_workload]
+    # Missing pods are the easiest harm to picture, and cause most others.
+    return sorted(dict.fromkeys(own), key=lambda harm: (not harm.workload, family_of(harm.metric) not in _SHORTAGES))
+
+
+def _harm_title(harm: Ruling) -> str:
+    family = family_of(harm.metric)
+    if family not in _SHORTAGES or not harm.workload or harm.after is None:
+        return f"The change {harm.text}"
+    title = f"{_path(harm.workload)} has too few ready pods for {seconds(harm.after * _SHORTAGES[family])}"
+    remarks = ["summed over its pods"] if family == NOT_RUNNING else []
+    if harm.before:
+        remarks.append(f"today {seconds(harm.before * _SHORTAGES[family])}")
+    return f"{title} ({', '.join(remarks)})" if remarks else title
+
+
+def _led_by(harms: Sequence[Ruling], cause: FindingCard, others: Sequence[str] = ()) -> FindingCard:
+    """Return a card whose title is the first harm, and whose `Why` is the cause. It also harms the `others`."""
+    card = cause
+    if harms:
+        first, *rest = harms
+        more = [harm for harm in rest if harm.workload == first.workload and family_of(harm.metric) not in _SHORTAGES]
+        also = [as_sentences(f"the change also {harm.text}") for harm in more[:1]]
+        card = replace(_with_why(cause, [as_sentences(cause.title)], also), title=_harm_title(first), amount="")
+        others = [name for name in (*others, *(harm.workload for harm in rest)) if name not in {"", first.workload}]
+    if others and not any(line.label == "Where" for line in card.lines):
+        card = replace(card, lines=[LabelledLine("Where", f"Also {named(list(dict.fromkeys(others)))}."), *card.lines])
+    return card
+
+
+def _with_why(card: FindingCard, before: Sequence[str], after: Sequence[str]) -> FindingCard:
+    where = [line for line in card.lines if line.label == "Where"]
+    why = [line.text for line in card.lines if line.label == "Why"]
+    others = [line for line in card.lines if line.label not in {"Where", "Why"}]
+    return replace(card, lines=[*where, *_lines(Why=" ".join(filter(None, [*before, *why, *after]))), *others])
+
+
+def _by_cause(checks: Sequence[StaticFinding]) -> list[list[StaticFinding]]:
+    groups: dict[tuple[str, str, str], list[StaticFinding]] = defaultdict(list)
+    for check in checks:
+        groups[check.check, check.cause or check.workload, check.fix].append(check)
+    return list(groups.values())
+
+
+def _title_and_why(check: StaticFinding) -> tuple[str, str]:
+    if check.title:
+        return check.title, " ".join(check.why)
+    title, _, why = check.message.partition(": ")
+    return title, as_sentences(why)
+
+
+def _in_full(check: StaticFinding) -> str:
+    title, why = _title_and_why(check)
+    return f"{title}. {why}".strip()
+
+
+def _check_card(check: StaticFinding) -> FindingCard:
+    title, why = _title_and_why(check)
+    return FindingCard(title, lines=_lines(Why=why, Try=as_sentences(check.fix)))
+
+
+def _unexplained(harms: Sequence[Ruling]) -> Iterator[FindingCard]:
+    """Yield a card for the harms of each workload, with what usually helps."""
+    by_workload: dict[str, list[Ruling]] = defaultdict(list)
+    for harm in harms:
+        by_workload[harm.workload].append(harm)
+    for own in by_workload.values():
+        measures = filter(None, (measure_of(harm.metric) for harm in own))
+        advice = next((measure.advice for measure in measures if measure.advice), "")
+        yield _led_by(own, FindingCard("", lines=_lines(Try=advice)))
+
+
+def _lines(**texts: str) -> list[LabelledLine]:
+    return [LabelledLine(label, text) for label, text in texts.items() if text]
