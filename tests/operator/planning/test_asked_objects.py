@@ -13,7 +13,7 @@ NODE = "ip-10-0-0-1.ec2.internal"
 def test_a_node_says_why_it_stays_and_lists_its_pods(tmp_path):
     cluster = Cluster(karpenter=["on-demand"]).deployment("web", 3)
     text = plan(tmp_path, cluster, "--no-replay", f"--only=node/{NODE}")
-    assert f"Node {NODE} could go, but stays because consolidationPolicy is WhenEmpty in NodePool default," in text
+    assert f"Node {NODE} could go, but stays because consolidationPolicy is WhenEmpty in NodePool default." in text
     assert "shop/web-7d9c-0 500m" in text
     assert "web-7d9c-1" not in text
     assert "Two nodes are not needed, but stay" in text

@@ -70,9 +70,7 @@ class ReplicaRules:
         for rule, count in syncs.most_common():
             share = count / syncs.total()
             if rule != final and share >= _NOTABLE and not cause_has("replicas-held", rule, Trait.FOLLOWS_METRIC):
-                yield self._explanation(
-                    rule, latest[rule], f"at one point, and the same rule decided for {share:.0%} of the run"
-                )
+                yield self._explanation(rule, latest[rule], "at one point", decided=f"{share:.0%}")
 
     def findings(self, seconds: float) -> Iterator[Finding]:
         """Yield the rule of `behavior` that kept the replicas far from what the metrics asked for, for long."""
@@ -142,11 +140,13 @@ class ReplicaRules:
         is_limited = row.reason in {"ScaleUpLimit", "ScaleDownLimit"} or not self.window(direction)
         return f"{direction}-policy" if is_limited else f"{direction}-window"
 
-    def _explanation(self, rule: str, row: AutoscalerSample, when: str) -> Finding:
+    def _explanation(self, rule: str, row: AutoscalerSample, when: str, decided: str = "") -> Finding:
         evidence: dict[str, float | str] = {"minimum": "minReplicas", "maximum": "maxReplicas"}
         if self.scaled is not None:
             evidence = {"minimum": "minReplicaCount", "maximum": "maxReplicaCount"}
             evidence["cooldown"] = self.scaled.cooldown_period
+        if decided:
+            evidence["decided"] = decided
         scale, unit = self.scale_of(row.metric)
         value, goal = (row.value or 0.0) / scale, (row.target or 0.0) / scale
         if rule == "rounding":

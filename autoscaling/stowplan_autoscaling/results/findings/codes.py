@@ -466,6 +466,7 @@ CODES: Final[Mapping[str, Code]] = {
         when="This is an explanation, and no problem: the rule that held an autoscaler's replicas at the end of the "
         "run, or that overrode its metric in a tenth of the run or more.",
         title="{object} had {replicas:replica} {when}",
+        why=("{decided:that rule overrode the metric for % of the run}",),
         causes=autoscalers.RULES,
     ),
     "node-chosen": Code(

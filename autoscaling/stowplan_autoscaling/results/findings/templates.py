@@ -33,6 +33,8 @@ def fields_of(template: str) -> list[str]:
 
 def capitalized(clause: str) -> str:
     """Return a clause with a capital, unless it begins with a name such as maxReplicas or shop/web."""
+    if clause.startswith("cpu "):
+        return "CPU" + clause.removeprefix("cpu")
     if re.match(r"[1-9] (node|pod|replica|workload|time)s?\b", clause):
         return _NUMBERS[int(clause[0]) - 1] + clause[1:]
     return clause[0].upper() + clause[1:] if re.match(r"[a-z]+(-[a-z]+)?('s|,)? ", clause) else clause

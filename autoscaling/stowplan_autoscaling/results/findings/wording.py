@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 USAGE_UNIT: Final = "core-second"
 """The evidence `unit` of a finding about recorded usage: its `cost.unserved` is CPU time, not requests."""
 _OPTIONAL: Final = {
-    **dict.fromkeys(("detail", "said", "present", "policies", "meant", "claims", "also", "by", "seen"), ""),
+    **dict.fromkeys(("detail", "said", "present", "policies", "meant", "claims", "also", "decided", "by", "seen"), ""),
     "bound": "limit of the node pool",
     "operation": "upgrade",
 }
