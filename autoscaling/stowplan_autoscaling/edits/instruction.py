@@ -41,7 +41,7 @@ def instruction(edits: Sequence[ObjectEdit], known: Collection[str]) -> str:
     ]
     if len(sentences) > _MOST_SHOWN:
         sentences[_MOST_SHOWN:] = ["do likewise in the others"]
-    return "; ".join(sentences)
+    return ". ".join([*sentences[:1], *(text[:1].upper() + text[1:] for text in sentences[1:])])
 
 
 def _step(leaf: Leaf, prefix: str) -> str:

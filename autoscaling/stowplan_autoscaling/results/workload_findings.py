@@ -93,7 +93,7 @@ def _evictions_of(incident: Incident) -> str:
     overuse = ""
     if incident.largest:
         used, requested = _bytes(incident.peak_memory), _bytes(incident.memory_request)
-        overuse = f"; its container {incident.largest} used up to {used} of memory, and requests {requested}"
+        overuse = f", and its container {incident.largest} used up to {used} of memory, and requests {requested}"
     return f"{incident.workload} ({incident.evictions:,}{overuse})"
 
 

@@ -185,7 +185,7 @@ KEPT: Final = {
         "and {objects} {many:allows|allow} {detail}",
     ),
     "when-empty": Cause(
-        "consolidationPolicy is WhenEmpty in {objects}, so only empty nodes are removed",
+        ("consolidationPolicy is WhenEmpty in {objects}", "that policy removes only empty nodes"),
         Fix(
             "set consolidationPolicy to WhenEmptyOrUnderutilized",
             _on_pools(lambda _: {"consolidationPolicy": "WhenEmptyOrUnderutilized"}),
