@@ -54,5 +54,5 @@ def idle_findings(report: ComparisonReport, shares: Sequence[Share]) -> list[Fin
     largest = f"{', '.join(named)} and {others:,} more" if others else " and ".join(named)
     cost = FindingCost(monthly=bill.idle, currency=report.currency, is_estimate=report.is_estimate)
     found = finding(IDLE_REQUESTS, [], cost, cause=cause, used=used, largest=largest)
-    found = replace(found, involved=tuple(workloads[:_MOST_NAMED]))
-    return [Finding(**asdict(found), text=sentence(found), seeds=report.seeds)]
+    stored = Finding(**asdict(found), text=sentence(found), seeds=report.seeds)
+    return [replace(stored, involved=tuple(workloads[:_MOST_NAMED]))]

@@ -283,7 +283,6 @@ def test_a_single_replica_that_moves_to_a_drilled_node_is_no_worse(was_exposed, 
 @pytest.mark.parametrize(
     ("need", "said"),
     [
-        (Need(), "add a PodDisruptionBudget"),
         (Need(singleton="strategy"), "must not run at once"),
         (Need(has_data=True, manager="Prometheus shop/main"), "replication in Prometheus shop/main"),
         (Need(replicas=3, budgets=("PodDisruptionBudget shop/web",)), "have PodDisruptionBudget shop/web keep 1"),
@@ -291,6 +290,8 @@ def test_a_single_replica_that_moves_to_a_drilled_node_is_no_worse(was_exposed, 
 )
 def test_the_fix_for_an_eviction_suits_the_workload(need, said):
     found = finding("no-ready-pod", [WEB], cause="consolidation", seconds=9.0, outages=1, detail="")
+    # A plain workload gets an edit, and no words in its place.
+    assert respecting(found, {WEB: Need()}).fix == ""
     assert said in respecting(found, {WEB: need}).fix
 
 

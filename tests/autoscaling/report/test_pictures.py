@@ -68,7 +68,7 @@ def test_the_map_of_the_snapshot_has_the_sums_of_the_json(browser, example, widt
         assert shares == pytest.approx({node.name: node.cpu for node in example.comparison.nodes}, abs=1e-4)
         total = sum(node.monthly for node in example.comparison.nodes)
         assert f"14 nodes {total:,.0f} USD a month" in page.locator(".total").text_content()
-        assert "On average, pods request 51%" in page.locator("#verdict").text_content()
+        assert "On average, pods request 51%" in page.locator("#verdict").inner_text()
         assert page.locator(".tile.could-go").count() == sum(node.state == "spare" for node in example.comparison.nodes)
         page.get_by_role("button", name="Memory", exact=True).click()
         memory = sum(pod["memory"] for pod in stored["pods"]) / 2**20
@@ -93,6 +93,8 @@ def test_a_search_a_namespace_and_a_finding_highlight_their_objects(browser, exa
             "Highlighted: 4 pods on 4 nodes.",
             "",
         )
+        # A small finding is whole, and has its link, among the details.
+        page.locator("#verdict details").evaluate_all("folds => folds.forEach(fold => fold.open = true)")
         page.locator("#verdict li", has_text="do-not-disrupt").get_by_text("Show on the map").first.click()
         nodes = example.comparison.nodes
         kept = {node.name for node in nodes if any(blocker.cause == "do-not-disrupt" for blocker in node.blockers)}

@@ -140,7 +140,7 @@ def test_findings_count_no_requests_in_recorded_usage(recorded):
     comparison = planned(recorded, change)
     assert any(f"raises CPU not served in {NAMESPACE}/web" in ruling["text"] for ruling in comparison["rulings"])
     texts = [each["text"] for each in comparison["candidates"][1]["findings"]]
-    assert any("core-seconds of CPU not served" in text for text in texts)
+    assert any("core-seconds of CPU went unserved" in text for text in texts)
     assert not any("requests failed" in text or "of its requests" in text for text in texts)
 
 

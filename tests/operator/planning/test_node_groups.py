@@ -183,7 +183,7 @@ def test_patterns_of_the_priority_expander_that_rank_no_group_above_another_are_
     metadata = {"name": "cluster-autoscaler-priority-expander", "namespace": "kube-system"}
     data = {"priorities": f"50:\n- {pattern}\n"}
     cluster.add({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data})
-    assert ("the priority expander has no effect" in " ".join(plan(tmp_path, cluster).split())) != has_effect
+    assert ("The priority expander has no effect" in " ".join(plan(tmp_path, cluster).split())) != has_effect
 
 
 def test_an_added_group_takes_the_pods_of_a_large_node(tmp_path):

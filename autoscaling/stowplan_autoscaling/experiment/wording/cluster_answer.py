@@ -64,10 +64,7 @@ def cluster_answer(
     problems = _finding_blocks(report, findings, options, patches or {}, is_whole=details or bool(report.only))
     money_table, why = cost_tables.money_table(report), cluster_explanations(report)
     checked, further = _checked(report)
-    if not money_table.rows and not report.only:
-        checked.insert(0, _fullness(report))
-    else:
-        further.insert(0, _fullness(report))
+    usage = ("" if report.only else _fullness(report), _gpus(report), job_sentence(report.candidates[0]))
     allocation = report.candidates[0].allocation
     asks_who_pays = bool(report.only or (allocation and allocation.label))
     blocks: list[Block] = [
@@ -76,10 +73,10 @@ def cluster_answer(
         *asked_blocks(report),
         *([*problems, money_table, why] if is_broken else [money_table, why, *problems]),
         pool_table(report),
-        Paragraph(" ".join(filter(None, [_gpus(report), job_sentence(report.candidates[0])])), is_apart=True),
+        Paragraph(" ".join(filter(None, usage)), is_apart=True),
         *(cost_tables.who_pays(report) if with_costs and asks_who_pays and not details else ()),
         Listing("Checked", list(filter(None, [other_cost, *checked]))),
-        Listing("Further assumptions", list(filter(None, further)), is_folded=True),
+        Listing("Further assumptions", further, is_folded=True),
         pool_size_table(report),
         node_table(report),
         *(replace(table, digest="") for table in (cost_tables.blocks_of(report) if with_costs else ())),

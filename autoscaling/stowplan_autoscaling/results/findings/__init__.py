@@ -40,7 +40,7 @@ def finding(
     )
 
 
-def merged(same: Sequence[Finding]) -> Finding:
+def merged(same: Sequence[_Found]) -> _Found:
     """Findings with one identity as one: the data of the costliest, and sentences with the range of each number."""
     worst = replace(min(same, key=rank), objects=tuple(dict.fromkeys(name for each in same for name in each.objects)))
     involved = tuple(sorted({name for found in same for name in found.involved}))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 from msgspec.structs import replace
 
@@ -17,6 +17,8 @@ from .templates import as_sentence, capitalized, fields_of, fill, named, number_
 if TYPE_CHECKING:
     from .causes.cause import Cause, Code, Fix
     from .causes.traits import Trait
+
+_Found = TypeVar("_Found", bound=Finding)
 
 USAGE_UNIT: Final = "core-second"
 """The evidence `unit` of a finding about recorded usage: its `cost.unserved` is CPU time, not requests."""
@@ -78,7 +80,7 @@ class _Clauses(NamedTuple):
         return "; ".join([line, *self.more])
 
 
-def rendered(found: Finding, seeds: Sequence[Finding]) -> Finding:
+def rendered(found: _Found, seeds: Sequence[Finding]) -> _Found:
     """Return a finding with its parts, its message and its fix. `seeds` has the same finding of each run."""
     fields = _fields(found, seeds)
     # The message is for searching, so it names more objects than a screen, and each with its kind.
