@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
@@ -11,11 +12,11 @@ from stowplan_autoscaling.loading.fields import Use
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
-    from stowplan_autoscaling.supply.pools import Pool
+    from stowplan_autoscaling.supply.pools import Offer, Pool
 
     from .records import ChangeRecord
 
-_ACTS_AT_ONCE: Final = re.compile(r"spec\.(disruption\b|min$|size$|scale-down-|skip-nodes-with-)")
+_ACTS_AT_ONCE: Final = re.compile(r"spec\.(disruption\b(?!\.expireAfter)|min$|size$|scale-down-|skip-nodes-with-)")
 """These settings of a pool or of its autoscaler act on the nodes that are there."""
 
 
@@ -38,11 +39,35 @@ def edited_pools(before: LoadedSimulation, after: LoadedSimulation) -> set[str]:
     """Return the pools of both simulations whose next nodes a change may affect."""
     old, new = ({pool.name: pool for pool in side.pools} for side in (before, after))
     kept = old.keys() & new.keys()
-    has_new_rival = any(not pool.given for name, pool in new.items() if name not in old)
-    has_other_order = any(_rank(old[name]) != _rank(new[name]) for name in kept)
-    if has_new_rival or has_other_order or before.spec.supply != after.spec.supply:
+    if _has_other_order(old, new) or before.spec.supply != after.spec.supply:
         return kept
     return {name for name in kept if _template(old[name]) != _template(new[name])}
+
+
+def chooses_other_nodes(before: LoadedSimulation, after: LoadedSimulation) -> bool:
+    """Return whether a change may make the node autoscaler prefer other nodes, although today's are still allowed."""
+    old, new = ({pool.name: pool for pool in side.pools} for side in (before, after))
+    if _has_other_order(old, new) or _expander(before) != _expander(after):
+        return True
+    return any(
+        not _offers(new[name]) <= _offers(old[name]) or new[name].assumed_prices != old[name].assumed_prices
+        for name in old.keys() & new.keys()
+    )
+
+
+def _has_other_order(old: Mapping[str, Pool], new: Mapping[str, Pool]) -> bool:
+    """Return whether there is a new pool, or one with another weight or priority."""
+    has_new_rival = any(not pool.given for name, pool in new.items() if name not in old)
+    return has_new_rival or any(_rank(old[name]) != _rank(new[name]) for name in old.keys() & new.keys())
+
+
+def _expander(loaded: LoadedSimulation) -> object:
+    autoscaler = loaded.spec.supply.cluster_autoscaler
+    return None if autoscaler is None else autoscaler.expander
+
+
+def _offers(pool: Pool) -> set[tuple[str, Offer]]:
+    return {(machine.name, offer) for machine in pool.types for offer in machine.offers}
 
 
 def _rank(pool: Pool) -> tuple[int, int]:

@@ -18,15 +18,14 @@ from stowplan_scheduler.config import KubeSchedulerConfiguration, default_config
 from stowplan_scheduler.objects import claim_keys
 
 from .autoscalers.frozen_pods import successor_of
-from .diagnosis.placement import Placement, refusal_of
+from .diagnosis.placement import Placement
 from .diagnosis.what_if import WhatIf
 from .next_release import Holdup, ReleaseRehearsal
 from .observers.pods import PENDING, READY, STARTING
-from .stripping import job_pod, stripped
+from .stripping import Stripped, job_pod
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.pods import ClusterPod
-    from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_scheduler.objects import Node
 
 _CREATION: Final = 5 * SECOND
@@ -37,15 +36,11 @@ _IDLE: Final = 6 * MINUTE
 
 
 class Shortfall(NamedTuple):
-    """The pods that a workload lacks. `cpu` and `memory` are the requests of those that have no node."""
+    """The pods that a workload lacks."""
 
     wanted: int
     refused: int
     unplaced: int
-    cpu: int = 0
-    memory: int = 0
-    is_at_cap: bool = False
-    """Whether a pool would take the unplaced pods but for its maximum or its limits."""
 
     @property
     def pods(self) -> int:
@@ -56,11 +51,9 @@ class Shortfall(NamedTuple):
 class RebuiltCluster(ReleaseRehearsal):
     """A cluster without load or scale-down, whose pods were created again. Its methods raise CongestedError."""
 
-    def __init__(
-        self, simulation: LoadedSimulation, pools: Collection[str], usual: Mapping[str, int], peaks: Mapping[str, int]
-    ) -> None:
-        """Start the cluster without the nodes of `pools`. `usual` and `peaks` are replicas by workload."""
-        self._start = stripped(simulation, pools)
+    def __init__(self, start: Stripped, usual: Mapping[str, int], peaks: Mapping[str, int]) -> None:
+        """Start the cluster. `usual` and `peaks` are replicas by workload."""
+        self._start, simulation = start, start.simulation
         self._usual, self._peaks = usual, peaks
         self._stage: Literal["usual", "peak", "rollouts"] = "usual"
         self._cron_jobs = {cron_job.described for cron_job in simulation.of("CronJob") if is_running(cron_job)}
@@ -68,10 +61,10 @@ class RebuiltCluster(ReleaseRehearsal):
         self._single_pods: dict[str, str] = {}
         """The workload of each pod that was created here in the place of a controller."""
         self._refused: Counter[str] = Counter()
-        self.gone_nodes = self._start.gone_nodes
+        self.replaced_nodes = start.replaced_nodes
         self.displaced: set[str] = set()
         """The workloads with a pod that could not return to its node, although that is still there."""
-        super().__init__(self._start.simulation, dict.fromkeys(usual, 0))
+        super().__init__(simulation, dict.fromkeys(usual, 0))
         if self._assembly.supply is not None:
             self._assembly.supply.keep_nodes_until(self._kernel.now + self._assembly.world.spec.duration)
 
@@ -100,6 +93,13 @@ class RebuiltCluster(ReleaseRehearsal):
                 self._create(cron_job.described, pod)
         self._await_nodes()
 
+    def wake(self, workloads: Collection[str]) -> None:
+        """Give one pod to each of some workloads that have none, beside the usual replicas of the others."""
+        if self._stage == "peak":
+            self._shrink()
+        self._scale(dict.fromkeys(workloads, 1))
+        self._await_nodes()
+
     def settle(self, workload: Key) -> None:
         """Prepare for the rollout of a workload. Rollouts run at the usual replicas, on the nodes of the peak."""
         if self._stage == "usual":
@@ -126,11 +126,7 @@ class RebuiltCluster(ReleaseRehearsal):
             replicas = workloads[name].replicas if name in workloads else None
             refused = self._refused[name] if replicas is None else max(replicas - active, 0)
             if pending or refused:
-                pod = placement.pending(name)
-                refusal = refusal_of(self._assembly, pod) if pod is not None else None
-                cpu, memory = sum(life.cpu for life in pending), sum(life.memory for life in pending)
-                is_at_cap = refusal is not None and refusal.rule == "pool-limit"
-                found[name] = Shortfall(active + refused, refused, len(pending), cpu, memory, is_at_cap)
+                found[name] = Shortfall(active + refused, refused, len(pending))
         return found
 
     def why_short(self, workload: str, shortfall: Shortfall, *, is_diagnosed: bool) -> Holdup:

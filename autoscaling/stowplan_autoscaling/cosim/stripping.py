@@ -1,9 +1,9 @@
-"""Take from a simulation what its rebuilt cluster has to replace: the nodes of some pools, and the owned pods."""
+"""Prepare a simulation for its rebuilt cluster: replace the nodes of some pools, and take away the owned pods."""
 
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
 from stowplan_autoscaling.inputs.keys import JOBS, LONG_RUNNING
@@ -11,6 +11,8 @@ from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.freezing import is_kept
 from stowplan_autoscaling.loading.owners import Owners, at, changed, entries, owner_of, template_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
+
+from .successors import Successor, successors_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -29,27 +31,35 @@ class Stripped(NamedTuple):
     """A simulation without what is replaced. `homes` and `frozen_pods` are by workload."""
 
     simulation: LoadedSimulation
-    gone_nodes: frozenset[str]
+    replaced_nodes: frozenset[str]
     homes: dict[str, list[Home]]
     frozen_pods: dict[str, list[Manifest]]
     """The pods to create again whose controller is not simulated."""
 
 
-def stripped(simulation: LoadedSimulation, pools: Collection[str]) -> Stripped:
-    """Return the simulation without the nodes of `pools`, other outdated nodes, and the pods of controllers."""
-    replaced = {name for pool in simulation.pools for name in (pool.given if pool.name in pools else pool.drifted)}
-    gone = frozenset(replaced.difference(_nodes_with_local_volumes(simulation)))
+def stripped(simulation: LoadedSimulation, pools: Collection[str], today: LoadedSimulation | None) -> Stripped:
+    """Return the simulation with successors for the nodes of `pools` and drifted ones, and without owned pods.
+
+    `today` is the simulation without the change. If it is None, no node has a successor.
+    """
+    due = {name for pool in simulation.pools for name in (pool.given if pool.name in pools else pool.drifted)}
+    replaced = frozenset(due.difference(_nodes_with_local_volumes(simulation)))
+    successors = {} if today is None else successors_of(simulation, today, replaced)
+    gone = replaced.difference(successors)
     owners = Owners(simulation.objects)
     homes: dict[str, list[Home]] = {}
     frozen_pods: dict[str, list[Manifest]] = {}
     objects: list[Manifest] = []
     for manifest in simulation.objects:
+        if manifest.kind == "Node" and manifest.name in successors:
+            objects.append(successors[manifest.name].node)
+            continue
         if manifest.kind != "Pod":
             objects += _without_state(manifest, owners, gone)
             continue
         workload, node = owners.chain(manifest)[-1], at(manifest.value, "spec").get("nodeName", "")
         owner = owners.objects.get(owner_of(manifest))
-        if is_kept(manifest) and (owner_of(manifest) or node in gone):
+        if is_kept(manifest) and (owner_of(manifest) or node in replaced):
             frozen_pods.setdefault(workload, []).append(manifest)
         elif owner is None or owner.kind not in {*LONG_RUNNING, *JOBS}:
             if node not in gone:
@@ -57,8 +67,9 @@ def stripped(simulation: LoadedSimulation, pools: Collection[str]) -> Stripped:
             continue
         if node and node not in gone:
             homes.setdefault(workload, []).append(Home(manifest.key, node))
-    emptied = tuple(_without_nodes(pool, gone) for pool in simulation.pools)
-    return Stripped(dataclasses.replace(simulation, objects=tuple(objects), pools=emptied), gone, homes, frozen_pods)
+    renewed = tuple(_with_successors(pool, successors, gone) for pool in simulation.pools)
+    start = dataclasses.replace(simulation, objects=tuple(objects), pools=renewed)
+    return Stripped(start, replaced, homes, frozen_pods)
 
 
 def _without_state(manifest: Manifest, owners: Owners, gone: Collection[str]) -> Iterator[Manifest]:
@@ -78,9 +89,10 @@ def _without_state(manifest: Manifest, owners: Owners, gone: Collection[str]) ->
     yield manifest
 
 
-def _without_nodes(pool: Pool, gone: Collection[str]) -> Pool:
+def _with_successors(pool: Pool, successors: Mapping[str, Successor], gone: Collection[str]) -> Pool:
     """Return a pool that starts with its remaining nodes, and with new ones up to its minimum."""
     given = {name: machine for name, machine in pool.given.items() if name not in gone}
+    given |= {name: (new.machine, new.offer) for name, new in successors.items() if name in given}
     spec = pool.spec if len(given) == len(pool.given) else pool.spec.model_copy(update={"initial": pool.replicas})
     return dataclasses.replace(pool, spec=spec, given=given, drifted=frozenset())
 

@@ -3,27 +3,30 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Iterator
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.changes.exercised import edited_pools, is_exercised
+from stowplan_autoscaling.changes.exercised import chooses_other_nodes, edited_pools, is_exercised
 from stowplan_autoscaling.cosim.next_release import CongestedError
 from stowplan_autoscaling.cosim.rebuilt import RebuiltCluster, Shortfall
+from stowplan_autoscaling.cosim.stripping import Stripped, stripped
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.inputs.keys import REPLICATED
 from stowplan_autoscaling.loading.applying import CHANGED
 from stowplan_autoscaling.loading.changed_fields import is_running
-from stowplan_autoscaling.loading.owners import at, template_of
+from stowplan_autoscaling.loading.owners import at, controller_ref, template_of
 from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.prices.book import PricedNode
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint
 from stowplan_autoscaling.results.levels import rounded
-from stowplan_autoscaling.results.review import REBUILT, RebuiltComparison, RebuiltState, Spread, StaticFinding
+from stowplan_autoscaling.results.review import REBUILT, Check, RebuiltComparison, RebuiltState, Spread, StaticFinding
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_scheduler.names import ZONE_LABEL
-from stowplan_scheduler.quantity import milli_value, parse_quantity, value
 
+from .expiry_check import more_frequent_expiry
 from .monthly.conditions import outdated_nodes
 from .placeholders import placeholders_of
 from .rollout_check import Releases, RolloutFindings, rollout_findings
@@ -42,24 +45,20 @@ _SPREADING: Final = frozenset({"topologySpreadConstraints", "podAntiAffinity", "
 class _Side:
     """The rebuilt cluster of the baseline or of a candidate. It is built at its usual replicas."""
 
-    def __init__(
-        self,
-        releases: Releases,
-        pools: Collection[str],
-        spread: Collection[str],
-        changed: Collection[str],
-        stopped: Collection[str] = (),
-    ) -> None:
-        self.releases, self.loaded = releases, releases.loaded
-        peaks = {name: peak if name in stopped else max(peak, 1) for name, peak in releases.peaks.items()}
-        self.cluster = RebuiltCluster(self.loaded, pools, releases.usual, peaks)
+    def __init__(self, releases: Releases, start: Stripped, changes: Changes) -> None:
+        self.loaded = releases.loaded
+        at_zero = {name for name, peak in releases.peaks.items() if not peak and name not in changes.stopped}
+        woken = at_zero.intersection(_woken_workloads(releases))
+        self.parked = at_zero - woken
+        """The workloads without replicas that nothing scales."""
+        self.cluster = RebuiltCluster(start, releases.usual, releases.peaks | dict.fromkeys(woken, 1))
         self.restarted = {
             name
             for name, workload in releases.workloads.items()
             if not workload.dumped or CHANGED in at(template_of(workload), "metadata", "annotations")
         }
         """The workloads whose pods the replay creates too."""
-        self.cluster.rebuild(last={*self.restarted, *changed})
+        self.cluster.rebuild(last={*self.restarted, *changes.workloads})
         nodes = self.cluster.paid_nodes()
         hourly = self.loaded.prices.hourly(
             Counter(PricedNode(offering_of(node.metadata.labels), price) for node, price in nodes)
@@ -68,7 +67,7 @@ class _Side:
             nodes=len(nodes),
             monthly_cost=rounded(hourly * HOURS_PER_MONTH) if self.loaded.has_prices else None,
             missing_pods=sum(shortfall.pods for shortfall in self.shortfalls().values()),
-            spreads={name: self._spread(name) for name in spread},
+            spreads={name: self._spread(name) for name in _with_other_spreading(changes)},
         )
 
     def _spread(self, workload: str) -> Spread:
@@ -85,6 +84,17 @@ class _Side:
         }
 
 
+def _woken_workloads(releases: Releases) -> Iterator[str]:
+    """Yield the workloads that an autoscaler or the controller that owns them can start from zero."""
+    yield from (name for name, bounds in releases.bounds.items() if bounds.wakes)
+    yield from (workload.described for workload in releases.loaded.of(*REPLICATED) if controller_ref(workload))
+
+
+def _with_other_spreading(changes: Changes) -> list[str]:
+    records = (record for record in changes.records if _SPREADING.intersection(record.leaf.keys))
+    return sorted({name for record in records for name in record.workloads})
+
+
 def may_crowd_out_jobs(before: Releases, after: Releases, changes: Changes) -> bool:
     """Return whether more replicas may take the room of a CronJob that was not due, in a cluster that cannot grow."""
     if any(pool.spec.max is None or pool.spec.max > len(pool.given) for pool in after.loaded.pools):
@@ -97,19 +107,16 @@ def may_crowd_out_jobs(before: Releases, after: Releases, changes: Changes) -> b
 def rebuilt_findings(before: Releases, after: Releases, changes: Changes) -> RolloutFindings:
     """Return what the rebuilt cluster shows of a change, and what the next rollouts on that cluster do."""
     pools = edited_pools(before.loaded, after.loaded)
-    spread = sorted(
-        {name for record in changes.records if _SPREADING.intersection(record.leaf.keys) for name in record.workloads}
-    )
     try:
-        old = _Side(before, pools, spread, changes.workloads)
-        new = _Side(after, pools, spread, changes.workloads, changes.stopped)
-        harms = list(_harms(old, new, pools, "once pods and nodes are replaced"))
+        old, new = (_Side(side, stripped(side.loaded, pools, before.loaded), changes) for side in (before, after))
+        expiries = list(more_frequent_expiry(before.loaded, after, new.cluster))
+        harms = list(_harms(old, new, "once pods and nodes are replaced"))
         if not harms:
             new.cluster.grow()
         # The baseline's peak takes as long to run, and matters only if pods are missing at the candidate's.
         if not harms and new.shortfalls():
             old.cluster.grow()
-            harms = list(_harms(old, new, pools, "at the peak, once pods and nodes are replaced"))
+            harms = list(_harms(old, new, "at the peak, once pods and nodes are replaced"))
     except CongestedError:
         gap = new_gap("rollout-not-rehearsed", "too many pods stay Pending to rehearse the replacement of all pods")
         return RolloutFindings([], [], skipped=[], unfinished=[], gaps=[gap])
@@ -122,51 +129,76 @@ def rebuilt_findings(before: Releases, after: Releases, changes: Changes) -> Rol
     )
     if harms:
         return RolloutFindings(harms, [], skipped=[], unfinished=[], gaps=[], rebuilt=comparison)
+    if not comparison.is_replayed and chooses_other_nodes(before.loaded, after.loaded):
+        with suppress(CongestedError):
+            empty = (_Side(side, stripped(side.loaded, pools, None), changes).state for side in (before, after))
+            comparison = _with_cost_of_choice(comparison, *empty)
     scopes = {record.target.namespace for record in changes.records if not (record.workloads or is_exercised(record))}
     rollouts = rollout_findings(before, after, changes.workloads, scopes, (old.cluster, new.cluster))
-    return rollouts._replace(rebuilt=comparison)
+    slowed = [*expiries, *rollouts.slowed]
+    with suppress(CongestedError):
+        slowed += _parked_without_room(old, new)
+    return rollouts._replace(rebuilt=comparison, slowed=slowed)
+
+
+def _with_cost_of_choice(comparison: RebuiltComparison, old: RebuiltState, new: RebuiltState) -> RebuiltComparison:
+    """Return the comparison with the nodes and the cost of pools that were filled from nothing, if those differ.
+
+    Such a pool is packed differently by up to one node, so a smaller difference says nothing.
+    """
+    today = comparison.before
+    if old.monthly_cost is None or new.monthly_cost is None or today.monthly_cost is None:
+        is_beyond_one_node = abs(new.nodes - old.nodes) > 1
+    else:
+        is_beyond_one_node = abs(new.monthly_cost - old.monthly_cost) > today.monthly_cost / max(today.nodes, 1)
+    if not is_beyond_one_node or old.missing_pods != new.missing_pods:
+        return comparison
+    return replace(
+        comparison,
+        before=replace(comparison.before, nodes=old.nodes, monthly_cost=old.monthly_cost),
+        after=replace(comparison.after, nodes=new.nodes, monthly_cost=new.monthly_cost),
+    )
 
 
 def _is_replayed(old: _Side, new: _Side) -> bool:
     """Return whether the replay replaces all that the change moves in the rebuilt cluster."""
-    if gone := new.cluster.gone_nodes - (old.cluster.gone_nodes & outdated_nodes(old.loaded)):
-        return gone <= outdated_nodes(new.loaded)
+    if replaced := new.cluster.replaced_nodes - (old.cluster.replaced_nodes & outdated_nodes(old.loaded)):
+        return replaced <= outdated_nodes(new.loaded)
     return bool(new.restarted - old.restarted) and new.cluster.displaced - old.cluster.displaced <= new.restarted
 
 
-def _harms(old: _Side, new: _Side, pools: Collection[str], when: str) -> Iterator[StaticFinding]:
+def _harms(old: _Side, new: _Side, when: str) -> Iterator[StaticFinding]:
     """Yield a finding for each workload that lacks more pods with the change, those that lack the most first."""
     before, after = old.shortfalls(), new.shortfalls()
     more = {name: short.pods - (before[name].pods if name in before else 0) for name, short in after.items()}
-    is_chance = _is_within_one_node(before, after, new, pools)
-    harmed = [name for name in more if more[name] > 0 and not (is_chance and _is_only_at_cap(after[name]))]
+    harmed = [name for name in more if more[name] > 0]
     for number, name in enumerate(sorted(harmed, key=lambda name: -more[name])):
         short = after[name]
         today = f" ({before[name].pods:,} without the change)" if name in before else ""
         symptom = f"{name} lacks {short.pods:,} of {counted(short.wanted, 'pod')}{today} {when}"
-        holdup = new.cluster.why_short(name, short, is_diagnosed=number < _MOST_EXPLAINED)
-        cause = Constraint("unplaced" if short.unplaced else "not-admitted", said=holdup.message)
-        found = failed_check(new.loaded.candidate, REBUILT, name, cause, symptom)
-        yield replace(found, cause=holdup.cause, fix=holdup.fix) if holdup.cause else found
+        yield _finding(new, REBUILT, name, short, symptom, is_diagnosed=number < _MOST_EXPLAINED)
 
 
-def _is_only_at_cap(shortfall: Shortfall) -> bool:
-    return shortfall.is_at_cap and not shortfall.refused
+def _parked_without_room(old: _Side, new: _Side) -> Iterator[StaticFinding]:
+    """Yield a side effect for each workload at zero whose first pod has no place with the change, and had one."""
+    parked = sorted(old.parked & new.parked)
+    if not parked:
+        return
+    new.cluster.wake(parked)
+    after = {name: shortfall for name, shortfall in new.shortfalls().items() if name in parked}
+    if not after:
+        return
+    old.cluster.wake(parked)
+    for number, name in enumerate(sorted(after.keys() - old.shortfalls().keys())):
+        symptom = f"leaves no room to start {name}, which has 0 replicas"
+        check: Check = "fit" if after[name].unplaced else "admission"
+        yield _finding(new, check, name, after[name], symptom, is_diagnosed=number < _MOST_EXPLAINED)
 
 
-def _is_within_one_node(
-    before: Mapping[str, Shortfall], after: Mapping[str, Shortfall], side: _Side, pools: Collection[str]
-) -> bool:
-    """Return whether the baseline leaves pods over for a pool's cap too, and the change at most one node more.
-
-    Which pods are left over when a pool is filled from nothing is chance.
-    """
-    old, new = ([short for short in shortfalls.values() if short.is_at_cap] for shortfalls in (before, after))
-    cpu = sum(short.cpu for short in new) - sum(short.cpu for short in old)
-    memory = sum(short.memory for short in new) - sum(short.memory for short in old)
-    rooms = (kind.allocatable for pool in side.loaded.pools if pool.name in pools for kind, _ in pool.given.values())
-    return bool(old) and any(
-        cpu <= milli_value(parse_quantity(room.get("cpu", 0)))
-        and memory <= value(parse_quantity(room.get("memory", 0)))
-        for room in rooms
-    )
+def _finding(
+    side: _Side, check: Check, name: str, short: Shortfall, symptom: str, *, is_diagnosed: bool
+) -> StaticFinding:
+    holdup = side.cluster.why_short(name, short, is_diagnosed=is_diagnosed)
+    cause = Constraint("unplaced" if short.unplaced else "not-admitted", said=holdup.message)
+    found = failed_check(side.loaded.candidate, check, name, cause, symptom)
+    return replace(found, cause=holdup.cause, fix=holdup.fix) if holdup.cause else found

@@ -73,8 +73,8 @@ def test_a_pool_limit_has_to_hold_the_peak(tmp_path, cpu, peak, harm):
     assert all(finding.cause == "pool-limit" for finding in found.hanging)
 
 
-@pytest.mark.parametrize(("cpu", "is_harm"), [(12, False), (8, True)])
-def test_one_node_is_chance_where_the_baseline_is_at_its_cap_too(tmp_path, cpu, is_harm):
+@pytest.mark.parametrize(("cpu", "is_harm"), [(17, False), (12, True), (8, True)])
+def test_a_baseline_beyond_its_cap_excuses_no_further_pod(tmp_path, cpu, is_harm):
     cluster = pooled(5, 15, limits={"cpu": 16})
     found = rebuilt(tmp_path, cluster, patches=limit(cpu))
     assert any(finding.check == "rebuilt" for finding in found.hanging) == is_harm

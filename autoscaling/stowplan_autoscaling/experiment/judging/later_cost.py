@@ -15,8 +15,8 @@ from stowplan_autoscaling.results.review import REBUILT, RebuiltComparison
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.measuring import Measures
 
-_CHANCE: Final = 0.02
-"""Filling a large pool from nothing moves its cost by up to this share, whatever the change is."""
+_TOLERANCE: Final = 0.01
+"""The judge takes a smaller change of the cost for none in a replay, too."""
 
 
 def beside_replay(
@@ -32,8 +32,8 @@ def beside_replay(
     metric = "nodeHours" if rebuilt.rise is None else "costPerMonth"
     old, new = (fmean(run.values.get(metric, 0.0) for run in runs) for runs in (before, after))
     replayed = new / old - 1 if old else 0.0
-    costs_more = rebuilt.share > max(replayed, 0.0) + _CHANCE
-    saves_more = rebuilt.share < min(replayed, 0.0) - _CHANCE
+    costs_more = rebuilt.share > max(replayed, 0.0) + _TOLERANCE
+    saves_more = rebuilt.share < min(replayed, 0.0) - _TOLERANCE
     return replace(rebuilt, has_other_cost=costs_more or saves_more)
 
 
