@@ -2,34 +2,46 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+import re
+from typing import TYPE_CHECKING, Any, Final
 
 from stowplan_autoscaling.inputs.keys import JOBS, REPLICATED
 from stowplan_autoscaling.loading.job_groups import placeholder_groups
+from stowplan_autoscaling.loading.owners import at, template_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.loading.manifests import Manifest
 
+PLACEHOLDER: Final = "stowplan.io/placeholder"
+_PAUSE_IMAGE: Final = re.compile(r"pause(-(amd64|arm|arm64|ppc64le|s390x))?([:@].*)?")
+
 
 def placeholders_of(loaded: LoadedSimulation) -> frozenset[str]:
     """As the tables name them: "Deployment kube-system/overprovisioning".
 
-    A placeholder runs the pause image below the default priority, or runs for good at a negative priority without any
-    load. Jobs and loaded services of a low priority are real work.
+    A placeholder has the annotation, or runs the pause image below the default priority. In a Simulation that states
+    its own demand, so does a service without load at a negative priority. A missing history shows nothing.
     """
     classes = loaded.of("PriorityClass")
     values = {each.name: each.value.get("value") or 0 for each in classes}
     default = min((values[each.name] for each in classes if each.value.get("globalDefault")), default=0)
     with_load = {str(entry.target) for entry in loaded.spec.demand if entry.target is not None}
+    is_made_up = not any(node.dumped for node in loaded.of("Node"))
+    states_demand = loaded.spec.recording is None and (bool(with_load) or is_made_up)
     found = placeholder_groups(loaded)
     for manifest in loaded.of(*REPLICATED, *JOBS):
         pod = _pod_spec(manifest)
         priority = values.get(pod.get("priorityClassName", ""), pod.get("priority") or default)
-        is_idle = manifest.kind in REPLICATED and manifest.described not in with_load
-        if (is_idle and priority < 0) or (_only_pauses(pod) and priority < default):
+        is_idle = states_demand and manifest.kind in REPLICATED and manifest.described not in with_load
+        if _is_annotated(manifest) or (is_idle and priority < 0) or (_only_pauses(pod) and priority < default):
             found.add(manifest.described)
     return frozenset(found)
+
+
+def _is_annotated(manifest: Manifest) -> bool:
+    places = manifest.value, template_of(manifest)
+    return any(at(place, "metadata", "annotations").get(PLACEHOLDER) == "true" for place in places)
 
 
 def _pod_spec(manifest: Manifest) -> dict[str, Any]:
@@ -41,4 +53,4 @@ def _pod_spec(manifest: Manifest) -> dict[str, Any]:
 
 def _only_pauses(pod: dict[str, Any]) -> bool:
     images = (str(container.get("image")).rpartition("/")[2] for container in pod.get("containers") or ())
-    return all(image.startswith("pause") for image in images)
+    return all(_PAUSE_IMAGE.fullmatch(image) for image in images)

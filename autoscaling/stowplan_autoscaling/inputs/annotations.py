@@ -33,8 +33,8 @@ _NAMES_BY_DOMAIN: Final = {
     "storage.alpha.kubernetes.io": "migrated-plugins",
     "storageclass.beta.kubernetes.io": "is-default-class",
     "storageclass.kubernetes.io": "is-default-class",
-    "stowplan.io": "changed frozen gpu-count instance-type max-wait metric-kind min-ready queue-arrivals "
-    "queue-backlog run-time scale-down superseded vpa-updated",
+    "stowplan.io": "changed frozen gpu-count instance-type max-wait metric-kind min-ready placeholder "
+    "queue-arrivals queue-backlog run-time scale-down superseded vpa-updated",
     "volume.beta.kubernetes.io": "storage-class",
     "volume.kubernetes.io": "selected-node",
 }
