@@ -35,28 +35,28 @@ class Injector:
     is_mesh: bool = False
     """A mesh puts its proxy in front of the application."""
     skips_host_network: bool = False
+    init_only: tuple[Mark, str] | None = None
+    """The mark that asks for no sidecar, and the init container that such pods get."""
 
 
-_ISTIO_NAMESPACE: Final = Mark("namespace", "labels", "istio-injection")
-_ISTIO_POD: Final = Mark("pod", "labels", "sidecar.istio.io/inject")
+ISTIO_NAMESPACE: Final = Mark("namespace", "labels", "istio-injection")
+ISTIO_LABEL: Final = Mark("pod", "labels", "sidecar.istio.io/inject")
+ISTIO_ANNOTATION: Final = Mark("pod", "annotations", "sidecar.istio.io/inject")
+ISTIO_REVISIONS: Final = (Mark("namespace", "labels", "istio.io/rev"), Mark("pod", "labels", "istio.io/rev"))
+ISTIO_IGNORED_NAMESPACES: Final = ("kube-system", "kube-public", "kube-node-lease", "local-path-storage")
+ISTIO: Final = Injector(
+    name="Istio",
+    domain="istio.io",
+    containers=("istio-proxy",),
+    switches=(*ISTIO_REVISIONS, ISTIO_NAMESPACE, ISTIO_LABEL, ISTIO_ANNOTATION),
+    request_annotations=("sidecar.istio.io/proxyCPU", "sidecar.istio.io/proxyMemory"),
+    is_mesh=True,
+    skips_host_network=True,
+)
+"""Its switches have rules of their own, which loading/injection.py follows."""
 
 INJECTORS: Final = (
-    Injector(
-        name="Istio",
-        domain="istio.io",
-        containers=("istio-proxy",),
-        switches=(
-            Mark("namespace", "labels", "istio.io/rev"),
-            _ISTIO_NAMESPACE,
-            Mark("pod", "labels", "istio.io/rev"),
-            _ISTIO_POD,
-        ),
-        # The deprecated annotation turns nothing on, because a webhook selects pods only by labels.
-        vetoes=(_ISTIO_NAMESPACE, _ISTIO_POD, Mark("pod", "annotations", "sidecar.istio.io/inject")),
-        request_annotations=("sidecar.istio.io/proxyCPU", "sidecar.istio.io/proxyMemory"),
-        is_mesh=True,
-        skips_host_network=True,
-    ),
+    ISTIO,
     Injector(
         name="Linkerd",
         domain="linkerd.io",
@@ -104,6 +104,7 @@ INJECTORS: Final = (
         containers=("vault-agent", "vault-agent-init"),
         switches=(Mark("pod", "annotations", "vault.hashicorp.com/agent-inject"),),
         request_annotations=("vault.hashicorp.com/agent-requests-cpu", "vault.hashicorp.com/agent-requests-mem"),
+        init_only=(Mark("pod", "annotations", "vault.hashicorp.com/agent-pre-populate-only"), "vault-agent-init"),
     ),
     Injector(
         name="OpenTelemetry",

@@ -7,10 +7,21 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, Literal
 
-from stowplan_autoscaling.ecosystem.controllers import INJECTORS, SWITCH_KEYS, Injector, Mark
+from stowplan_autoscaling.ecosystem.controllers import (
+    INJECTORS,
+    ISTIO,
+    ISTIO_ANNOTATION,
+    ISTIO_IGNORED_NAMESPACES,
+    ISTIO_LABEL,
+    ISTIO_NAMESPACE,
+    ISTIO_REVISIONS,
+    SWITCH_KEYS,
+    Injector,
+    Mark,
+)
 from stowplan_autoscaling.inputs.shapes import WITHHELD, checksum
 
-from .applying import CONTAINERS
+from .applying import CONTAINERS, amounts_of
 from .changed_fields import workload_of
 from .fields import INJECTS
 from .manifests import Manifest
@@ -38,6 +49,10 @@ class Injection:
     """The settings of CPU and memory for these injectors."""
     has_inherited_others: bool = field(compare=False)
     """Whether one of `others` is a mark of the namespace, which may be newer than the pods."""
+    customized: frozenset[Injector] = field(compare=False)
+    """The known injectors whose sidecar the template names, to change some of its settings."""
+    init_only: frozenset[Injector] = field(compare=False)
+    """The known injectors that are told to add only their init container."""
 
     @property
     def is_asked_for(self) -> bool:
@@ -60,13 +75,16 @@ class Injections:
         is_on_host = bool(spec.get("hostNetwork"))
         marks = _marks("namespace", namespace, namespace, "")
         marks |= _marks("pod", template, stored, "" if workload.kind == "Pod" else "template.")
-        own_containers = {container.get("name") for part in CONTAINERS for container in entries(spec, part)}
-        states = {injector: _is_on(injector, marks) for injector in INJECTORS}
+        own = [container for part in CONTAINERS for container in entries(spec, part)]
+        states = {
+            injector: _is_istio_on(marks, workload.namespace) if injector is ISTIO else _is_on(injector, marks)
+            for injector in INJECTORS
+        }
         known = tuple(
             injector
             for injector, is_on in states.items()
             if is_on and not (injector.skips_host_network and is_on_host)
-            if own_containers.isdisjoint(injector.containers)
+            if not any(_is_whole_sidecar(container, injector) for container in own)
         )
         signs = [mark for mark in marks if _is_of_other_injector(mark.key)]
         # A namespace's unknown injector is most likely a mesh. The pod's marks come last, and so decide.
@@ -86,6 +104,10 @@ class Injections:
                 if _SIZE.search(mark.key) and _project_of(mark.key) in active
             },
             has_inherited_others=any(mark.holder == "namespace" for mark in others.values()),
+            customized=frozenset(
+                injector for injector in known if any(container.get("name") in injector.containers for container in own)
+            ),
+            init_only=frozenset(injector for injector in known if _is_init_only(injector, marks)),
         )
 
 
@@ -110,6 +132,42 @@ def _is_on(injector: Injector, marks: Marks) -> bool | None:
         return False
     values = [marks[switch] for switch in injector.switches if switch in marks]
     return values[-1] not in _OFF if values else None
+
+
+def _is_istio_on(marks: Marks, namespace: str) -> bool | None:
+    """Return whether Istio injects its proxy, or None if no mark says so.
+
+    This follows the selectors of its chart's mutatingwebhook.yaml, and injectRequired in pkg/kube/inject/inject.go.
+    """
+    choice = marks.get(ISTIO_LABEL, marks.get(ISTIO_ANNOTATION))
+    if choice == checksum(["false"]):
+        return False
+    if ISTIO_NAMESPACE in marks:
+        is_selected = marks[ISTIO_NAMESPACE] == checksum(["enabled"])
+    elif marks.get(ISTIO_LABEL) == checksum(["true"]) or any(revision in marks for revision in ISTIO_REVISIONS):
+        is_selected = True
+    else:
+        # The deprecated annotation turns nothing on, because a webhook selects pods only by labels.
+        return None
+    return is_selected and namespace not in ISTIO_IGNORED_NAMESPACES
+
+
+def _is_init_only(injector: Injector, marks: Marks) -> bool:
+    if injector.init_only is None:
+        return False
+    mark, _ = injector.init_only
+    return mark in marks and marks[mark] not in _OFF
+
+
+def _is_whole_sidecar(container: Mapping[str, Any], injector: Injector) -> bool:
+    """Return whether a template's container is an injector's sidecar, and leaves none of its size to the injector."""
+    if container.get("name") not in injector.containers:
+        return False
+    amounts = amounts_of(container.get("resources"))
+    if {"cpu", "memory"} <= {*amounts["requests"], *amounts["limits"]}:
+        return True
+    # Istio lays the container over its own, whatever the image is.
+    return injector is not ISTIO and container.get("image") not in {None, "", "auto"}
 
 
 def _is_of_other_injector(key: str) -> bool:

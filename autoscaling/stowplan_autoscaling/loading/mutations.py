@@ -35,12 +35,23 @@ class Mutation:
     def of(self, spec: Mapping[str, Any]) -> dict[str, Any]:
         """Return a template's spec with this mutation applied. Resources that a candidate has changed stay."""
         result = {name: value for name, value in {**spec, **self.fields}.items() if value is not None}
+        names = {container.get("name") for part in CONTAINERS for container in entries(spec, part)}
         for part in CONTAINERS:
-            own = [self._resized(each) for each in entries(spec, part)]
-            names = {each.get("name") for each in own}
+            own = [self._over_sidecar(self._resized(each)) for each in entries(spec, part)]
             if containers := [*own, *(each for each in self.injected.get(part, ()) if each.get("name") not in names)]:
                 result[part] = containers
         return result
+
+    def _over_sidecar(self, container: dict[str, Any]) -> dict[str, Any]:
+        """Return a container with the resources that it leaves to the injected sidecar of the same name."""
+        sidecars = (sidecar for part in self.injected.values() for sidecar in part)
+        sidecar = next((sidecar for sidecar in sidecars if sidecar.get("name") == container.get("name")), None)
+        if sidecar is None:
+            return container
+        limits = at(container, "resources", "limits")
+        # The API server takes a limit for a missing request before any webhook sees the pod.
+        requests = {**at(sidecar, "resources", "requests"), **limits, **at(container, "resources", "requests")}
+        return {**container, "resources": {"requests": requests, "limits": at(sidecar, "resources", "limits") | limits}}
 
     def _resized(self, container: dict[str, Any]) -> dict[str, Any]:
         found = self.resized.get(container.get("name", ""))

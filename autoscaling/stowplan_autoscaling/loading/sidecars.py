@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import Final
+from typing import Any, Final
 
 from stowplan_autoscaling.ecosystem.controllers import INJECTORS, Injector
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING
@@ -24,6 +24,7 @@ from .owners import RECORDED_POD, Owners, at, template_of
 from .rebuilding import replicas_of
 
 _KNOWN_CONTAINERS: Final = frozenset(name for injector in INJECTORS for name in injector.containers)
+_GENERIC_NAMES: Final = ("proxy", "envoy", "sidecar")
 
 
 def new_sidecars(
@@ -76,15 +77,38 @@ def new_sidecars(
 
 
 def _shows_all(mutation: Mutation | None, wanted: Injection) -> bool:
-    return mutation is not None and all(_shows(mutation, injector) for injector in wanted.known)
+    """Return whether pods have just what the known injectors would add."""
+    if mutation is None:
+        return False
+    return all(
+        _has_init_container(mutation, injector) and not _has_sidecar(mutation, injector)
+        if injector in wanted.init_only
+        else _has_sidecar(mutation, injector)
+        for injector in wanted.known
+    )
 
 
-def _shows(mutation: Mutation | None, injector: Injector) -> bool:
-    """Return whether pods have an injector's sidecar. A container that no injector is known for may be it, renamed."""
-    parts = mutation.injected.values() if mutation else ()
-    names = {sidecar.get("name") for part in parts for sidecar in part}
-    renamed = {sidecar.get("name") for sidecar in mutation.injected.get("containers", ())} if mutation else set()
-    return not names.isdisjoint(injector.containers) or bool(renamed - _KNOWN_CONTAINERS)
+def _has_init_container(mutation: Mutation, injector: Injector) -> bool:
+    names = [container.get("name") for container in mutation.injected.get("initContainers", ())]
+    return injector.init_only is not None and injector.init_only[1] in names
+
+
+def _has_sidecar(mutation: Mutation, injector: Injector) -> bool:
+    """Return whether pods have an injector's sidecar, under its usual name or renamed."""
+    names = {container.get("name") for part in mutation.injected.values() for container in part}
+    if injector.init_only is not None:
+        names.discard(injector.init_only[1])
+    if not names.isdisjoint(injector.containers):
+        return True
+    return any(_is_renamed(container, injector) for container in mutation.injected.get("containers", ()))
+
+
+def _is_renamed(container: Mapping[str, Any], injector: Injector) -> bool:
+    """Return whether a container may be an injector's sidecar. One such as `log-shipper` is another webhook's."""
+    name = str(container.get("name"))
+    if name in _KNOWN_CONTAINERS:
+        return False
+    return name in _GENERIC_NAMES or injector.name.lower() in f"{name} {container.get('image')}"
 
 
 def _late_injection_gaps(
@@ -122,8 +146,12 @@ def _running(owners: Owners) -> dict[str, Manifest]:
 
 
 def _missing_sidecars(name: str, wanted: Injection | None, present: Mutation | None) -> Iterator[Gap]:
-    for injector in wanted.known if wanted else ():
-        if not _shows(present, injector):
+    if wanted is None:
+        return
+    for injector in wanted.known:
+        # Today's pods show that the injector acts on them, even if they asked for its init container alone.
+        is_shown = present is not None and (_has_sidecar(present, injector) or _has_init_container(present, injector))
+        if not is_shown and injector not in wanted.customized:
             yield new_gap(
                 "sidecar-unknown",
                 f"{injector.name} injects a sidecar into new pods of {name}, and today's pods do not have it",
