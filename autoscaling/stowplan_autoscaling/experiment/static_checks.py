@@ -39,6 +39,7 @@ from stowplan_autoscaling.loading.owners import (
     template_of,
 )
 from stowplan_autoscaling.loading.pod_security import ENFORCE, violations
+from stowplan_autoscaling.loading.pools.autoscaler_flags import is_autoscaler, premature_flags
 from stowplan_autoscaling.loading.providers.possible_nodes import may_get_new_node
 from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.results.findings.causes.admission import quota_evidence, refusal_evidence
@@ -131,7 +132,29 @@ def static_findings(before: LoadedSimulation, after: LoadedSimulation) -> list[S
         *findings,
         *lost_references(before, after),
         *lost_node_classes(before, after),
+        *_unknown_flags(before, after),
     ]
+
+
+def _unknown_flags(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[StaticFinding]:
+    """Yield a finding for each flag that the Cluster Autoscaler's image lacks only with the change."""
+    earlier = set(_premature_flags(before))
+    for workload, flag, release in _premature_flags(after):
+        if (workload, flag, release) not in earlier:
+            yield StaticFinding(
+                candidate=after.candidate,
+                check="reference",
+                workload=workload,
+                message=f"{workload} cannot start: its image lacks the flag --{flag}",
+                fix=f"remove the flag, or run Cluster Autoscaler {release} or newer",
+            )
+
+
+def _premature_flags(loaded: LoadedSimulation) -> Iterator[tuple[str, str, str]]:
+    for workload in loaded.written:
+        if workload.kind == "Deployment":
+            for container in filter(is_autoscaler, entries(at(template_of(workload), "spec"), "containers")):
+                yield from ((workload.described, *found) for found in premature_flags(container).items())
 
 
 def may_get_unknown_nodes(loaded: LoadedSimulation, workload: str) -> bool:

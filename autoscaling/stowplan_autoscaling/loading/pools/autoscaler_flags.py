@@ -14,7 +14,7 @@ from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.spec.errors import field_error, near
 from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec
 from stowplan_autoscaling.spec.values import format_duration
-from stowplan_autoscaling.supply.cluster_autoscaler.earlier_defaults import EARLIER_DEFAULTS, earlier_defaults
+from stowplan_autoscaling.supply.cluster_autoscaler.earlier_defaults import earlier_defaults, later_flags
 from stowplan_autoscaling.supply.cluster_autoscaler.options import FLAGS, AutoscalingOptions, FlagError, default_flags
 
 _IMAGE: Final = re.compile(r"(^|/)cluster-autoscaler(?!-operator)(-\w+)?([:@]|$)")
@@ -87,11 +87,17 @@ def running_defaults(objects: Sequence[Manifest]) -> dict[str, str]:
 
 def check_flags_exist(flags: Mapping[str, str], objects: Sequence[Manifest]) -> None:
     """Raise FieldError for a flag that the running Cluster Autoscaler is too old to have."""
-    earlier = running_defaults(objects)
-    for row in EARLIER_DEFAULTS:
-        if row.is_missing and row.flag in flags and row.flag in earlier:
-            message = f"needs Cluster Autoscaler 1.{row.until} or newer: the one that runs would not start with it"
-            raise FieldError(f"--{row.flag}", message)
+    for flag, release in later_flags(str((_running_container(objects) or {}).get("image"))).items():
+        if flag in flags:
+            message = f"needs Cluster Autoscaler {release} or newer: the one that runs would not start with it"
+            raise FieldError(f"--{flag}", message)
+
+
+def premature_flags(container: Mapping[str, Any]) -> dict[str, str]:
+    """Return the flags of a Cluster Autoscaler's container that its image lacks, each with its first release."""
+    words = words_of(container.get("command")) + words_of(container.get("args"))
+    names = {word.lstrip("-").partition("=")[0] for word in words if word.startswith("-")}
+    return {flag: release for flag, release in later_flags(str(container.get("image"))).items() if flag in names}
 
 
 def _running_container(objects: Sequence[Manifest]) -> Mapping[str, Any] | None:

@@ -1,7 +1,7 @@
-"""The defaults of the Cluster Autoscaler's flags that were different in earlier releases.
+"""The Cluster Autoscaler's flags that earlier releases lack, or for which they have other defaults.
 
 They come from config/flags/flags.go and main.go of kubernetes/autoscaler, at every tag
-from 1.26 to 1.36. tests/conformance/cluster-autoscaler/check_defaults.py compares the table with a clone.
+from 1.26 to 1.36. tests/conformance/cluster-autoscaler/check_defaults.py compares the tables with a clone.
 """
 
 from __future__ import annotations
@@ -16,21 +16,48 @@ class EarlierDefault(NamedTuple):
     flag: str
     value: str
     until: int
-    is_missing: bool = False
-    """Whether those releases lack the flag. The value then gives their behaviour."""
 
 
 EARLIER_DEFAULTS: Final = (
     EarlierDefault("expander", "random", until=33),
     # A kube-system pod without a budget kept its node for ever.
-    EarlierDefault("blocking-system-pod-distruption-timeout", "876000h", until=33, is_missing=True),
+    EarlierDefault("blocking-system-pod-distruption-timeout", "876000h", until=33),
     EarlierDefault("cordon-node-before-terminating", "false", until=34),
 )
 
-_TAG: Final = re.compile(r":v?1\.([1-9][0-9]{1,2})(?![0-9])[^/]*$")
+_ADDED: Final = {
+    (27, 1): "force-ds max-allocatable-difference-ratio max-free-difference-ratio memory-difference-ratio "
+    "scale-down-unready-enabled skip-nodes-with-custom-controller-pods",
+    (29, 0): "startup-taint status-taint",
+    (29, 2): "scale-down-delay-type-local",
+    (32, 0): "force-delete-unregistered-nodes",
+    (33, 0): "blocking-system-pod-distruption-timeout",
+    (35, 0): "allowed-scheduler-names max-node-startup-time scale-from-unschedulable",
+    (36, 0): "fastpath-binpacking-enabled salvo-scale-up scaleup-simulation-for-skipped-node-groups-enabled "
+    "startup-taint-prefix",
+}
+FIRST_RELEASES: Final = {flag: release for release, flags in _ADDED.items() for flag in flags.split()}
+"""The minor and the patch version of the first release with each simulated flag that 1.26.0 lacks."""
+
+_TAG: Final = re.compile(r":v?1\.([1-9][0-9]{1,2})(?![0-9])(?:\.([0-9]{1,3}))?[^/]*$")
+
+
+def _release_of(image: str) -> tuple[int, int] | None:
+    found = _TAG.search(image.partition("@")[0])
+    return (int(found[1]), int(found[2] or 0)) if found else None
 
 
 def earlier_defaults(image: str) -> dict[str, str]:
     """Return the flags whose default in that image is not today's. An image without a version in its tag has none."""
-    found = _TAG.search(image.partition("@")[0])
-    return {row.flag: row.value for row in EARLIER_DEFAULTS if found and int(found[1]) < row.until}
+    release = _release_of(image)
+    return {row.flag: row.value for row in EARLIER_DEFAULTS if release and release < (row.until, 0)}
+
+
+def later_flags(image: str) -> dict[str, str]:
+    """Return the flags that an image lacks, each with its first release, such as "1.35" or "1.29.2"."""
+    release = _release_of(image)
+    return {
+        flag: f"1.{minor}.{patch}" if patch else f"1.{minor}"
+        for flag, (minor, patch) in FIRST_RELEASES.items()
+        if release and release < (minor, patch)
+    }
