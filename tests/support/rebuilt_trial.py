@@ -4,11 +4,12 @@
 
 The kinds and fields are the simulated ones of loading/fields.py. The truth is a whole run before which every autoscaled
 node is lost and every workload is restarted, with the edit and without it. It calls an edit harm if only with it a
-workload lacks pods for six minutes, or its rollout hangs. Where one seed differs from the answer, two more run, and an
-edit is counted apart if they harm no workload in common. The truth sees only missing pods, so two more answers are
-counted apart: a broken reference, as of a Service, and harm that the replay measures under load for an edit of the size
-or number of pods, such as a lower maxReplicas. Five edits in a row share a cluster. With --keep, the next call reuses
-the truths; empty the folder after a change of the engine.
+workload lacks pods for six minutes, or its rollout hangs. An edit that outdates nodes also gets a run in which they are
+drained, and is harm if only with it a workload of several replicas has no ready pod. Where one seed differs from the
+answer, two more run, and an edit is counted apart if they harm no workload in common. The truth sees only missing pods,
+so two more answers are counted apart: a broken reference, as of a Service, and harm that the replay measures under load
+for an edit of the size or number of pods, such as a lower maxReplicas. Five edits in a row share a cluster. With
+--keep, the next call reuses the truths; empty the folder after a change of the engine.
 """
 
 import argparse
@@ -29,6 +30,7 @@ from stowplan_autoscaling.cosim.observers.loop_reports import loop_reports
 from stowplan_autoscaling.cosim.observers.pods import READY, STARTING
 from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS
 from stowplan_autoscaling.experiment import compare, plan_of
+from stowplan_autoscaling.experiment.monthly.conditions import outdated_nodes
 from stowplan_autoscaling.experiment.runner import InProcess
 from stowplan_autoscaling.experiment.static_checks import static_findings
 from stowplan_autoscaling.experiment.static_updates import refused_updates
@@ -237,8 +239,24 @@ class Churn:
         return self._wait(is_done)
 
 
+def outages(loaded, seed):
+    """Return the workloads of several replicas that have no ready pod at some time while outdated nodes are drained."""
+    loaded = _with(loaded, seed=seed)
+    run = Assembly(loaded, Recorder(RunHeader.of(loaded, loop_reports(loaded)), NullSink()), lambda _: None)
+    run.start()
+    were_up, down = set(), set()
+    for time in range(run.world.start, run.world.start + _WINDOW, SECOND):
+        run.kernel.run(time)
+        for name, workload in run.book.workloads.items():
+            if workload.states[READY]:
+                were_up.add(name)
+            elif name in were_up and (workload.replicas or 0) > 1:
+                down.add(name)
+    return down
+
+
 def truth_of(plan, seed, folder):
-    """Return the workloads that the edit harms in one seed, whether they lack pods or their rollout hangs."""
+    """Return the workloads that the edit harms in one seed, whether they lack pods, go down or cannot roll out."""
 
     def shortages(loaded):
         file = Path(folder, f"{loaded.digest}-{seed}.json")
@@ -247,7 +265,11 @@ def truth_of(plan, seed, folder):
         return json.loads(file.read_text())
 
     before, after = map(shortages, plan.loaded.values())
-    return [name.split()[-1] for name, pods in after.items() if pods > before.get(name, 0)]
+    harmed = [name for name, pods in after.items() if pods > before.get(name, 0)]
+    old, new = plan.loaded.values()
+    if not harmed and outdated_nodes(new) and (down := outages(new, seed)):
+        harmed = sorted(down - outages(old, seed))
+    return [name.split()[-1] for name in harmed]
 
 
 # ---- the trial -------------------------------------------------------------------------------------------------------

@@ -18,7 +18,7 @@ from stowplan_scheduler.config import KubeSchedulerConfiguration, default_config
 from stowplan_scheduler.objects import claim_keys
 
 from .autoscalers.frozen_pods import successor_of
-from .diagnosis.placement import Placement
+from .diagnosis.placement import Placement, refusal_of
 from .diagnosis.what_if import WhatIf
 from .next_release import Holdup, ReleaseRehearsal
 from .observers.pods import PENDING, READY, STARTING
@@ -128,6 +128,12 @@ class RebuiltCluster(ReleaseRehearsal):
             if pending or refused:
                 found[name] = Shortfall(active + refused, refused, len(pending))
         return found
+
+    def is_at_cap(self) -> bool:
+        """Return whether a pool would take a Pending pod but for a maximum or a limit."""
+        pods = filter(None, map(Placement(self._assembly).pending, self.shortfalls()))
+        refusals = filter(None, (refusal_of(self._assembly, pod) for pod in pods))
+        return any(refusal.rule == "pool-limit" for refusal in refusals)
 
     def why_short(self, workload: str, shortfall: Shortfall, *, is_diagnosed: bool) -> Holdup:
         """Return why a workload lacks pods. With `is_diagnosed`, find the cause and its fix, which takes a trial."""

@@ -3,26 +3,21 @@
 from __future__ import annotations
 
 import dataclasses
-from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping
-from typing import TYPE_CHECKING, Final, NamedTuple
+from collections.abc import Collection, Mapping
+from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
 
 from stowplan_autoscaling.loading.checks.known import labels_of_node
-from stowplan_autoscaling.loading.owners import at, controller_ref
-from stowplan_autoscaling.loading.typed import typed_object
-from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
+from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
-from stowplan_scheduler.quantity import NANOS, parse_quantity
-from stowplan_scheduler.resources import CPU, MEMORY, pod_requests
+
+from .caps import beyond_caps
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.loading.manifests import Manifest
     from stowplan_autoscaling.supply.pools import MachineType, Offer, Pool
-
-_NODES: Final = "nodes"
 
 
 class Successor(NamedTuple):
@@ -31,13 +26,6 @@ class Successor(NamedTuple):
     node: Manifest
     machine: MachineType
     offer: Offer
-
-
-class _Cap(NamedTuple):
-    """The most that some nodes may have together, in nano units by resource."""
-
-    nodes: Collection[str]
-    most: Mapping[str, int]
 
 
 def successors_of(
@@ -62,7 +50,7 @@ def successors_of(
                 old = former_offers.get(place, former.given.get(name, new))
                 found[name] = Successor(_next_node(nodes[name], former, old, pool, new), *new)
     nodes = {name: node for name, node in nodes.items() if name not in replaced or name in found}
-    for name in list(_beyond_caps(simulation, nodes, found)):
+    for name in list(beyond_caps(simulation, nodes, found)):
         del found[name]
     return found
 
@@ -119,67 +107,3 @@ def _next_node(
 def _with_difference(own: Mapping[str, str], old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, str]:
     """Return the new template's values, with the node's own wherever the two templates agree."""
     return {**new, **{key: value for key, value in own.items() if old.get(key) == new.get(key)}}
-
-
-def _beyond_caps(
-    simulation: LoadedSimulation, nodes: Mapping[str, Manifest], replaced: Collection[str]
-) -> Iterator[str]:
-    """Yield the emptiest of the `replaced` nodes until the other `nodes` are within every cap."""
-    sizes = {name: _size(node) for name, node in nodes.items()}
-    pools = {name: pool for pool in simulation.pools for name in pool.given}
-    counts = Counter(pools[name].name for name in nodes if name in pools)
-    for cap in _caps(simulation, nodes):
-        total = _sum(sizes[name] for name in cap.nodes if name in sizes)
-        if all(total[resource] <= most for resource, most in cap.most.items()):
-            continue
-        for name in _emptiest_first(simulation, {name: sizes[name] for name in replaced if name in sizes}):
-            pool = pools[name]
-            is_beyond = any(sizes[name][resource] and total[resource] > most for resource, most in cap.most.items())
-            # The cloud keeps a group at its minimum, whatever the limits of the autoscaler are.
-            if is_beyond and name in cap.nodes and counts[pool.name] > pool.spec.min:
-                total.subtract(sizes.pop(name))
-                counts[pool.name] -= 1
-                yield name
-
-
-def _caps(simulation: LoadedSimulation, nodes: Collection[str]) -> Iterator[_Cap]:
-    """Yield the limits and the maximum of each pool, and then the Cluster Autoscaler's for all nodes."""
-    for pool in simulation.pools:
-        limits = {resource: parse_quantity(limit) for resource, limit in pool.spec.limits.items()}
-        yield _Cap(pool.given, limits)
-        if pool.spec.max is not None:
-            yield _Cap(pool.given, {_NODES: pool.spec.max * NANOS})
-    if (autoscaler := simulation.spec.supply.cluster_autoscaler) is not None:
-        options = AutoscalingOptions.from_flags(autoscaler.flags)
-        yield _Cap(nodes, {CPU: options.max_cores_total * NANOS, MEMORY: options.max_memory_total * NANOS})
-        if autoscaler.max_nodes_total:
-            yield _Cap(nodes, {_NODES: autoscaler.max_nodes_total * NANOS})
-
-
-def _size(node: Manifest) -> Counter[str]:
-    capacity = at(node.value, "status", "capacity") or at(node.value, "status", "allocatable")
-    return Counter({_NODES: NANOS} | {resource: parse_quantity(amount) for resource, amount in capacity.items()})
-
-
-def _sum(amounts: Iterable[Mapping[str, int]]) -> Counter[str]:
-    total = Counter[str]()
-    for amount in amounts:
-        total.update(amount)
-    return total
-
-
-def _emptiest_first(simulation: LoadedSimulation, sizes: Mapping[str, Counter[str]]) -> list[str]:
-    """Return nodes by the largest share of a resource that their pods request, without those of DaemonSets."""
-    requested: defaultdict[str, Counter[str]] = defaultdict(Counter)
-    for pod in simulation.of("Pod"):
-        node = at(pod.value, "spec").get("nodeName", "")
-        if node in sizes and controller_ref(pod).get("kind") != "DaemonSet":
-            requested[node].update(pod_requests(typed_object(pod), use_status=False, pod_level=True))
-
-    def fullness(name: str) -> float:
-        size = sizes[name]
-        return max(
-            (amount / size[resource] for resource, amount in requested[name].items() if size[resource]), default=0
-        )
-
-    return sorted(sorted(sizes), key=fullness)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.changes.exercised import chooses_other_nodes, edited_pools, is_exercised
+from stowplan_autoscaling.cosim.caps import can_add
 from stowplan_autoscaling.cosim.next_release import CongestedError
 from stowplan_autoscaling.cosim.rebuilt import RebuiltCluster, Shortfall
 from stowplan_autoscaling.cosim.stripping import Stripped, stripped
@@ -17,6 +18,7 @@ from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import REPLICATED
 from stowplan_autoscaling.loading.applying import CHANGED
 from stowplan_autoscaling.loading.changed_fields import is_running
+from stowplan_autoscaling.loading.checks.pool_use import pod_of
 from stowplan_autoscaling.loading.owners import at, controller_ref, template_of
 from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.prices.book import PricedNode
@@ -25,6 +27,7 @@ from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.review import REBUILT, Check, RebuiltComparison, RebuiltState, Spread, StaticFinding
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_scheduler.names import ZONE_LABEL
+from stowplan_scheduler.resources import pod_requests
 
 from .expiry_check import more_frequent_expiry
 from .monthly.conditions import outdated_nodes
@@ -39,6 +42,8 @@ if TYPE_CHECKING:
 
 _MOST_EXPLAINED: Final = 20
 """The cause and the fix are looked for only for this many workloads, since each takes a trial."""
+_SPARSEST: Final = 2
+"""Pods of just over half a node need nodes for this multiple of their requests."""
 _SPREADING: Final = frozenset({"topologySpreadConstraints", "podAntiAffinity", "podAffinity"})
 
 
@@ -96,12 +101,17 @@ def _with_other_spreading(changes: Changes) -> list[str]:
 
 
 def may_crowd_out_jobs(before: Releases, after: Releases, changes: Changes) -> bool:
-    """Return whether more replicas may take the room of a CronJob that was not due, in a cluster that cannot grow."""
-    if any(pool.spec.max is None or pool.spec.max > len(pool.given) for pool in after.loaded.pools):
-        return False
+    """Return whether more replicas may take the room of a CronJob that was not due, in a cluster near its caps."""
     ran = {name for name, footprint in after.footprints.items() if footprint.pods}
     has_idle_job = any(is_running(job) and job.described not in ran for job in after.loaded.of("CronJob"))
-    return has_idle_job and any(after.peaks.get(name, 0) > before.peaks.get(name, 0) for name in changes.workloads)
+    if not has_idle_job or all(after.peaks.get(name, 0) <= before.peaks.get(name, 0) for name in changes.workloads):
+        return False
+    growth = Counter[str]()
+    for workload in after.loaded.of("Deployment", "StatefulSet"):
+        added = max(after.peaks[workload.described] - before.usual.get(workload.described, 0), 0)
+        requests = pod_requests(pod_of({}, template_of(workload)["spec"]), use_status=False, pod_level=True)
+        growth.update({resource: _SPARSEST * added * amount for resource, amount in requests.items()})
+    return not can_add(after.loaded, growth)
 
 
 def rebuilt_findings(before: Releases, after: Releases, changes: Changes) -> RolloutFindings:
@@ -127,12 +137,18 @@ def rebuilt_findings(before: Releases, after: Releases, changes: Changes) -> Rol
         currency=after.loaded.prices.currency,
         is_replayed=_is_replayed(old, new),
     )
+    has_other_choice = not comparison.is_replayed and chooses_other_nodes(before.loaded, after.loaded)
+    has_other_autoscaler = before.loaded.spec.supply != after.loaded.spec.supply
+    if not harms and (has_other_choice or has_other_autoscaler):
+        with suppress(CongestedError):
+            old_fill, new_fill = (_Side(side, stripped(side.loaded, pools, None), changes) for side in (before, after))
+            if has_other_choice:
+                comparison = _with_cost_of_choice(comparison, old_fill.state, new_fill.state)
+            # Packing decides which pods a cap leaves over. It does not explain an autoscaler that launches no node.
+            if has_other_autoscaler and not (old_fill.cluster.is_at_cap() or new_fill.cluster.is_at_cap()):
+                harms = list(_harms(old_fill, new_fill, "once the node autoscaler has to launch their nodes"))
     if harms:
         return RolloutFindings(harms, [], skipped=[], unfinished=[], gaps=[], rebuilt=comparison)
-    if not comparison.is_replayed and chooses_other_nodes(before.loaded, after.loaded):
-        with suppress(CongestedError):
-            empty = (_Side(side, stripped(side.loaded, pools, None), changes).state for side in (before, after))
-            comparison = _with_cost_of_choice(comparison, *empty)
     scopes = {record.target.namespace for record in changes.records if not (record.workloads or is_exercised(record))}
     rollouts = rollout_findings(before, after, changes.workloads, scopes, (old.cluster, new.cluster))
     slowed = [*expiries, *rollouts.slowed]
@@ -168,15 +184,25 @@ def _is_replayed(old: _Side, new: _Side) -> bool:
 
 
 def _harms(old: _Side, new: _Side, when: str) -> Iterator[StaticFinding]:
-    """Yield a finding for each workload that lacks more pods with the change, those that lack the most first."""
+    """Yield a finding for each workload that fares worse with the change, those that lose the most pods first."""
     before, after = old.shortfalls(), new.shortfalls()
-    more = {name: short.pods - (before[name].pods if name in before else 0) for name, short in after.items()}
+    more = {name: _lost_pods(before.get(name), short) for name, short in after.items()}
     harmed = [name for name in more if more[name] > 0]
     for number, name in enumerate(sorted(harmed, key=lambda name: -more[name])):
         short = after[name]
-        today = f" ({before[name].pods:,} without the change)" if name in before else ""
+        today = ""
+        if was := before.get(name):
+            of_wanted = "" if was.wanted == short.wanted else f" of {was.wanted:,}"
+            today = f" ({was.pods:,}{of_wanted} without the change)"
         symptom = f"{name} lacks {short.pods:,} of {counted(short.wanted, 'pod')}{today} {when}"
         yield _finding(new, REBUILT, name, short, symptom, is_diagnosed=number < _MOST_EXPLAINED)
+
+
+def _lost_pods(before: Shortfall | None, after: Shortfall) -> int:
+    """Return how many more pods a workload lacks, or how many fewer it runs, since asking for fewer excuses nothing."""
+    if before is None:
+        return after.pods
+    return max(after.pods - before.pods, (before.wanted - before.pods) - (after.wanted - after.pods))
 
 
 def _parked_without_room(old: _Side, new: _Side) -> Iterator[StaticFinding]:

@@ -50,6 +50,7 @@ def test_an_autoscaler_is_short_while_it_is_held_back_or_fails(tmp_path):
         (-1, "registry.k8s.io/pause:3.10", True, True),
         (0, "registry.k8s.io/pause:3.10", False, True),
         (0, "spare:1", False, False),
+        (0, "pause-billing:3", False, False),
         (100, "registry.k8s.io/pause:3.10", False, False),
     ],
 )

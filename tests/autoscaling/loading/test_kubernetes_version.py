@@ -54,9 +54,10 @@ def test_a_snapshot_has_the_release_of_its_newest_kubelet(kubelets, expected):
 @pytest.mark.parametrize(
     ("image", "flags"),
     [
-        ("example.com/cluster-autoscaler:v1.31.2", 3),
-        ("example.com:1.2/cluster-autoscaler:v1.33.0@sha256:0123", 1),
-        ("example.com/cluster-autoscaler:v1.34.0", 0),
+        ("example.com/cluster-autoscaler:v1.31.2", 5),
+        ("example.com:1.2/cluster-autoscaler:v1.33.0@sha256:0123", 3),
+        ("example.com/cluster-autoscaler:v1.34.0", 2),
+        ("example.com/cluster-autoscaler:v1.35.0", 0),
         ("example.com/cluster-autoscaler:latest", 0),
         ("example.com/cluster-autoscaler", 0),
     ],

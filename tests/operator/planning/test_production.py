@@ -22,6 +22,7 @@ SIDECAR = {"name": "proxy", "image": "proxy:1", "resources": {"requests": {"cpu"
 ISTIO = {"labels": {"istio-injection": "enabled"}}
 LINKERD = {"annotations": {"linkerd.io/inject": "enabled"}}
 ISTIO_POD = {"labels": {"sidecar.istio.io/inject": "true"}}
+ISTIO_OFF = {"annotations": {"sidecar.istio.io/inject": "false"}}
 ACME = {"labels": {"mesh.acme.io/injection": "enabled"}}
 DAPR = {"annotations": {"dapr.io/enabled": "true"}}
 AUTO_PROVISIONED = {"cloud.google.com/gke-nodepool": "nap-e2-standard-4-1a2b3c"}
@@ -87,6 +88,9 @@ SIDECARS = {
     "off in the namespace": ({"labels": {"istio-injection": "disabled"}}, [(ISTIO_POD, True)], ISTIO_POD, "pass"),
     "on in the pod": ({}, [(ISTIO_POD, True), ({}, False)], ISTIO_POD, "harm"),
     "old annotation": ({}, [(ISTIO_POD, True), ({}, False)], {"annotations": ISTIO_POD["labels"]}, "pass"),
+    "label over annotation": (ISTIO, [({}, True)], ISTIO_POD | ISTIO_OFF, "harm"),
+    "off by the old annotation": (ISTIO, [({}, True)], ISTIO_OFF, "pass"),
+    "not a value of istio": (ISTIO, [({}, True)], {"labels": {"sidecar.istio.io/inject": "no"}}, "harm"),
     "pod overrides linkerd": ({"annotations": {"linkerd.io/inject": "disabled"}}, [(LINKERD, True)], LINKERD, "harm"),
     "linkerd as a label": ({"labels": LINKERD["annotations"]}, [({}, False)], {}, "pass"),
     "labelled after its pods": (ISTIO, [({}, False)], {}, "not-evaluated"),
@@ -112,6 +116,41 @@ def test_a_new_workload_gets_the_sidecar_of_similar_ones(namespace, running, mar
         if has_sidecar:
             pod["spec"]["containers"].append(SIDECAR)
     found, text = plan(dump, "-f", file_of("new.json", marked(workload("Deployment", "new", 8, cpu="100m"), marks)))
+    assert found == verdict, text
+
+
+@pytest.mark.parametrize(("requests", "verdict"), [({}, "harm"), ({"memory": "1Mi"}, "harm"), ({"cpu": "10m"}, "pass")])
+@pytest.mark.parametrize("part", ["containers", "initContainers"])
+def test_a_container_that_customizes_the_proxy_gets_the_rest_of_its_size(part, requests, verdict):
+    dump = cluster()
+    dump.add({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop", "uid": "shop", **ISTIO}})
+    (pod,) = dump.running(workload("Deployment", "app", 1))
+    native = {"restartPolicy": "Always"} if part == "initContainers" else {}
+    pod["spec"].setdefault(part, []).append(SIDECAR | {"name": "istio-proxy"} | native)
+    new = workload("Deployment", "new", 8, cpu="100m")
+    own = {"name": "istio-proxy", "image": "auto", "resources": {"requests": requests}}
+    new["spec"]["template"]["spec"]["containers"].append(own)
+    found, text = plan(dump, "-f", file_of("new.json", new))
+    assert found == verdict, text
+
+
+@pytest.mark.parametrize(
+    ("part", "name", "is_init_only", "verdict"),
+    [
+        ("containers", "vault-agent", False, "harm"),
+        ("containers", "log-shipper", False, "not-evaluated"),
+        ("initContainers", "vault-agent-init", False, "not-evaluated"),
+        ("initContainers", "vault-agent-init", True, "pass"),
+    ],
+)
+def test_a_sidecar_is_copied_only_from_a_pod_that_has_it(part, name, is_init_only, verdict):
+    dump, marks = cluster(), {"vault.hashicorp.com/agent-inject": "true"}
+    (pod,) = dump.running(marked(workload("Deployment", "app", 1), {"annotations": marks}))
+    cpu = "1" if part == "containers" else "100m"
+    pod["spec"].setdefault(part, []).append({"name": name, "image": "a:1", "resources": {"requests": {"cpu": cpu}}})
+    marks = marks | {"vault.hashicorp.com/agent-pre-populate-only": str(is_init_only).lower()}
+    new = marked(workload("Deployment", "new", 8, cpu="100m"), {"annotations": marks})
+    found, text = plan(dump, "-f", file_of("new.json", new))
     assert found == verdict, text
 
 

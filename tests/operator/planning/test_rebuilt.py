@@ -8,14 +8,14 @@ from stowplan_autoscaling.changes.effects import changes_between
 from stowplan_autoscaling.changes.exercised import is_exercised
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.footprints import Footprint
-from stowplan_autoscaling.experiment.rebuilt_check import rebuilt_findings
+from stowplan_autoscaling.experiment.rebuilt_check import may_crowd_out_jobs, rebuilt_findings
 from stowplan_autoscaling.experiment.rollout_check import Releases
 from stowplan_autoscaling.experiment.static_checks import static_findings
 from stowplan_autoscaling.loading.applying import CHANGED
 from stowplan_autoscaling.loading.owners import at, put, template_of
 from support.drill_clusters import ZONE, Cluster
 from support.eks_dump import stored, template, workload
-from support.priced_clusters import plan
+from support.priced_clusters import grouped, plan
 
 WEB = "Deployment shop/web"
 
@@ -78,6 +78,107 @@ def test_a_baseline_beyond_its_cap_excuses_no_further_pod(tmp_path, cpu, is_harm
     cluster = pooled(5, 15, limits={"cpu": 16})
     found = rebuilt(tmp_path, cluster, patches=limit(cpu))
     assert any(finding.check == "rebuilt" for finding in found.hanging) == is_harm
+
+
+def full_pool(nodes, **pool):
+    """Return a pool that is 97% full, and that the largest pods first would pack onto more nodes."""
+    cluster = Cluster(nodes, karpenter=["on-demand"], **pool)
+    for name, cpu in (("big", "1700m"), ("mid", "1200m"), ("small", "900m")):
+        cluster.deployment(name, nodes, cpu=cpu).of("Deployment")[-1]["spec"]["strategy"] = {"type": "Recreate"}
+    return cluster
+
+
+@pytest.mark.parametrize(("cpu", "nodes", "missing"), [(20, 5, 3), (24, 6, 0), (100, 6, 0)])
+def test_a_full_pool_loses_only_the_nodes_beyond_its_limit(tmp_path, cpu, nodes, missing):
+    found = rebuilt(tmp_path, full_pool(6, limits={"cpu": 25}), patches=limit(cpu))
+    assert (found.rebuilt.before.nodes, found.rebuilt.before.missing_pods) == (6, 0)
+    assert (found.rebuilt.after.nodes, found.rebuilt.after.missing_pods, len(found.hanging)) == (
+        nodes,
+        missing,
+        missing,
+    )
+
+
+def test_the_emptiest_node_is_the_one_beyond_the_limit(tmp_path):
+    cluster = full_pool(3)
+    empty = put(cluster.of("Node")[0], ("metadata", "name"), "a-spare")
+    cluster.add(put(empty, ("metadata", "labels", "kubernetes.io/hostname"), "a-spare"))
+    cluster.of("Node")[-1]["metadata"]["uid"] = "a-spare"
+    found = rebuilt(tmp_path, cluster, patches=limit(12))
+    assert (found.hanging, found.rebuilt.after.missing_pods) == ([], 0)
+
+
+@pytest.mark.parametrize(
+    ("flags", "missing"),
+    [
+        ({"max-nodes-total": "2"}, 3),
+        ({"cores-total": "0:8"}, 3),
+        ({"memory-total": "0:20"}, 6),
+        ({"max-nodes-total": "4"}, 0),
+    ],
+)
+def test_the_limits_of_the_cluster_autoscaler_cap_the_successors(tmp_path, flags, missing):
+    cluster = grouped([("main", 3, 1, 5)]).deployment("web", 9, cpu="1200m")
+    found = rebuilt(tmp_path, cluster, spec={"groupEdits": {"flags": flags}})
+    assert found.rebuilt.after.missing_pods == missing
+
+
+@pytest.mark.parametrize(("delay", "harmed"), [("2h", True), ("30s", False)])
+def test_an_autoscaler_has_to_go_on_launching_nodes(tmp_path, delay, harmed):
+    cluster = grouped([("main", 3, 1, 5)]).deployment("web", 9, cpu="1200m")
+    found = rebuilt(tmp_path, cluster, spec={"groupEdits": {"flags": {"new-pod-scale-up-delay": delay}}})
+    assert [finding.workload for finding in found.hanging] == [WEB] * harmed
+
+
+def test_a_successor_comes_from_the_new_template(tmp_path):
+    edit = patch("NodePool", "default", {"template": {"spec": {"taints": [{"key": "a", "effect": "NoSchedule"}]}}})
+    found = rebuilt(tmp_path, pooled(), patches=[edit])
+    assert messages(found) == [f"{WEB} lacks 9 of 9 pods once pods and nodes are replaced"]
+
+
+@pytest.mark.parametrize(("cpu", "harm"), [(4, "lacks 6 of 9 pods (9 of 18 without the change)"), (13, "")])
+def test_asking_for_fewer_pods_excuses_no_loss_of_running_ones(tmp_path, cpu, harm):
+    cluster = pooled(limits={"cpu": 12})
+    cluster.of("Deployment")[0]["spec"]["replicas"] = 18
+    found = rebuilt(tmp_path, cluster, patches=[*limit(cpu), patch("Deployment", "web", {"replicas": 9})])
+    assert messages(found) == ([f"{WEB} {harm} once pods and nodes are replaced"] if harm else [])
+
+
+@pytest.mark.parametrize(
+    ("cpu", "is_scaled", "harms", "warnings"), [(6, False, 0, 1), (6, True, 1, 0), (9, False, 0, 0)]
+)
+def test_a_workload_at_zero_needs_room_only_if_something_starts_it(tmp_path, cpu, is_scaled, harms, warnings):
+    cluster = Cluster().deployment("web", 4, cpu="1").deployment("worker", 0, cpu="3")
+    if is_scaled:
+        trigger = {
+            "type": "cron",
+            "metadata": {"start": "0 0 1 6 *", "end": "0 1 1 6 *", "desiredReplicas": "1", "timezone": "UTC"},
+        }
+        spec = {"scaleTargetRef": {"name": "worker"}, "triggers": [trigger]}
+        cluster.add(stored("Pod", "worker", spec) | {"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject"})
+    metadata = {"name": "cpu", "namespace": "shop"}
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": metadata, "spec": {"hard": {"cpu": cpu}}}
+    found = rebuilt(tmp_path, cluster, objects=[quota])
+    assert [finding.workload for finding in found.hanging] == ["Deployment shop/worker"] * harms
+    assert [finding.workload for finding in found.slowed] == ["Deployment shop/worker"] * warnings
+
+
+@pytest.mark.parametrize(("lifetime", "is_told"), [("48h", True), ("1440h", False), ("Never", False)])
+def test_a_shorter_expiry_says_how_often_its_downtime_returns(tmp_path, lifetime, is_told):
+    edit = patch("NodePool", "default", {"template": {"spec": {"expireAfter": lifetime}}})
+    found = rebuilt(tmp_path, pooled(replicas=6).deployment("db", 1), patches=[edit])
+    told = "replaces every node of NodePool default 15 times a month (today every 30 days)"
+    told += ", and takes Deployment shop/db down each time"
+    assert [finding.message for finding in found.slowed] == [told] * is_told
+
+
+@pytest.mark.parametrize(("cpu", "is_rebuilt"), [(12, True), (16, True), (100, False)])
+def test_more_replicas_near_a_limit_may_crowd_out_a_cron_job(tmp_path, cpu, is_rebuilt):
+    cluster = pooled(replicas=3, limits={"cpu": cpu})
+    job = {"spec": {"template": template("report", "1", restartPolicy="Never")}}
+    cluster.add(stored("CronJob", "report", {"schedule": "0 0 1 6 *", "jobTemplate": job}))
+    before, after = sides(tmp_path, cluster, patches=[patch("Deployment", "web", {"replicas": 9})])
+    assert may_crowd_out_jobs(Releases(before, {}), Releases(after, {}), changes_between(before, after)) == is_rebuilt
 
 
 @pytest.mark.parametrize(("effect", "missing"), [("NoSchedule", 4), ("PreferNoSchedule", 0)])

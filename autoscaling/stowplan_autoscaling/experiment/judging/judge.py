@@ -15,7 +15,7 @@ from stowplan_autoscaling.results.outages import RESTART
 from stowplan_autoscaling.results.review import REBUILT
 from stowplan_autoscaling.spec.measures import LOSS_RISKS, MESSAGE_WAIT, family_of
 
-from .outcomes import BILLS, COSTS, FOOTPRINT, HARMS, RULES, Accepted, is_repair
+from .outcomes import BILLS, COSTS, FOOTPRINT, HARMS, NOT_RUNNING, RULES, Accepted, is_repair
 from .redundancy import loss_clause, weigh_risks
 from .statistics import Sample, Weight, is_likely, weigh, with_outcome
 
@@ -83,7 +83,9 @@ def judge(
     `checked` is harm found elsewhere.
     """
     given = {each.metric: each for each in differences}
-    samples = {name: _sample(case, metrics[name], difference.tolerance) for name, difference in given.items()}
+    samples = {
+        name: _sample(case, metrics[name], _tolerance(case, difference, goals)) for name, difference in given.items()
+    }
     found = [_as_goal(weighed) if weighed.metric in goals else weighed for weighed in _weighed(case, samples, goals)]
     decision = Decision(repairs={each.metric for each in found if _repairs(case, each)})
     # Requests that used to be dropped take time to answer.
@@ -142,6 +144,14 @@ def is_longer_down(before: float, after: float) -> bool:
 
 
 # ---- weighing --------------------------------------------------------------------------------------------------------
+
+
+def _tolerance(case: Case, difference: Difference, goals: Collection[str]) -> float:
+    """Return which difference is none. However many pods a workload lacks today, it may not lose one more."""
+    if family_of(difference.metric) != NOT_RUNNING or difference.metric in {NOT_RUNNING, *goals}:
+        return difference.tolerance
+    half_a_pod = case.seconds / 3600 / 2
+    return min(difference.tolerance, half_a_pod)
 
 
 def _sample(case: Case, metric: MetricReport, tolerance: float) -> Sample:

@@ -23,6 +23,8 @@ EARLIER_DEFAULTS: Final = (
     # A kube-system pod without a budget kept its node for ever.
     EarlierDefault("blocking-system-pod-distruption-timeout", "876000h", until=33),
     EarlierDefault("cordon-node-before-terminating", "false", until=34),
+    EarlierDefault("frequent-loops-enabled", "false", until=35),
+    EarlierDefault("enable-dynamic-resource-allocation", "false", until=35),
 )
 
 _ADDED: Final = {
@@ -30,7 +32,8 @@ _ADDED: Final = {
     "scale-down-unready-enabled skip-nodes-with-custom-controller-pods",
     (29, 0): "startup-taint status-taint",
     (29, 2): "scale-down-delay-type-local",
-    (32, 0): "force-delete-unregistered-nodes",
+    (30, 0): "frequent-loops-enabled",
+    (32, 0): "enable-dynamic-resource-allocation force-delete-unregistered-nodes",
     (33, 0): "blocking-system-pod-distruption-timeout",
     (35, 0): "allowed-scheduler-names max-node-startup-time scale-from-unschedulable",
     (36, 0): "fastpath-binpacking-enabled salvo-scale-up scaleup-simulation-for-skipped-node-groups-enabled "

@@ -38,7 +38,7 @@ class NoNominations:
         return ()
 
 
-def filter_profile(config: KubeSchedulerConfiguration | None, stores: Stores) -> Profile:
+def filter_profile(config: KubeSchedulerConfiguration | None, stores: Stores, *, sees_devices: bool = True) -> Profile:
     """A profile that only filters, with the plugins of the one profile of `config` (None: the default one).
 
     Raises ProfileCountError for several profiles, ConfigurationError for plugins that do not exist in-tree.
@@ -48,6 +48,10 @@ def filter_profile(config: KubeSchedulerConfiguration | None, stores: Stores) ->
         raise ProfileCountError(f"unexpected number of scheduler profiles: expected 1, got {len(effective)}")
     found = effective[0]
     points = {point: found.points.get(point, ()) for point in _POINTS}
+    if not sees_devices:
+        points = {
+            point: tuple(name for name in names if name != SnapshotDevices.name) for point, names in points.items()
+        }
     handle = PluginHandle(stores)
     plugins: dict[str, Plugin] = {}
     for name in dict.fromkeys(name for listed in points.values() for name in listed):

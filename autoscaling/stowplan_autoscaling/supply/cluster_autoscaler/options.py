@@ -44,6 +44,8 @@ class AutoscalingOptions:
 
     # The loop
     scan_interval: int = 10 * SECOND
+    frequent_loops_enabled: bool = True
+    enable_dynamic_resource_allocation: bool = True
     max_nodes_total: int = 0
     min_cores_total: int = 0
     max_cores_total: int = 320_000

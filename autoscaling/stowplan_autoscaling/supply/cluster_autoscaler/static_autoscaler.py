@@ -73,7 +73,8 @@ class StaticAutoscaler:
         self._config = GroupConfig(options)
         self._taints = TaintConfig(options)
         stores = observation.stores
-        self.snapshot = ClusterSnapshot(filter_profile(scheduler_config, stores), stores)
+        profile = filter_profile(scheduler_config, stores, sees_devices=options.enable_dynamic_resource_allocation)
+        self.snapshot = ClusterSnapshot(profile, stores)
         self.cluster_state = ClusterStateRegistry(options, self.table, self._config)
         self._templates = TemplateProvider(options, self._taints)
         self._pending = PendingPods(options)

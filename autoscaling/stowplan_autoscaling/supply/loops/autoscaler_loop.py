@@ -37,6 +37,7 @@ from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import (
     InstanceError,
 )
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import Observation, ObservedNode
+from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
 from stowplan_autoscaling.supply.cluster_autoscaler.scale_up import stop_of
 from stowplan_autoscaling.supply.cluster_autoscaler.static_autoscaler import StaticAutoscaler
 from stowplan_autoscaling.supply.cluster_autoscaler.taints import DELETION_CANDIDATE, TO_BE_DELETED
@@ -61,7 +62,6 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.objects.nodes import Node
     from stowplan_autoscaling.cluster.pods import ClusterPod
     from stowplan_autoscaling.kernel import Kernel, Timer
-    from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
     from stowplan_autoscaling.supply.provider import Provider
     from stowplan_scheduler.framework.cluster import Stores
 
@@ -115,6 +115,9 @@ class AutoscalerLoop:
         self._local_volumes = local_volumes
         self._observation = Observation(stores)
         self._options = options
+        is_interval_short = options.scan_interval <= AutoscalingOptions().scan_interval
+        self._loops_early = options.frequent_loops_enabled or is_interval_short
+        """Whether a loop may run before the scan interval is over. A wait of up to the default 10 s is left out."""
         groups = [node_group_of(pool) for pool in pools]
         own = {pool.name: pool.spec.autoscaling for pool in pools if pool.spec.autoscaling is not None}
         groups = [replace(each, options=group_options(own[each.id])) if each.id in own else each for each in groups]
@@ -279,6 +282,8 @@ class AutoscalerLoop:
 
     def _signal(self) -> None:
         """A pod has become unschedulable: the channel holds one such message."""
+        if not self._loops_early:
+            return
         if self._timer is None:
             self._signalled = True
         else:
@@ -342,7 +347,7 @@ class AutoscalerLoop:
     def _sleep(self, began: int) -> None:
         """Wait for the next loop."""
         is_productive = max(self.autoscaler.last_scale_up, self.autoscaler.last_scale_down_delete) >= began
-        if is_productive or self._signalled:
+        if (is_productive and self._loops_early) or self._signalled:
             self._signalled = False
             self._wait(0)
         else:

@@ -1,0 +1,110 @@
+"""Hold nodes against the limits and maximums of their pools, and those of the Cluster Autoscaler."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from math import ceil
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from stowplan_autoscaling.loading.owners import at, controller_ref
+from stowplan_autoscaling.loading.typed import typed_object
+from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
+from stowplan_scheduler.quantity import NANOS, parse_quantity
+from stowplan_scheduler.resources import CPU, MEMORY, pod_requests
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.loading.manifests import Manifest
+
+_NODES: Final = "nodes"
+
+
+class _Cap(NamedTuple):
+    """The most that some nodes may have together, in nano units by resource."""
+
+    nodes: Collection[str]
+    most: Mapping[str, int]
+    pool: str = ""
+    """The pool that it bounds, or "" for all."""
+
+
+def beyond_caps(
+    simulation: LoadedSimulation, nodes: Mapping[str, Manifest], replaced: Collection[str]
+) -> Iterator[str]:
+    """Yield the emptiest of the `replaced` nodes until the other `nodes` are within every cap."""
+    sizes = {name: _size(node) for name, node in nodes.items()}
+    pools = {name: pool for pool in simulation.pools for name in pool.given}
+    counts = Counter(pools[name].name for name in nodes if name in pools)
+    for cap in _caps(simulation, nodes):
+        total = _sum(sizes[name] for name in cap.nodes if name in sizes)
+        if all(total[resource] <= most for resource, most in cap.most.items()):
+            continue
+        for name in _emptiest_first(simulation, {name: sizes[name] for name in replaced if name in sizes}):
+            pool = pools[name]
+            is_beyond = any(sizes[name][resource] and total[resource] > most for resource, most in cap.most.items())
+            # The cloud keeps a group at its minimum, whatever the limits of the autoscaler are.
+            if is_beyond and name in cap.nodes and counts[pool.name] > pool.spec.min:
+                total.subtract(sizes.pop(name))
+                counts[pool.name] -= 1
+                yield name
+
+
+def can_add(simulation: LoadedSimulation, requests: Mapping[str, int]) -> bool:
+    """Return whether the caps let some pool launch nodes for these requests, and one node more."""
+    sizes = {node.name: _size(node) for node in simulation.of("Node")}
+    for pool in simulation.pools:
+        machine, _ = next(iter(pool.given.values()), None) or pool.cheapest()
+        size = Counter({_NODES: NANOS} | {name: parse_quantity(amount) for name, amount in machine.capacity.items()})
+        count = 1 + max((ceil(amount / size[name]) for name, amount in requests.items() if size[name]), default=0)
+        if all(
+            sum(sizes[node][resource] for node in cap.nodes) + count * size[resource] <= most
+            for cap in _caps(simulation, sizes)
+            if cap.pool in {"", pool.name}
+            for resource, most in cap.most.items()
+        ):
+            return True
+    return False
+
+
+def _caps(simulation: LoadedSimulation, nodes: Collection[str]) -> Iterator[_Cap]:
+    """Yield the limits and the maximum of each pool, and then the Cluster Autoscaler's for all nodes."""
+    for pool in simulation.pools:
+        limits = {resource: parse_quantity(limit) for resource, limit in pool.spec.limits.items()}
+        yield _Cap(pool.given, limits, pool.name)
+        if pool.spec.max is not None:
+            yield _Cap(pool.given, {_NODES: pool.spec.max * NANOS}, pool.name)
+    if (autoscaler := simulation.spec.supply.cluster_autoscaler) is not None:
+        options = AutoscalingOptions.from_flags(autoscaler.flags)
+        yield _Cap(nodes, {CPU: options.max_cores_total * NANOS, MEMORY: options.max_memory_total * NANOS})
+        if autoscaler.max_nodes_total:
+            yield _Cap(nodes, {_NODES: autoscaler.max_nodes_total * NANOS})
+
+
+def _size(node: Manifest) -> Counter[str]:
+    capacity = at(node.value, "status", "capacity") or at(node.value, "status", "allocatable")
+    return Counter({_NODES: NANOS} | {resource: parse_quantity(amount) for resource, amount in capacity.items()})
+
+
+def _sum(amounts: Iterable[Mapping[str, int]]) -> Counter[str]:
+    total = Counter[str]()
+    for amount in amounts:
+        total.update(amount)
+    return total
+
+
+def _emptiest_first(simulation: LoadedSimulation, sizes: Mapping[str, Counter[str]]) -> list[str]:
+    """Return nodes by the largest share of a resource that their pods request, without those of DaemonSets."""
+    requested: defaultdict[str, Counter[str]] = defaultdict(Counter)
+    for pod in simulation.of("Pod"):
+        node = at(pod.value, "spec").get("nodeName", "")
+        if node in sizes and controller_ref(pod).get("kind") != "DaemonSet":
+            requested[node].update(pod_requests(typed_object(pod), use_status=False, pod_level=True))
+
+    def fullness(name: str) -> float:
+        size = sizes[name]
+        return max(
+            (amount / size[resource] for resource, amount in requested[name].items() if size[resource]), default=0
+        )
+
+    return sorted(sorted(sizes), key=fullness)
