@@ -44,7 +44,6 @@ from stowplan_autoscaling.loading.providers.possible_nodes import may_get_new_no
 from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.results.findings.causes.admission import quota_evidence, refusal_evidence
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint, Evidence, Shortfall
-from stowplan_autoscaling.results.findings.causes.room import ADD_ROOM
 from stowplan_autoscaling.results.findings.edits import Fixes
 from stowplan_autoscaling.results.findings.wording import kept_by, reason_clause
 from stowplan_autoscaling.results.report import Finding
@@ -222,7 +221,7 @@ class _Checks:
 
     def worded(self, name: str, failure: _Failure) -> StaticFinding:
         """Return a failure with the clause and the fix that a run would give for the same cause."""
-        cause, clause, fix = "", "", ADD_ROOM
+        cause, clause, fix = "", "", ""
         if found := failure.found:
             cause, fix = str(found.evidence.get("reason", found.cause)), self._fixes.added_to(found).fix
             clause = reason_clause(found.evidence) if found.evidence else kept_by(found.cause, found.objects, "")

@@ -90,6 +90,13 @@ def test_the_cluster_autoscaler_adds_the_nodes_that_the_devices_need(tmp_path, c
     assert not [text for text in played.report.warnings if "no pod can use" in text]
 
 
+def test_without_its_flag_the_cluster_autoscaler_adds_no_node_for_a_device(tmp_path):
+    settings = {"flags": {"enable-dynamic-resource-allocation": "false"}}
+    objects = (model(), device_class(), TEMPLATE, trainer(7))
+    played = play(tmp_path, pooled(*objects, engine="clusterAutoscaler", settings=settings, duration="25m"))
+    assert played.report.cluster.nodes.final == 1
+
+
 def test_the_cluster_autoscaler_removes_nodes_as_far_as_the_devices_allow(tmp_path):
     """Six pods spread over six nodes of four devices each: two nodes are enough, one is not."""
     objects = (model(4), device_class(), TEMPLATE, trainer(6))

@@ -217,7 +217,6 @@ GROW_GROUP: Final = [partial(_larger_group, nodes) for nodes in (1, 2, 3, 4, 6, 
 ADD_NODE: Final = Fix("grow a node group of fixed size", *GROW_GROUP, is_tried=True)
 _SMALLER: Final = [partial(_smaller_request, share) for share in _SHARES]
 _REPLICATE: Final = "replicate the data to another node and zone"
-ADD_ROOM: Final = ""
 OUTRANK: Final = "give it a PriorityClass at least as high as that of the other pods"
 RAISE_LIMIT: Final = Fix(
     "raise the {bound}",
