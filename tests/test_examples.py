@@ -22,16 +22,16 @@ class TestAnswers:
     def test_the_demo_recommends_a_large_saving_and_shows_its_three_parts(self, terminal):
         result = terminal.run("plan --example")
         assert "generated recording" in result.stderr
-        assert result.stdout.startswith("Saves ")
+        assert result.stdout.startswith("No harm found. Saves ")
         assert len(result.stdout.splitlines()) <= 39
-        assert "Cost a month" in "".join(result.stdout.splitlines()[:20])
+        assert "USD a month" in "".join(result.stdout.splitlines()[:20])
         assert not [word for word in ("warning", "days old") if word in result.output]
         comparison = json.loads(terminal.read("plan --example", "stowplan-plan/comparison.json"))
         assert comparison["verdict"]["recommended"] == "proposed"
         current, proposed = comparison["candidates"]
         assert proposed["metrics"]["cost"]["median"] < 0.75 * current["metrics"]["cost"]["median"]
         page = terminal.read("plan --example", "stowplan-plan/report.html")
-        for change in ("50 → 65", "30m → 5m", "pack: added; scoringStrategy.type MostAllocated"):
+        for change in ("50 → 65", "30m → 5m", "added, scoringStrategy.type MostAllocated"):
             assert change in page
         assert not [each for each in proposed["changes"] if "DefaultPreemption" in each["path"]]
 
@@ -39,7 +39,7 @@ class TestAnswers:
     def test_the_pages_give_the_saving_of_each_part(self, terminal, repository, part):
         example = repository / "examples/bookshop"
         answer = terminal.run(f"plan --example --no-report -f '{example / 'change' / part}'").stdout
-        verb, amount, *_ = answer.replace("Saves about", "Saves").split()
+        verb, amount, *_ = answer.removeprefix("No harm found. ").replace("Saves about", "Saves").split()
         assert verb == "Saves"
         (written,) = re.findall(rf"\| `{part}` \| (\d+) \|", (example / "README.md").read_text(encoding="utf-8"))
         # The headline rounds to tens where the seeds differ by enough.
@@ -48,12 +48,14 @@ class TestAnswers:
             assert f"the profile saves {written}" in (repository / "README.md").read_text(encoding="utf-8")
 
     def test_a_capped_hpa_is_named_with_its_utilization(self, terminal):
-        assert "% against a target of 50%)" in terminal.run("plan --example --set hpa/storefront:max=8").stdout
+        assert "% against a target of 50%" in " ".join(
+            terminal.run("plan --example --set hpa/storefront:max=8").stdout.split()
+        )
 
     def test_tune_repairs_and_saves(self, terminal):
         advice = terminal.run("tune --example").stdout
-        assert "1 workload requests too little memory" in advice
-        assert "Saves" in advice
+        assert "repairs one workload" in advice
+        assert advice.startswith("This advice saves")
 
     @pytest.mark.parametrize("name", PAGES)
     def test_a_page_shows_what_its_commands_print(self, terminal, repository, name):

@@ -209,7 +209,7 @@ def test_a_question_is_answered_in_a_container(cluster, executor, repository, tm
     with answer_to(cluster, {**question["spec"], "run": {"executor": executor}}) as status:
         cluster.kubectl("wait", "--for=condition=Harmless", f"sim/{NAME}", "--timeout=0")
         assert status["lastResult"]["outcome"] == "NoHarm"
-        assert status["lastResult"]["message"].startswith("Saves about ")
+        assert status["lastResult"]["message"].startswith("No harm found. Saves about ")
         cluster.stowplan("report", NAME, "--output", tmp_path / "report.html")
         assert "<html" in (tmp_path / "report.html").read_text()
 

@@ -11,7 +11,7 @@ from stowplan_autoscaling.experiment.comparison import CandidateReport, Comparis
 from stowplan_autoscaling.experiment.wording import money, sentence
 from stowplan_autoscaling.experiment.wording.answer import answer_of, causes_of
 from stowplan_autoscaling.experiment.wording.changes import change_lines
-from stowplan_autoscaling.experiment.wording.cluster_answer import cluster_findings
+from stowplan_autoscaling.experiment.wording.cluster_answer import cluster_findings, is_about_cluster
 from stowplan_autoscaling.experiment.wording.headline import cost_doubt
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY
 from stowplan_autoscaling.experiment.wording.subject import Subject
@@ -30,9 +30,12 @@ _LONGEST_NAME: Final = 400
 
 
 def headline_of(report: ComparisonReport) -> str:
-    """Return the headline that `stowplan plan` prints."""
+    """Return the headline that `stowplan plan` prints, and the rest of a verdict that is too long for one."""
     blocks = answer_of(report, with_costs=False).blocks
-    return next(block.text for block in blocks if isinstance(block, Paragraph) and block.role == "headline")
+    paragraphs = [block for block in blocks if isinstance(block, Paragraph)]
+    place = next(place for place, paragraph in enumerate(paragraphs) if paragraph.role == "headline")
+    count = 1 if is_about_cluster(report) else 2
+    return " ".join(paragraph.text for paragraph in paragraphs[place : place + count] if paragraph.text)
 
 
 def summary_of(answer: Answer, *, has_change: bool, is_live: bool = False) -> dict[str, Any]:

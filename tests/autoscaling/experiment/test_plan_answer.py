@@ -25,7 +25,7 @@ from stowplan_operator.simulations.summary import summary_of
 from support.simulations import write
 
 WEB, API = "Deployment shop/web", "Deployment shop/api"
-MORE_SEEDS = "The real one may lie outside; --seeds 8 narrows the estimate."
+MORE_SEEDS = "--seeds 8 narrows that."
 
 
 def backtest(web_error):
@@ -71,9 +71,10 @@ def test_a_workload_is_weighed_against_its_own_backtest_error(planned, web_error
     assert {rank.candidate: rank.status for rank in report.verdict.ranking}["web-11"] == status
     text = shown(report)
     assert text.startswith("No harm found.")
-    assert "With one seed, any difference may be chance." in text.partition("Change")[0]
-    assert f"{WEB}: replicas 12 -> 11" in text
-    assert f"shop/web {mark}12 -> 11 12 -> 11" in text
+    assert "With one seed, any difference may be chance." in text.partition("Checked")[2]
+    assert f"{WEB} replicas 12 -> 11" in text
+    assert "Replicas of shop/web 12 11" in text
+    assert ("replicas of shop/web is within its backtest error" in text) == bool(mark)
     assert ("requests 1 fewer" in text) == (not mark)
     assert ("requests 1 fewer" in report.verdict.summary) == (not mark)
     assert "Coverage" not in text
@@ -82,14 +83,14 @@ def test_a_workload_is_weighed_against_its_own_backtest_error(planned, web_error
 def test_growth_that_needs_no_node_is_in_the_open_part_of_the_comment(planned):
     comment = markdown(answer_of(planned(14))).partition("<details>")[0]
     assert "requests 2 more cores" in comment
-    assert "unchanged at 730 USD" in comment
+    assert "| USD a month | 730 | 730 |" in comment
 
 
 def test_alternatives_share_one_table(planned):
     text = shown(planned(14, 11))
-    assert text.startswith("Best: web-11. No harm found.")
+    assert text.startswith("No harm found at web-11, the best alternative.")
     assert "Replicas and requests are those of shop/web." in text
-    assert f"web-14: {WEB}: replicas 12 -> 14" in text
+    assert f"web-14 {WEB} replicas 12 -> 14" in text
     for row in ("web-11 recommended 730 1 11 11", "today baseline 730 1 12 12", "web-14 no difference 730 1 14 14"):
         assert row in text
 
@@ -104,7 +105,7 @@ def test_only_hides_the_findings_and_costs_of_others_but_not_their_harm(planned)
     harm = Ruling(candidate="web-11", kind="harm", text="stops shop/api", workload=API, blocks=True, check="drill")
     text = shown(planned(11, only=["shop/web"], checked=[harm]))
     assert text.startswith(f"The change harms {API}.")
-    assert "Stops shop/api." in text
+    assert "1. The change stops shop/api" in text
 
 
 @pytest.mark.parametrize("code", ["recorded-oom-kills", "recorded-throttling", "recorded-evictions"])
@@ -117,7 +118,7 @@ def test_no_harm_found_does_not_hide_the_recorded_harm_that_remains(planned, cod
     today, changed = report.candidates
     candidates = replace(today, findings=findings), replace(changed, findings=() if is_repaired else findings)
     report = replace(report, candidates=candidates)
-    assert ("Already a problem - shop/api hit its limit" in shown(report)) == is_shown
+    assert ("Already a problem 1. shop/api hit its limit" in shown(report)) == is_shown
     assert markdown(answer_of(report)).count("hit its limit") == (0 if only else 1)
 
 
@@ -144,9 +145,9 @@ def test_details_say_nothing_twice(planned):
     [
         ([400], ""),
         ([400, 404, 404], ""),
-        ([400, 500, 500], f"The saving varies by seed, from 230 USD to 330 USD a month. {MORE_SEEDS}"),
-        ([900, 900, 1000], f"The added cost varies by seed, from 170 USD to 270 USD a month. {MORE_SEEDS}"),
-        ([400, 500] * 4, "The saving varies by seed, from 230 USD to 330 USD a month."),
+        ([400, 500, 500], f"saved between 230 USD and 330 USD a month. {MORE_SEEDS}"),
+        ([900, 900, 1000], f"added between 170 USD and 270 USD a month. {MORE_SEEDS}"),
+        ([400, 500] * 4, "saved between 230 USD and 330 USD a month."),
     ],
 )
 def test_a_cost_that_depends_on_the_seed_says_so(planned, costs, sentence):
@@ -157,7 +158,8 @@ def test_a_cost_that_depends_on_the_seed_says_so(planned, costs, sentence):
     )
     cost = paired("web-11", "today", metric, [(value, 730) for value in costs], better="lower", tolerance=7)
     text = shown(replace(report, candidates=candidates, differences=(cost,)))
-    assert text.partition("cores GiB workload replicas")[0].rpartition(").")[2].strip() == sentence
+    assert sentence in text
+    assert (" between " in text, MORE_SEEDS in text) == (bool(sentence), MORE_SEEDS in sentence)
 
 
 @pytest.mark.parametrize(
@@ -173,12 +175,15 @@ def test_a_change_of_plugins_is_put_in_words(planned, path, old, new, text):
     weight = FieldChange(path="plugins.score.disabled[A].weight", old=None, new="0", bearing="capacity")
     fields = (FieldChange(path=path, old=old, new=new, bearing="capacity"), weight)
     change = ObjectChange(kind="Scheduler", namespace="", name="a", action="changed", bearing="capacity", fields=fields)
-    assert f"Scheduler a: {text} Cost" in shown(replace(planned(11), review=Review(diff=(change,))))
+    assert f"Scheduler a {text} Checked" in shown(replace(planned(11), review=Review(diff=(change,))))
 
 
 @pytest.mark.parametrize(
     ("costs", "text"),
-    [([407, 407], "Saves 323 USD a month (44%)."), ([390, 424], "Saves about 320 USD a month (44%).")],
+    [
+        ([407, 407], "No harm found. Saves 323 USD a month (44%)."),
+        ([390, 424], "No harm found. Saves about 320 USD a month (44%)."),
+    ],
 )
 def test_a_saving_has_only_the_digits_that_its_seeds_support(planned, costs, text):
     report, metric = planned(11), "costPerMonth"
@@ -220,7 +225,8 @@ def test_the_verdict_is_followed_by_the_findings_that_the_change_fixes_or_leaves
     report = planned(11)
     sides = zip(report.candidates, (before, after), strict=True)
     candidates = tuple(replace(candidate, findings=tuple(findings)) for candidate, findings in sides)
-    assert answer_of(replace(report, candidates=candidates)).unfolded[1].title == title
+    titles = [getattr(block, "title", "") for block in answer_of(replace(report, candidates=candidates)).unfolded]
+    assert list(filter(None, titles)) == [*dict.fromkeys(["Change", title]), "Checked"]
 
 
 def test_shortened_names_still_differ():
@@ -256,4 +262,4 @@ def test_added_objects_that_do_not_affect_capacity_share_a_line(planned):
     kinds = {"Deployment": "capacity", "Service": "none", "ConfigMap": "none"}
     diff = [ObjectChange(kind=kind, namespace="a", name="b", action="added", bearing=kinds[kind]) for kind in kinds]
     text = shown(replace(planned(11), review=Review(diff=tuple(diff))))
-    assert "Deployment a/b: added - 2 more objects are added, which do not affect capacity" in text
+    assert "Deployment a/b added 2 more objects added, and do not affect capacity" in text

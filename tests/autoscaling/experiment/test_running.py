@@ -396,7 +396,7 @@ def test_an_objective_that_all_miss_still_counts_without_goals(tmp_path: Path) -
     )
     report = compare(plan_of(path), str(tmp_path / "out"), InProcess())
     assert [each.metrics["sloMisses"].median for each in report.candidates] == [1, 1]
-    assert report.verdict.summary.startswith("Trade-off: slow saves 730 USD/month (50%), but cuts SLO fast")
+    assert report.verdict.summary.startswith("Trade-off: slow saves 730 USD a month (50%), but cuts SLO fast")
 
 
 def test_a_candidate_without_a_pool_has_no_hours_of_it(tmp_path: Path) -> None:

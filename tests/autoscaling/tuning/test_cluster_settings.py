@@ -78,7 +78,7 @@ def test_the_restart_of_an_evicted_single_replica_is_a_stated_price(allowed, is_
     search = searched(tmp_path, document, trials=0, allowed=allowed)
     report, _ = reported(search, tmp_path)
     assert (len(report.changes) == 3) == is_advised
-    assert ("Side effect: removing nodes evicts" in report.summary) == is_advised
+    assert ("Removing nodes evicts" in report.summary) == is_advised
 
 
 @pytest.mark.slow
@@ -107,7 +107,7 @@ def test_karpenter_is_told_to_consolidate_what_smaller_workloads_leave(tmp_path)
     document = karpenter(tmp_path, consolidationPolicy="WhenEmpty", consolidateAfter="1h")
     search = searched(tmp_path, document, trials=8, max_target=0.85, keep=["scheduler", "cpu", "families"])
     report, changes = reported(search, tmp_path)
-    assert report.summary.startswith("Saves ")
+    assert report.summary.startswith("This advice saves ")
     assert report.validation[1].cost < 0.7 * report.validation[0].cost
     assert {each.subject for each in report.changes if each.share > 0.1} == {"NodePool apps", "Deployment shop/web"}
     write_files(tmp_path / "patches", component_of(changes, report, search.inventory.objects).patches)

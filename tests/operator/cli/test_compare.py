@@ -60,7 +60,7 @@ def test_the_answer_fits_one_screen(done: tuple[str, Path, Result]) -> None:
     assert {"today", "more", "lean"} <= {line.split(" ")[0] for line in lines}
     assert len(lines) < 30
     assert max(map(len, lines)) <= 80
-    assert last == f"results: {folder}"
+    assert last == f"The results are in {folder}."
 
 
 def test_markdown_is_a_pull_request_comment(done: tuple[str, Path, Result]) -> None:
@@ -83,7 +83,7 @@ def test_details_come_after_the_answer(done: tuple[str, Path, Result]) -> None:
     assert "today (baseline)" in result.stdout
     assert "visits offered" in result.stdout
     assert "█" in result.stdout
-    assert lines[-1] == f"results: {folder}"
+    assert lines[-1] == f"The results are in {folder}."
     assert "\x1b[" not in result.stdout
 
 
@@ -155,7 +155,7 @@ def test_a_page_is_written_and_named(done: tuple[str, Path, Result], tmp_path: P
     page = tmp_path / "page.html"
     result = invoke("-f", path, "--results", str(folder), "-q", "--report", str(page))
     assert result.exit_code == 0, result.output
-    assert result.stdout.splitlines()[-2:] == [f"results: {folder}", f"report:  {page}"]
+    assert result.stdout.splitlines()[-1] == f"The report is in {page}."
     assert page.read_text(encoding="utf-8").lstrip().lower().startswith("<!doctype html>")
 
 
@@ -268,7 +268,7 @@ def test_runs_that_fail_are_named_and_the_others_kept_and_shown(tmp_path: Path) 
     assert result.stderr == "stowplan: error: tight (seed 0): spec.bounds.pods: more than 1 pods exist\n"
     assert (tmp_path / "out" / "runs" / "today" / "seed-0" / "measures.json").exists()
     lines = result.stdout.splitlines()
-    assert "Not complete. 1 of 2 runs are missing; the same command resumes." in lines
+    assert "Not complete. 1 of 2 runs are missing. The same command resumes." in lines
     assert "No verdict: tight has no results." in lines
 
 
@@ -420,7 +420,7 @@ def test_findings_and_the_page_are_named_at_the_end(report: ComparisonReport) ->
     lean = msgspec.structs.replace(report.candidates[2], findings=(Finding(text="pool a oscillates", seeds=(1,)),))
     text = shown(msgspec.structs.replace(report, candidates=(*report.candidates[:2], lean)))
     assert "lean: in 1 of 2 seeds, pool a oscillates" in text
-    assert text.endswith("results: out\nreport:  out/report.html\n")
+    assert text.endswith("The results are in out.\nThe report is in out/report.html.\n")
 
 
 def test_money_is_shown_with_its_currency(report: ComparisonReport) -> None:

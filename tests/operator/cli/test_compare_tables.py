@@ -117,7 +117,7 @@ def lines_of(report: ComparisonReport) -> list[str]:
 def test_the_verdict_comes_first_and_the_paths_last() -> None:
     """A comparison that lacks runs says so."""
     lines = lines_of(comparison())
-    assert (lines[0], lines[-1]) == ("Keep today.", "results: out")
+    assert (lines[0], lines[-1]) == ("Keep today.", "The results are in out.")
     assert lines.count("- lean: no better.") == 1
     assert lines_of(comparison(is_complete=False))[0].startswith("Not complete.")
 

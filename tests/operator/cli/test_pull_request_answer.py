@@ -66,7 +66,7 @@ def comment(report):
 
 def test_it_has_the_verdict_the_change_the_cost_and_the_new_harm_with_its_fix():
     shown, folded = comment(simulated([changed()], [HARM]))
-    for text in (f"harms {WEB}", f"{WEB}: limits.memory 8Gi → 4Gi", "100 USD → 110 USD", "0 to 3", killed(WEB).text):
+    for text in (f"harms {WEB}", f"{WEB}: limits.memory 8Gi → 4Gi", "| 100 | 110 |", "0 to 3", killed(WEB).text):
         assert text in shown
     assert "legacy" not in shown
     assert "legacy" in folded
@@ -100,7 +100,7 @@ def test_only_a_decided_and_covered_change_is_called_harmless(report, verdict):
         ([changed(f"{CONTAINER}.image", "a:1", "b:1")], "image a:1 → b:1"),
         ([changed("data.url", "(hidden)", "(hidden)")], "data.url changed"),
         ([changed("spec.replicas", None, "2")], "replicas unset → 2"),
-        ([changed("spec.replicas", None, "2", action="added")], "added; replicas 2"),
+        ([changed("spec.replicas", None, "2", action="added")], "added, replicas 2"),
         ([changed("spec.replicas", "1", "2", name) for name in "abcdef"], "6 Deployments in shop: replicas 1 → 2"),
     ],
 )
@@ -113,7 +113,8 @@ def test_a_failed_check_is_told_once_and_its_page_needs_no_charts(tmp_path):
     report = reviewed([changed()], (found,))
     assert comment(report)[0].count("no node") == 1
     page = render(report, tmp_path)
-    assert "&lt;fits&gt; no node. Try: lower it" in page
+    assert "&lt;fits&gt; no node" in page
+    assert "<dt>Try</dt><dd>Lower it.</dd>" in page
     assert len(page) < 50_000
 
 

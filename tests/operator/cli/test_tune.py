@@ -46,8 +46,8 @@ def test_the_results_are_an_ordinary_comparison_and_too_small_a_budget_leaves_no
     out = tmp_path / "out"
     done = invoke("tune", "-f", source, "--trials", "2", "--jobs", "1", "--results", out)
     assert "Only 30 min of history, so the advice includes 30% more headroom" in " ".join(done.stdout.split())
-    assert done.stdout.startswith("Frees room: replica-hours -")
-    assert len(done.stdout.splitlines()) <= 30
+    assert done.stdout.startswith("This advice frees room. No saving is shown.")
+    assert len(done.stdout.splitlines()) <= 40
     page = (out / "report.html").read_text()
     assert "Cost against risk" in page
     assert "Ready replicas over 30 min" in page

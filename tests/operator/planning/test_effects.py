@@ -17,8 +17,8 @@ NEVER = "The change never took effect"
 @pytest.mark.parametrize(
     ("setting", "words"),
     [
-        ("hpa/web:max=12", f"{NEVER} in the run: under this load"),
-        ("pdb/web:maxUnavailable=2", f"{NEVER} in the run: no eviction"),
+        ("hpa/web:max=12", f"{NEVER} in the run."),
+        ("pdb/web:maxUnavailable=2", f"{NEVER} in the run."),
         ("deploy/off:memory=2Gi", f"{NEVER} for Deployment shop/off, which had no pod"),
         ("hpa/web:max=12,14", f"{NEVER} in the run"),
         ("hpa/web:min=5", ""),
@@ -30,6 +30,8 @@ def test_a_change_that_no_run_reaches_says_so(tmp_path, setting, words):
     text = plan(tmp_path, cluster.budget("web", maxUnavailable=1), "--set", setting)
     assert f"No harm found. {words}" in text
     assert (NEVER in text) == bool(words)
+    reasons = {"hpa/web:max=12": "Under this load", "pdb/web:maxUnavailable=2": "No eviction"}
+    assert reasons.get(setting, "") in text.partition("Checked")[2]
 
 
 def test_a_new_strategy_is_rehearsed_beside_the_old_one(tmp_path):
@@ -107,7 +109,7 @@ def test_a_long_fix_is_a_patch_that_plan_takes(tmp_path, monkeypatch):
     monkeypatch.setattr("stowplan_autoscaling.experiment.fix_patches._LONGEST_VALUES", 10)
     cluster = Cluster(karpenter=["on-demand"]).deployment("web", 3)
     patch = re.search(r"--patch (\S+/fixes/node-kept-\w+)", plan(tmp_path, cluster))[1]
-    assert "; this kept 2 nodes" in plan(tmp_path, cluster, "--patch", patch).partition("Fixed - ")[2]
+    assert ". This kept 2 nodes" in plan(tmp_path, cluster, "--patch", patch).partition("Fixed - ")[2]
     assert all(found["code"] != "node-kept" for found in candidates(tmp_path)[1]["findings"])
 
 

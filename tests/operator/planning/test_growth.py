@@ -44,7 +44,7 @@ def test_a_load_that_is_not_known_cannot_be_multiplied(write):
 
 def test_the_answer_shows_values_and_the_folders_have_the_key_too(write):
     text = answer(write, "hpa/web:max=+50%,20").partition("Change")[2]
-    assert "- +50%: " in text
+    assert " +50% HPA " in text
     assert "max-" not in text
     assert {folder.name for folder in Path("out/patches").iterdir()} == {"max-plus-50-percent", "max-20"}
 

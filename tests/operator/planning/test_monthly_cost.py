@@ -1,6 +1,7 @@
 """A month is priced at the rate after a change, and the transition is shown once."""
 
 import json
+import re
 from random import Random
 
 import pytest
@@ -105,7 +106,7 @@ def test_the_node_of_a_cron_job_is_no_transition(tmp_path):
 def test_the_cost_gate_reads_the_rate(tmp_path):
     label = "nodepool/default:spec.template.metadata.labels.team=shop"
     text = plan(tmp_path, full(3), "--set", label, "--max-cost-increase", "1")
-    assert "Cost a month: unchanged" in text
+    assert re.search(r"USD a month ([\d,]+) \1 ", text)
     assert "USD, once." in text
     before, after = (candidate["metrics"]["cost"]["median"] for candidate in candidates(tmp_path))
     assert after > before
