@@ -237,8 +237,8 @@ def test_lower_requests_save_only_where_they_hold_the_pool(shape, saves, tmp_pat
     report = quick(tmp_path, fitted(tmp_path, shape))
     assert report.status == "tuned"
     assert (report.saving is not None) == saves
-    assert ("Saves an estimated" in report.summary) == saves
-    assert ("going by one run of 40 min:" in report.summary) == saves
+    assert ("saves an estimated" in report.summary) == saves
+    assert ("The saving is from one run of 40 min." in report.summary) == saves
 
 
 def test_a_larger_cluster_gets_no_figure_but_the_command_that_measures_it(tmp_path):
@@ -253,7 +253,8 @@ def test_a_small_cut_in_a_fluid_pool_is_priced_by_its_requests_without_a_run(tmp
     here = Here()
     report = quick(tmp_path, fitted(tmp_path, "steady small pods"), here, only=("team-2/app-007",))
     assert [change.subject for change in report.changes] == ["Deployment team-2/app-007"]
-    assert "(1.3%), going by the requests: replica-hours +0.0%, CPU requests -1.3%" in report.summary
+    assert "(1.3%). In total: replica-hours +0.0%, CPU requests -1.3%" in report.summary
+    assert report.cost_basis == "The saving is from the requests."
     assert "pricing the advice" not in here.steps
 
 

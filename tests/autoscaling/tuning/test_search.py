@@ -86,7 +86,7 @@ def test_what_is_too_small_is_repaired_and_listed_apart_from_the_savings(done):
         "full": "maxReplicas 2 -> 5",
         "hungry": "memory 256Mi -> 352Mi",
     }
-    assert report.summary.startswith("3 workloads need higher requests, maxReplicas or limits; the repair adds 0.20")
+    assert "3 workloads need higher requests, maxReplicas or limits. The repair adds 0.20" in report.summary
     assert report.notice.startswith("Only 30 min of history")
     assert report.has_short_history
     assert report.summary.endswith(report.notice)
@@ -111,7 +111,7 @@ def test_the_table_keeps_all_columns_for_long_names(done, monkeypatch, width):
     out = io.StringIO()
     print_answer(answer_of(msgspec.structs.replace(done[2], containers=(row,), saving=246_000.0)), out, {})
     cells = next(line for line in out.getvalue().splitlines() if line.startswith("nnn")).split()
-    assert (cells[4:7], cells[-1]) == (["1Gi", "464Mi", "50%"], "400Mi")
+    assert (cells[-5:-2], cells[-1]) == (["1Gi", "->", "464Mi"], "400Mi")
     assert max(map(len, out.getvalue().splitlines())) <= width
 
 

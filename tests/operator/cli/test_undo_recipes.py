@@ -53,11 +53,11 @@ def test_the_undo_tells_the_saving_under_the_later_load(answer):
 
 def test_a_second_replica_in_another_zone_costs_a_node(answer):
     cluster = shop(3, 1, "3", disruption={"consolidateAfter": "20m"})
-    assert "confirmed: zone" in answer(DRILL, cluster)
+    assert " passes with that" in answer(DRILL, cluster)
     assert "Costs an estimated" in answer(PRICE, cluster)
 
 
 def test_the_nodes_that_a_drill_adds_cost_what_the_others_do(answer):
     cluster = Cluster().deployment("web", 6, "1500m")
-    assert "add 3 nodes" in answer(DRILL, cluster)
+    assert "add 3 nodes" in answer(DRILL, cluster).lower()
     assert "Costs an estimated 420 USD a month (100%) more" in answer(PRICE, cluster)

@@ -15,7 +15,8 @@ TERM = {"labelSelector": {"matchLabels": {"app": "db"}}, "topologyKey": "zone"}
 def listings(cluster, **options):
     review = proposed(cluster, **options)[0].review("diff")
     report = without_runs(review, [], [], name="plan", baseline="current", candidate="proposed")
-    return [list(listing.items) for listing in change_blocks(report, details=False)]
+    tables = change_blocks(report, details=False)
+    return [[": ".join(cell.text for cell in row) for row in table.rows] for table in tables]
 
 
 @pytest.mark.parametrize(
@@ -55,4 +56,4 @@ def test_an_added_or_removed_part_is_one_phrase(tmp_path, pod, text):
 
 def test_a_new_requirement_shows_its_values_first():
     shown, _ = listings(custom(), sets=["nodepool/default:instanceTypes=m5.large"])
-    assert shown == ["NodePool default: instance-type unset → m5.large; instance-family c5 → unset"]
+    assert shown == ["NodePool default: instance-type unset → m5.large, instance-family c5 → unset"]

@@ -61,7 +61,7 @@ def test_what_is_not_simulated_is_not_called_free(tmp_path):
     runners = {"apiVersion": "actions.github.com/v1alpha1", "kind": "AutoscalingRunnerSet", "metadata": metadata}
     text = install(tmp_path, [runners | {"spec": {"minRunners": 20}}])
     assert "Not evaluated" in text
-    assert "unchanged" not in text
+    assert "With the change" not in text
     assert "change nothing" not in text
 
 
@@ -70,4 +70,4 @@ def test_new_pods_without_requests_are_an_assumption(tmp_path):
     sidecar = {"name": "proxy", "image": "proxy", "restartPolicy": "Always", "resources": {"requests": {"cpu": "1"}}}
     meshed = deployment("meshed", containers=bare, initContainers=[sidecar])
     text = install(tmp_path, [deployment("server", containers=bare), meshed, deployment("cache")])
-    assert "The new pods of Deployment shop/server have no requests" in text.partition("This assumes")[2]
+    assert "The new pods of Deployment shop/server have no requests" in text.partition("Checked")[2]

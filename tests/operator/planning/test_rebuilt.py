@@ -336,7 +336,9 @@ def test_a_cost_that_only_new_nodes_show_is_gated(tmp_path):
 def test_a_harmless_limit_shows_what_it_governs(tmp_path):
     options = "--set=nodepool/default:spec.limits.cpu=40", "--fail-on=harm,worse", "--max-cost-increase=0"
     text = plan(tmp_path, pooled(), *options)
-    assert "No harm found. Once pods and nodes are replaced: 3 nodes as before, no pod without a place." in text
+    assert "No harm found. The cost stays the same." in text
+    assert "Every pod still finds a node once pods and nodes are replaced." in text
+    assert "The usual replicas then need" not in text
 
 
 @pytest.mark.slow

@@ -81,7 +81,8 @@ def test_the_edit_for_a_change_runs_on_top_of_it(tmp_path):
 
 def test_a_provisional_answer_has_no_command(tmp_path):
     provisional, _, final = priced_clusters.plan(tmp_path, capped()).partition("the whole cluster runs now")
-    assert "Try Raise the maximum size" in provisional
+    assert "Pending" in provisional
+    assert "Raise the maximum size" in final
     assert "--set" not in provisional
     assert "--set" in final
 
