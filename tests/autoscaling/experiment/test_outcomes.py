@@ -124,7 +124,7 @@ def test_evictions_that_hurt_nobody_do_not_veto_a_saving(tmp_path):
     assert report.candidates[1].metrics["evictions"].median >= 2
     assert harm(report) == []
     assert re.fullmatch(
-        r"Use x: it saves \d+ USD/month \(\d+%\), but leaves shop/web unable to survive the loss of a node .*",
+        r"Use x: it saves \d+ USD a month \(\d+%\), but leaves shop/web unable to survive the loss of a node .*",
         report.verdict.summary,
     )
 
@@ -167,7 +167,7 @@ def test_one_workloads_gain_does_not_hide_anothers_outage(tmp_path):
     report = cheaper(tmp_path, document, cpu="32", faults=faults)
     against = {goal.metric: goal.outcomes[1].against for goal in report.goals}
     assert (against["downtime"], against["downtime.shop/web"]) == ("better", "worse")
-    assert report.verdict.summary.startswith("Trade-off: x saves 365 USD/month (50%)")
+    assert report.verdict.summary.startswith("Trade-off: x saves 365 USD a month (50%)")
     assert "but raises downtime of shop/web from 0 s to" in report.verdict.summary
 
 
@@ -217,8 +217,8 @@ def test_a_goal_on_an_unknown_workload_is_refused(tmp_path, metric, message):
 @pytest.mark.parametrize(
     ("nodes", "recommended", "summary"),
     [
-        (20, "x", "Use x: it saves 730 USD/month (5.0%)"),
-        (22, "today", "Inconclusive: x saves 730 USD/month (5.0%), which is within the backtest error of 9.1%; keep"),
+        (20, "x", "Use x: it saves 730 USD a month (5.0%)"),
+        (22, "today", "Inconclusive: x saves 730 USD a month (5.0%), which is within the backtest error of 9.1%; keep"),
         (24, "today", "Not evaluated: the backtest is more than 10% off for node-hours (-16.7%)"),
     ],
 )

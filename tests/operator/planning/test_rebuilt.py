@@ -350,5 +350,6 @@ def test_removing_the_replicas_under_an_hpa_is_a_side_effect(tmp_path):
     (tmp_path / "old.json").write_text(json.dumps(head | {"spec": spec | {"replicas": 2}}))
     (tmp_path / "new.json").write_text(json.dumps(head | {"spec": spec}))
     text = plan(tmp_path, cluster, "--base", tmp_path / "old.json", "-f", tmp_path / "new.json")
-    assert f"but it cuts {WEB} from 3 replicas to 1 until its autoscaler acts" in text
+    assert "No harm found, but it " in text
+    assert f" cuts {WEB} from 3 replicas to 1 until its autoscaler acts" in text
     assert "never took effect" not in text

@@ -64,8 +64,9 @@ def answer_of(
             report.node_groups,
         )
     verdict = growth_headline(report) or headline(report)
-    first, rest = headline_and_rest(as_sentences(verdict.text))
-    blocks: list[Block] = [replace(verdict, text=first), Paragraph(rest, is_apart=True), parts.incomplete(report)]
+    # A verdict may begin with the name of a candidate, which keeps its first letter.
+    first, rest = headline_and_rest(verdict.text[:1] + as_sentences(verdict.text)[1:])
+    blocks: list[Block] = [parts.incomplete(report), replace(verdict, text=first), Paragraph(rest, is_apart=True)]
     told: list[Finding] = []
     lines = _LINES
     if report.review is None:
