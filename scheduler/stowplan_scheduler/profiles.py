@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from stowplan_scheduler.config import ConfigurationError, KubeSchedulerConfiguration, PluginTraits, effective_profiles
 from stowplan_scheduler.framework.handle import PluginFactory, PluginHandle
-from stowplan_scheduler.framework.interface import Plugin
+from stowplan_scheduler.framework.interface import Plugin, ScorePlugin
 from stowplan_scheduler.framework.measured import MeasuredProfile
 from stowplan_scheduler.framework.memo import Memo
 from stowplan_scheduler.framework.runtime import Profile
@@ -61,7 +61,9 @@ def build_profiles(
         plugins: dict[str, Plugin] = {}
         for name in names:
             factory = IN_TREE.get(name) or LATER_IN_TREE.get(name) or third_party.get(name) or BUNDLED[name]
-            plugins[name] = _made(name, factory, effective.args.get(name), handle)
+            plugin = plugins[name] = _made(name, factory, effective.args.get(name), handle)
+            if effective.scores_as is not None and name in IN_TREE and isinstance(plugin, ScorePlugin):
+                plugin.scores_as = effective.scores_as
         profiles[effective.scheduler_name] = kind(
             effective.scheduler_name,
             effective.points,

@@ -6,6 +6,7 @@ import re
 
 import pytest
 import requests
+import yaml
 
 from gitops.helm import CHART, REPOSITORY, helm
 from gitops.monitoring import MONITORING, alerts, dashboard_queries, query, scrape_configs
@@ -13,6 +14,7 @@ from integration.kube_api import sure
 from integration.pod_cluster import pod_cluster
 from integration.scheduling_load import create_all, pod
 from support.prometheus import serving
+from support.undo_records import SMALLER_REQUEST
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
@@ -66,6 +68,9 @@ def test_every_dashboard_query_returns_data(cluster, prometheus):
         "question/simulation.yaml",
     ):
         cluster.kubectl("apply", "--filename", str(REPOSITORY / "examples" / name))
+    undo = yaml.safe_load((REPOSITORY / "examples/question/simulation.yaml").read_text())
+    undo["metadata"]["name"], undo["spec"]["change"] = "paid", {"patches": SMALLER_REQUEST}
+    cluster.kubectl("apply", "--filename", "-", stdin=json.dumps(undo))
     cluster.wait("packer", Ready="True")
     cluster.until(lambda: query(prometheus, "stowplan_drill_status"), "the drills have run")
     create_all(cluster.plane, [pod("huge", "child-scheduler", cpu="1000")])

@@ -1,5 +1,6 @@
-"""The README's commands, run as they are written against a real control plane whose pods run."""
+"""The README's file and commands, from the plan to the way out, against a real control plane whose pods run."""
 
+import json
 import os
 import re
 import subprocess
@@ -10,6 +11,7 @@ import pytest
 
 from integration.pod_cluster import pod_cluster
 from integration.recorded_shop import POOL_DEFINITION
+from integration.scheduling_load import pod
 from integration.versions import minor_version
 from support.programs import program
 
@@ -17,29 +19,110 @@ pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
 ELSEWHERE = ("make demo", "make test", "pip install", "docker build", "IMAGE=")
 """tests/test_examples.py runs the demo and tests/test_installed.py pip; `make image-check` builds the image."""
+PLAN = "stowplan plan --no-prometheus --seeds 1 -j1 --no-report -o json"
+PATCHES, UNDO = "stowplan-plan/patches/scheduler-name", "stowplan-plan/undo-manifests"
+DEFAULT = "default-scheduler"
 
 
-def test_the_commands_of_the_readme_work(rig, repository, tmp_path):
+class Reader:
+    """Somebody with a shell, a cluster, and a Deployment in the namespace images."""
+
+    def __init__(self, cluster, folder):
+        self.cluster, self.folder = cluster, folder
+        folders = [Path(program(name)).parent for name in ("helm", "kubectl")] + [Path(sys.executable).parent]
+        path = os.pathsep.join([*map(str, folders), os.environ["PATH"]])
+        self.variables = {**os.environ, "PATH": path, "KUBECONFIG": str(cluster.plane.kubeconfig), "IMAGE": "stowplan"}
+
+    def run(self, command):
+        done = subprocess.run(
+            ["bash", "-ec", command], cwd=self.folder, env=self.variables, capture_output=True, text=True, check=False
+        )
+        assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"
+        return done.stdout
+
+    def prepare(self, planned):
+        (self.folder / "pack.yaml").write_text(planned)
+        (self.folder / "karpenter.yaml").write_text(POOL_DEFINITION)
+        self.run("kubectl apply -f karpenter.yaml; kubectl wait --for=condition=Established -f karpenter.yaml")
+        self.cluster.kubectl("apply", "-f", "-", stdin=planned.split("---\n")[-1].replace(": 5m", ": 30m"))
+        self.run("kubectl create namespace images")
+        labels = {"app": "resize"}
+        template = {"metadata": {"labels": labels}, "spec": pod("resize", DEFAULT, cpu="100m")["spec"]}
+        # Its image cannot be pulled here, so a rollout must not wait for ready pods.
+        spec = {"replicas": 3, "selector": {"matchLabels": labels}, "strategy": {"type": "Recreate"}}
+        manifest = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "resize"}}
+        manifest["spec"] = spec | {"template": template}
+        self.cluster.kubectl("apply", "-n", "images", "-f", "-", stdin=json.dumps(manifest))
+        self.cluster.until(lambda: self.schedulers() == [DEFAULT] * 3, "the pods have a node")
+
+    def apply(self, folder):
+        """Run the command in the first line of each patch."""
+        self.run(f"cd {folder}; sed -n 's/^# kubectl /kubectl /p' *.yaml | sh -e")
+
+    def schedulers(self):
+        pods = self.cluster.api.all("v1", "Pod", "images")
+        return [found["spec"]["schedulerName"] for found in pods if "nodeName" in found["spec"]]
+
+    def replace_pods(self, scheduler):
+        """Replace the pods until all are of that scheduler. The API server takes a moment to follow a policy."""
+
+        def are_new():
+            self.run("kubectl -n images delete pods --all --grace-period=0 --force")
+            self.cluster.until(lambda: len(self.schedulers()) == 3, "the new pods have a node")
+            return self.schedulers() == [scheduler] * 3
+
+        self.cluster.until(are_new, f"new pods go to {scheduler}")
+
+    def work(self):
+        return self.cluster.status("pack").get("work", {})
+
+
+def test_the_file_of_the_readme_is_planned_applied_seen_and_undone(rig, repository, tmp_path):
     readme = (repository / "README.md").read_text(encoding="utf-8")
     prose = re.sub(r"^```console\n.*?^```", "", readme, flags=re.DOTALL | re.MULTILINE)
     commands = re.findall(r"^    ((?:make|pip|docker|helm|kubectl|stowplan) .*|IMAGE=.*)", prose, re.MULTILINE)
     commands = [command for command in commands if not command.startswith(ELSEWHERE)]
     assert [command.split()[0] for command in commands] == ["helm", "kubectl"]
-    folders = [Path(program(name)).parent for name in ("helm", "kubectl")] + [Path(sys.executable).parent]
     (tmp_path / "deploy").symlink_to(repository / "deploy")
     (planned,) = re.findall(r"^```yaml\n(.*?)^```", readme, re.DOTALL | re.MULTILINE)
-    (tmp_path / "pack.yaml").write_text(planned)
-    (tmp_path / "karpenter.yaml").write_text(POOL_DEFINITION)
-    karpenter = "kubectl apply -f karpenter.yaml; kubectl wait --for=condition=Established -f karpenter.yaml"
     with pod_cluster(rig, None, tmp_path / "cluster") as cluster:
-        path = os.pathsep.join([*map(str, folders), os.environ["PATH"]])
-        variables = {**os.environ, "PATH": path, "KUBECONFIG": str(cluster.plane.kubeconfig), "IMAGE": "stowplan"}
-        if minor_version(cluster.api) < 36:
+        reader, minor = Reader(cluster, tmp_path), minor_version(cluster.api)
+        has_policy = minor >= 36
+        reader.prepare(planned)
+        for node in cluster.kubectl.get("nodes")["items"]:
+            cluster.api.patch(node, {"status": {"nodeInfo": {"kubeletVersion": f"v1.{minor}.0"}}}, subresource="status")
+
+        answer = reader.run(f"{PLAN} -f pack.yaml")
+        assert ("namespaceProfiles.enabled" in answer, "route-not-available" in answer) == (has_policy, not has_policy)
+        if not has_policy:
+            assert "route-not-available" not in reader.run(f"{PLAN} -f pack.yaml --patch {PATCHES}")
             commands = [command.replace(" --set namespaceProfiles.enabled=true", "") for command in commands]
-        for command in (karpenter, *commands, "stowplan plan --no-replay"):
-            done = subprocess.run(
-                ["bash", "-ec", command], cwd=tmp_path, env=variables, capture_output=True, text=True, check=False
-            )
-            assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"
+        for command in commands:
+            reader.run(command)
         cluster.wait("pack", Ready="True")
-    assert "This cluster costs" in done.stdout
+        assert "This cluster costs" in reader.run("stowplan plan --no-replay --results today")
+
+        if has_policy:
+            reader.replace_pods("pack")
+        else:
+            reader.replace_pods(DEFAULT)
+            cluster.wait("pack", Ready="True", Unrouted="True")
+            assert "PodsNotRouted" in reader.run("kubectl describe sprof pack")
+            reader.apply(PATCHES)
+        cluster.until(lambda: reader.work().get("pods") == 3, "the status counts the pods")
+        assert (reader.work()["namespaces"], "unroutedNamespaces" in reader.work()) == (["images"], False)
+        table = reader.run("kubectl get sprof")
+        print(table)  # TMP
+        row = dict(zip(*map(str.split, table.splitlines()), strict=True))
+        assert (row["PLACED"], row["PENDING"], row["NODES"]) == ("3", "0", "1")
+
+        assert json.loads(reader.run(f"{PLAN} -f pack.yaml"))["review"]["unappliedEdits"] == 0
+        assert ("routingPolicy" in (tmp_path / "stowplan-plan/data/cluster.json").read_text()) == has_policy
+        undo = json.loads(reader.run(f"{PLAN} --patch {UNDO}"))["review"]["undo"]
+        assert undo["undone"] == undo["edits"] == (2 if has_policy else 3)
+
+        reader.apply(UNDO)
+        reader.replace_pods(DEFAULT)
+        assert cluster.kubectl.get("sprof")["items"] == []
+        assert list(cluster.kubectl.get("namespace/images")["metadata"]["labels"]) == ["kubernetes.io/metadata.name"]
+        assert cluster.kubectl.get("nodepools.karpenter.sh/batch")["spec"]["disruption"]["consolidateAfter"] == "30m"

@@ -61,6 +61,9 @@ def changed_profiles(
         )
         for leaf in _differences(was, now):
             yield name, leaf
+        first, second = (str(dict(side.score_versions).get(name, side.kubernetes)) for side in (before, after))
+        if name in old and name in new and first != second and before.kubernetes == after.kubernetes:
+            yield name, Leaf(("kubernetesVersion",), "kubernetesVersion", first, second)
 
 
 def changed_routes(before: Mapping[str, str], after: Mapping[str, str]) -> Iterator[tuple[str, Leaf]]:

@@ -107,6 +107,8 @@ class Change:
     scheduler_for: Sequence[str] = ()
     routes: Mapping[str, str] = field(default_factory=dict)
     """See spec.schedulerProfiles.routes."""
+    kubernetes_versions: Mapping[str, str] = field(default_factory=dict)
+    """See spec.schedulerProfiles.kubernetesVersions."""
     hpa_sync_period: str | None = None
     patches: Sequence[Object] = ()
     """The candidate's patches of the templates of recorded one-off pods."""
@@ -566,6 +568,8 @@ def candidate_of(change: Change, snapshot: Callable[[], LoadedSimulation], out: 
         spec["schedulerProfiles"] = {"configuration": change.scheduler}
     if change.routes:
         spec.setdefault("schedulerProfiles", {})["routes"] = dict(change.routes)
+    if change.kubernetes_versions:
+        spec.setdefault("schedulerProfiles", {})["kubernetesVersions"] = dict(change.kubernetes_versions)
     if change.migrates:
         objects = json.loads(out.files[f"{DATA}/{_CLUSTER}"])["items"]
         after, more = migrated(objects, snapshot(), [each for some in change.files.values() for each in some], out)

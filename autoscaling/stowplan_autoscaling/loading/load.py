@@ -67,7 +67,7 @@ from .pools.supply import node_supply
 from .preparing import Setting, prepared
 from .recording import Recorded, recorded_of
 from .routing import Routing, namespace_routes, without_ended_routes
-from .running_profiles import with_running_profiles
+from .running_profiles import with_running_profiles, with_worker_versions
 from .running_schedulers import running_schedulers
 from .schedulers import profile_names
 from .storage import storage_of
@@ -382,7 +382,7 @@ def _loaded(
     manifests.objects += reader.templates()
     base_objects = manifests.objects
     ready = prepared(manifests, Setting(spec=spec, scheduler=scheduler), Setting(spec=base, scheduler=first), candidate)
-    spec, scheduler = ready.spec, ready.scheduler
+    spec, scheduler = ready.spec, with_worker_versions(ready.scheduler, ready.spec, running)
     warnings += ready.warnings
     version = base.kubernetes if base.kubernetes_version else None
     routing = Routing.of(base_objects, running, version, base.scheduler_profiles.routes)

@@ -15,6 +15,7 @@ from stowplan_scheduler.config import (
 )
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.gangs import PLUGIN
+from stowplan_scheduler.versions import DEFAULT_VERSION, KubernetesVersion
 
 from .running_schedulers import STOCK_PROFILE, RunningSchedulers
 
@@ -85,6 +86,17 @@ def with_running_profiles(
         why = "they sort the queue differently from spec.schedulerProfiles"
         return own, [f"the snapshot's SchedulerProfiles are left out: {why}"]
     return own.model_copy(update={"profiles": (*own.profiles, *others)}), []
+
+
+def with_worker_versions(
+    configuration: KubeSchedulerConfiguration, spec: SimulationSpec, running: RunningSchedulers
+) -> KubeSchedulerConfiguration:
+    """Return the configuration in which each SchedulerProfile scores nodes as the release of its workers does."""
+    texts = dict.fromkeys(running.worker_profiles, str(DEFAULT_VERSION))
+    texts |= running.worker_versions | spec.scheduler_profiles.kubernetes_versions
+    versions = {name: KubernetesVersion.parse(text) for name, text in sorted(texts.items())}
+    others = tuple((name, version) for name, version in versions.items() if version != spec.kubernetes)
+    return configuration.model_copy(update={"score_versions": others}) if others else configuration
 
 
 def _queue_of(profile: KubeSchedulerProfile) -> object:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import msgspec
 
@@ -16,6 +16,7 @@ from stowplan_autoscaling.inputs.managed_schedulers.provider import Document, wi
 from stowplan_autoscaling.inputs.scheduler_files import in_v1, profiles_by_name
 from stowplan_scheduler.config import ConfigurationError, load_configuration
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
+from stowplan_scheduler.versions import VERSION_PATTERN
 
 from .owners import at
 
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from stowplan_scheduler.framework.handle import PluginFactory
 
 STOCK_PROFILE: Final = {"schedulerName": DEFAULT_SCHEDULER_NAME}
+_Version = Annotated[str, msgspec.Meta(pattern=VERSION_PATTERN)]
 
 
 @dataclass(slots=True)
@@ -34,6 +36,8 @@ class RunningSchedulers:
     """The profiles of Stowplan's workers, by schedulerName."""
     routes: dict[str, str] = field(default_factory=dict)
     """The schedulerName of each of those profiles, by the name of its SchedulerProfile."""
+    worker_versions: dict[str, str] = field(default_factory=dict)
+    """The release by which the workers of each decide, by schedulerName. Older snapshots lack it."""
     has_routing_policy: bool = False
     """Whether the snapshot lists the admission policy that routes pods by their namespace's label."""
     warnings: list[str] = field(default_factory=list)
@@ -60,6 +64,7 @@ def running_schedulers(objects: Sequence[Document], third_party: Mapping[str, Pl
     try:
         profiles = msgspec.json.decode(data.get(config_maps.SCHEDULER_CONFIGURATION) or "{}", type=_Workers).profiles
         routes = msgspec.json.decode(data.get(config_maps.PROFILE_NAMES) or "{}", type=dict[str, str])
+        versions = msgspec.json.decode(data.get(config_maps.WORKER_VERSIONS) or "{}", type=dict[str, _Version])
         for profile in profiles:
             _checked(with_default_profile(profile), third_party)
     except (ConfigurationError, msgspec.DecodeError) as error:
@@ -68,6 +73,7 @@ def running_schedulers(objects: Sequence[Document], third_party: Mapping[str, Pl
     # Snapshots list a bare default-scheduler whether or not anything is known about it.
     named = profiles_by_name({"profiles": profiles})
     running.worker_profiles = {name: profile for name, profile in named.items() if profile != STOCK_PROFILE}
+    running.worker_versions = versions
     # Older snapshots lack the names. A SchedulerProfile is usually named after its schedulerName.
     running.routes = routes or {name: name for name in running.worker_profiles}
     return running

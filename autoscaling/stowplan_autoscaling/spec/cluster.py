@@ -4,6 +4,10 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
+from pydantic import Field
+
+from stowplan_scheduler.versions import VERSION_PATTERN
+
 from .base import (
     NAME_PATTERN,
     FreeForm,
@@ -135,7 +139,7 @@ class WorkloadsSpec(Part):
 class SchedulerSpec(GrownPart):
     """The scheduler's profiles, in kube-scheduler's own words. All of them belong to one scheduler."""
 
-    LATER = ("routes",)
+    LATER = ("routes", "kubernetes_versions")
 
     configuration: FreeForm | None = option(None, "A KubeSchedulerConfiguration (kubescheduler.config.k8s.io/v1).")
     file: str = option("", "Path of a KubeSchedulerConfiguration, relative to this file.", max_length=4096)
@@ -143,4 +147,10 @@ class SchedulerSpec(GrownPart):
         {},
         "The schedulerName of new pods in a namespace, by the value of its label stowplan.io/profile. The snapshot's "
         "Active SchedulerProfiles need no entry; default-scheduler turns a route off.",
+    )
+    kubernetes_versions: dict[str, Annotated[str, Field(pattern=VERSION_PATTERN, max_length=63)]] = option(
+        {},
+        "The release by which a profile scores nodes, by schedulerName, as in a SchedulerProfile's "
+        "spec.kubernetesVersion. The snapshot's Active SchedulerProfiles need no entry.",
+        max_length=256,
     )

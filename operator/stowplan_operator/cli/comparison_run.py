@@ -171,6 +171,13 @@ class _Terminal(Listener):
         if (pools := root / DATA / POOLS_FILE).exists():
             say(f"wrote the NodePools to {pools}", quiet=quiet)
 
+    def wrote_undo(self, folder: str) -> None:
+        say(f"wrote the undo to {folder}", quiet=self.showing.quiet)
+
+    def needs_scheduler_name(self, arguments: Sequence[str]) -> None:
+        command = shlex.join(["stowplan", "plan", *self.showing.input_options, *arguments])
+        say(f"to plan schedulerName in place of the label, run: {command}", quiet=self.showing.quiet)
+
     @contextmanager
     def loading(self) -> Iterator[None]:
         with progress(quiet=self.showing.quiet) as display:

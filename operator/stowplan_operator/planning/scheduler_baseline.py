@@ -80,6 +80,8 @@ def with_base_schedulers(
             running.routes[document.profile_name] = next(iter(unknown))
             data[config_maps.SCHEDULER_CONFIGURATION] = configuration_of(running.worker_profiles.values())
             data[config_maps.PROFILE_NAMES] = running.routes
+            running.worker_versions |= dict.fromkeys(unknown, str(document.kubernetes))
+            data[config_maps.WORKER_VERSIONS] = running.worker_versions
         else:
             profiles = sharing_a_queue((running.kube_profiles | unknown).values())
             running.kube_scheduler = {**(running.kube_scheduler or _stored(document, warnings)), "profiles": profiles}

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.changes.effects import not_simulated_gap
 from stowplan_autoscaling.edits.edit import ObjectEdit
+from stowplan_autoscaling.fitting.cluster_version import cluster_version
 from stowplan_autoscaling.fitting.snapshot import Object, controller_key, key_of
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.managed_schedulers import provider_of
@@ -23,6 +24,7 @@ from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_scheduler.config.schema import API_VERSION, CONFIGURATION_KIND
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
+from stowplan_scheduler.versions import DEFAULT_VERSION
 
 from .scheduler_documents import SchedulerDocument, documents_in
 
@@ -102,6 +104,7 @@ class SchedulerChange:
             scheduler_name=self._profile_to_try(change, cluster, ended, running),
             scheduler_for=self._scheduler_for,
             routes=self._routes(change, cluster),
+            kubernetes_versions=self._versions(running, cluster),
             hpa_sync_period=next(periods, None),
             gaps=[*change.gaps, *self._gaps, *self._orphans(unserved, cluster), *self._unsimulated_fields(cluster)],
         )
@@ -126,6 +129,17 @@ class SchedulerChange:
                 settings = settings | {name: value for name, value in given.items() if name not in _OF_PROCESS}
         default = {DEFAULT_SCHEDULER_NAME: STOCK_PROFILE} if running.profiles else {}
         return {**settings, "profiles": sharing_a_queue({**default, **running.profiles, **profiles}.values())}
+
+    def _versions(self, running: RunningSchedulers, cluster: Sequence[Object]) -> dict[str, str]:
+        """Return the releases of the changed SchedulerProfiles, unless a run would use the same anyway."""
+        today = dict.fromkeys(running.worker_profiles, str(DEFAULT_VERSION)) | running.worker_versions
+        of_cluster = str(cluster_version(cluster) or DEFAULT_VERSION)
+        return {
+            name: str(document.kubernetes)
+            for document in self._new
+            for name in document.profiles
+            if document.kubernetes and str(document.kubernetes) != today.get(name, of_cluster)
+        }
 
     def _routes(self, change: Change, cluster: Sequence[Object]) -> dict[str, str]:
         """Return the routes of the changed SchedulerProfiles, as far as a namespace asks for them."""

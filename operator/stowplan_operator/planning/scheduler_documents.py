@@ -18,6 +18,7 @@ from stowplan_scheduler.config.schema import CONFIGURATION_KIND
 
 if TYPE_CHECKING:
     from stowplan_scheduler.framework.handle import PluginFactory
+    from stowplan_scheduler.versions import KubernetesVersion
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -32,6 +33,8 @@ class SchedulerDocument:
     hpa_sync_period: str | None = None
     profile_name: str = ""
     """The metadata.name of a SchedulerProfile."""
+    kubernetes: KubernetesVersion | None = None
+    """The release by which the workers of a SchedulerProfile decide."""
     is_active: bool = True
     notes: tuple[str, ...] = ()
 
@@ -62,13 +65,9 @@ def _of_profile(value: Object, source: str, third_party: Mapping[str, PluginFact
         compiled = compile_for_simulation(profile, third_party)
     except ProfileError as error:
         raise InputError(source, value["kind"], error.problems[0].field, error.problems[0].message) from None
-    notes = []
-    if profile.spec.kubernetes_version:
-        asked = f"{profile.name} asks for Kubernetes {profile.spec.kubernetes}"
-        notes.append(f"{asked}, but every profile is simulated with the version of the cluster")
     return SchedulerDocument(
         source=source,
-        notes=tuple(notes),
+        kubernetes=profile.spec.kubernetes,
         profiles={profile.spec.scheduler_name: compiled},
         profile_name=profile.name,
         is_active=profile.spec.rollout.mode == "Active",

@@ -39,6 +39,7 @@ from .messages import (
     RunError,
 )
 from .patches import pack_patches
+from .payback import with_payback
 from .scenario import Scenario
 
 
@@ -55,6 +56,7 @@ def run_request(request: Request, folder: Path, progress: Progress | None = None
             raise RunError(RUN_FAILED, "not all runs were finished")
         if trial is None:
             outcome = outcome_of(answer, has_change=scenario.has_change, is_live=request.live is not None)
+            outcome = with_payback(outcome, answer.report)
         else:
             assert listener.gate_runs is not None
             outcome = gate_outcome(answer.report, trial, listener.gate_runs, is_live=request.live is not None)

@@ -21,6 +21,7 @@ from stowplan_autoscaling.inputs.config_maps import (
     SCHEDULER_CONFIGURATION,
     UNLISTED,
     WORKER_GROUPS,
+    WORKER_VERSIONS,
 )
 from stowplan_autoscaling.inputs.managed_schedulers import provider_of
 from stowplan_autoscaling.inputs.managed_schedulers.aks import AKS
@@ -156,6 +157,9 @@ class Anonymizer:
         for key in data.keys() & {WORKER_GROUPS, PROFILE_NAMES}:
             pairs = json.loads(data[key]).items()
             result[key] = json.dumps({self.name(name): self.name(other) for name, other in pairs})
+        if WORKER_VERSIONS in data:
+            versions = json.loads(data[WORKER_VERSIONS]).items()
+            result[WORKER_VERSIONS] = json.dumps({self.name(name): version for name, version in versions})
         if UNLISTED in data:
             result[UNLISTED] = json.dumps(dict.fromkeys(unlisted_in(data), "its message is withheld"))
         return result

@@ -160,6 +160,7 @@ def _active(profiles: list[Object], result: SnapshotResult) -> dict[str, str]:
     """Return the snapshot's data about the Active profiles: their scheduler configuration and worker groups."""
     groups: dict[str, str] = {}
     names: dict[str, str] = {}
+    versions: dict[str, str] = {}
     found: dict[str, dict[str, Any]] = {}
     # Of two profiles with one schedulerName, the older runs.
     for value in sorted(profiles, key=lambda each: each["metadata"].get("creationTimestamp", "")):
@@ -169,6 +170,7 @@ def _active(profiles: list[Object], result: SnapshotResult) -> dict[str, str]:
                 found.setdefault(profile.spec.scheduler_name, compile_for_simulation(profile))
                 names.setdefault(profile.spec.scheduler_name, profile.name)
                 groups.setdefault(profile.spec.scheduler_name, profile.spec.workers.group)
+                versions.setdefault(profile.spec.scheduler_name, str(profile.spec.kubernetes))
                 gate = value.get("status", {}).get("gate")
                 if gate and gate.get("verdict") != "Passed":
                     result.notes.append(_NOT_PASSED.format(profile.name))
@@ -180,5 +182,6 @@ def _active(profiles: list[Object], result: SnapshotResult) -> dict[str, str]:
     return {
         config_maps.SCHEDULER_CONFIGURATION: json.dumps(configuration_of(documents)),
         config_maps.WORKER_GROUPS: json.dumps(groups),
+        config_maps.WORKER_VERSIONS: json.dumps(versions),
         config_maps.PROFILE_NAMES: json.dumps({name: scheduler for scheduler, name in names.items()}),
     }

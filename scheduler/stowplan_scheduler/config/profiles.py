@@ -114,6 +114,7 @@ class EffectiveProfile:
     percentage_of_nodes_to_score: int | None
     extenders: tuple[Extender, ...] = ()
     kubernetes: KubernetesVersion = DEFAULT_VERSION
+    scores_as: KubernetesVersion | None = None
 
 
 def effective_profiles(
@@ -132,7 +133,10 @@ def effective_profiles(
             profile = profile.model_copy(update={"plugins": with_deferred_resizes(profile.plugins)})
         try:
             effective = _build(profile, registry, ignored)
-            built.append(replace(effective, extenders=config.extenders, kubernetes=config.kubernetes))
+            scores_as = dict(config.score_versions).get(effective.scheduler_name)
+            built.append(
+                replace(effective, extenders=config.extenders, kubernetes=config.kubernetes, scores_as=scores_as)
+            )
         except PluginSetError as error:
             where = f"initializing profiles: creating profile for scheduler name {profile.scheduler_name}: "
             advice = _advice(config, registry, str(error))

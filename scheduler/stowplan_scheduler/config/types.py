@@ -164,3 +164,5 @@ class KubeSchedulerConfiguration(ConfigModel):
     delay_cache_until_active: bool = False
     kubernetes: KubernetesVersion = Field(default=DEFAULT_VERSION, exclude=True)
     """The release whose kube-scheduler runs this configuration. It is no field of the file."""
+    score_versions: tuple[tuple[str, KubernetesVersion], ...] = Field(default=(), exclude=True)
+    """The scheduler names that score as another release does, since a process of their own runs them."""

@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from stowplan_scheduler.effects import Outcome, PreBind
     from stowplan_scheduler.objects import Node
     from stowplan_scheduler.preemption.choice import Candidate
+    from stowplan_scheduler.versions import KubernetesVersion
 
     from .cluster import Cluster
     from .cycle_state import CycleState
@@ -180,6 +181,8 @@ class ScorePlugin(Plugin):
     normalizes: ClassVar[bool] = False
     in_range: ClassVar[bool] = False
     """Final scores are in 0..100 by construction. Those of other rules are looked at."""
+    scores_as: KubernetesVersion | None = None
+    """The release whose scores an in-tree plugin gives, if that is not the cluster's."""
 
     def score_key(self, pod: PodInfo) -> Hashable:
         """What `pre_score` and `score` read of the pod (NODE and ROW rules)."""

@@ -36,7 +36,7 @@ class ImageLocality(ScorePlugin):
         return tuple(sorted(_container_images(pod.pod))), tuple(sorted(_volume_images(pod.pod)))
 
     def pre_score(self, pod: PodInfo, cluster: Cluster, feasible: NodeView) -> PreScoreResult:
-        kubernetes = cluster.stores.kubernetes
+        kubernetes = self.scores_as or cluster.stores.kubernetes
         images = _container_images(pod.pod)
         volumes = _volume_images(pod.pod) if kubernetes.scores_image_volumes else []
         count = len(images) + (len(volumes) if kubernetes.image_volumes_raise_full_score else 0)

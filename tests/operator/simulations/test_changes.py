@@ -29,6 +29,7 @@ from stowplan_operator.resources.simulation import SimulationStatus
 from stowplan_operator.simulations.messages import Outcome, Trial
 from support.four_ways import manifests, options_by_way, write_cluster
 from support.sweeps import sampled
+from support.undo_records import SMALLER_REQUEST
 
 ROOT = Path(__file__).parents[3]
 EXAMPLE = ROOT / "examples/question/simulation.yaml"
@@ -334,6 +335,21 @@ def test_a_doubt_stays_with_its_saving(run):
     SimulationMetrics(registry, SimpleNamespace(of=lambda kind: [simulation(status)] if kind == "Simulation" else []))
     labels = {"simulation": "cheaper", "candidate": "proposed", "doubt": "too few seeds to be sure"}
     assert registry.get_sample_value("stowplan_simulation_saving_per_month", labels) > 0
+
+
+@pytest.mark.slow
+def test_an_undo_gives_the_saving_of_its_change_beside_the_predicted_one(run):
+    outcome = run(example(change={"patches": SMALLER_REQUEST, "wholeCluster": True, "failOn": []}))
+    status = run_status(simulation(), result_of(outcome), 0)
+    SimulationStatus.model_validate(status)
+    registry = CollectorRegistry()
+    SimulationMetrics(registry, SimpleNamespace(of=lambda kind: [simulation(status)] if kind == "Simulation" else []))
+    replayed, predicted = (
+        registry.get_sample_value("stowplan_simulation_payback_per_month", {"simulation": "cheaper", "source": source})
+        for source in ("replayed", "predicted")
+    )
+    assert (replayed > 0, predicted) == (True, 70)
+    assert status["summary"]["saving"].startswith(f"{replayed:.0f}")
 
 
 def test_a_hidden_value_is_not_called_unset_nor_a_secret_applied(run):

@@ -126,3 +126,14 @@ def _costs(report: ComparisonReport, undo: UndoReport, current: CandidateReport,
 
 def _share(saving: float, cost: float | None) -> str:
     return f" ({share_of(saving / cost)})" if cost and saving else ""
+
+
+def measured_saving(report: ComparisonReport, undo: UndoReport) -> float | None:
+    """Return what the earlier change saves a month, which is 0 within noise, or None if the runs do not tell."""
+    cost = next((found for found in report.differences if found.metric == parts.MONTHLY), None)
+    if cost is None or not undo.undone:
+        return None
+    current, without = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
+    if _obstacle(report, without, cost) or _had_no_chance(undo, current, without, cost):
+        return None
+    return 0.0 if cost.outcome == "no difference" or cost.backtest_error is not None else cost.median

@@ -88,7 +88,7 @@ class NodeResourcesBalancedAllocation(ScorePlugin):
         has_two = len(resources.names) == 2 and view.all_have(resources.names)
         balance = _balance_of_two if has_two else _balance_of_present
         kubernetes = DEFAULT_VERSION if self._stores is None else self._stores.kubernetes
-        if not kubernetes.scores_change_of_balance:
+        if not (self.scores_as or kubernetes).scores_change_of_balance:
             return balance(capacity, used + resources.amounts)
         if has_two and view.size <= _FEW:
             after, before = _balance_of_two(capacity, np.array((used + resources.amounts, used)))

@@ -90,7 +90,7 @@ class VolumeBinding(VolumeRule, ScorePlugin, ReservePlugin, PreparingPlugin):
 
     def pre_score(self, pod: PodInfo, cluster: Cluster, feasible: NodeView) -> PreScoreResult:
         """Take part for every pod if the release scores storage capacity, and else for none."""
-        if not cluster.stores.kubernetes.scores_storage_capacity:
+        if not (self.scores_as or cluster.stores.kubernetes).scores_storage_capacity:
             return PreScoreResult(SKIP)
         found = _volumes_of(pod.pod, cluster.stores)
         return PreScoreResult(state=None if isinstance(found, Status) or found.all_bound else found)
