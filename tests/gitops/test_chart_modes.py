@@ -124,6 +124,12 @@ def test_a_price_file_that_is_not_utf_8_arrives_whole(tmp_path, data):
     assert (base64.b64decode(files["binaryData"]["catalog"]), files["data"]) == (data, {"book": ""})
 
 
+def test_a_price_file_that_helm_has_reused_and_damaged_is_refused():
+    reused = gzip.compress(b"name,vcpus\n", mtime=0).decode(errors="replace")
+    with pytest.raises(HelmError, match=r"--set-file simulations\.prices\.catalog="):
+        rendered({"simulations": {"prices": {"catalog": reused}}})
+
+
 def test_the_manual_s_overlay_and_the_chart_give_the_operator_the_same_prices(tmp_path):
     (overlay,) = re.findall(r"```yaml\n(.*?)```", (REPOSITORY / "docs/prices.md").read_text(), re.DOTALL)
     (tmp_path / "kustomization.yaml").write_text(overlay)

@@ -8,6 +8,10 @@
 {{- $metadata := dict "name" "stowplan-prices" "namespace" .Release.Namespace "labels" (dict "app.kubernetes.io/name" "stowplan-operator") }}
 {{- $files := dict "apiVersion" "v1" "kind" "ConfigMap" "metadata" $metadata }}
 {{- range $name, $contents := mergeOverwrite (dict "book" "" "catalog" "") .Values.simulations.prices }}
+{{- /* Helm stores values as JSON, which puts U+FFFD in place of each byte that is not UTF-8. */}}
+{{- if and (contains "\uFFFD" $contents) (eq $contents (regexReplaceAllLiteral `\x{FFFD}` $contents "\uFFFD")) }}
+{{- fail (printf "simulations.prices.%s is damaged, since Helm reuses only UTF-8 text. Pass the file again with --set-file simulations.prices.%s=FILE" $name $name) }}
+{{- end }}
 {{- /* A byte that is not UTF-8, as in gzip or UTF-16, matches U+FFFD. toYaml would replace it. */}}
 {{- if regexMatch `[\x00\x{FFFD}]` $contents }}
 {{- $_ := merge $files (dict "binaryData" (dict $name (b64enc $contents))) }}
