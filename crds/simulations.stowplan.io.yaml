@@ -1252,6 +1252,15 @@ spec:
                     type: object
                     additionalProperties:
                       type: string
+                  kubernetesVersions:
+                    description: The release by which a profile scores nodes, by schedulerName, as in a SchedulerProfile's
+                      spec.kubernetesVersion. The snapshot's Active SchedulerProfiles need no entry.
+                    type: object
+                    additionalProperties:
+                      type: string
+                      maxLength: 63
+                      pattern: ^v?1\.([1-9][0-9]{1,2})([.+-][-+.0-9A-Za-z]*)?$
+                    maxProperties: 256
               workloads:
                 description: Workloads and their autoscalers.
                 type: object
@@ -4375,7 +4384,8 @@ spec:
                     type: string
                     maxLength: 200000
                   patches:
-                    description: Strategic merge patches as for --patch, or a Kustomization whose patches are all inline.
+                    description: Strategic merge patches as for --patch, a Kustomization whose patches are inline, or an undo's
+                      edits.json.
                     type: string
                     maxLength: 200000
                   namespace:

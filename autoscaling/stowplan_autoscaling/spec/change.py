@@ -52,7 +52,7 @@ class ChangeSpec(Part):
     manifests: _Text = option("", "The YAML that you would apply, as for -f. It may hold a SchedulerProfile.")
     base: _Text = option("", "The manifests before the change, as for --base.")
     patches: _Text = option(
-        "", "Strategic merge patches as for --patch, or a Kustomization whose patches are all inline."
+        "", "Strategic merge patches as for --patch, a Kustomization whose patches are inline, or an undo's edits.json."
     )
     namespace: str = option("", "Namespace of the changed objects that name none, as for --namespace.", max_length=63)
     fail_on: Annotated[tuple[_Condition, ...], FromList] = option(
