@@ -47,7 +47,8 @@ class Reader:
         self.cluster.kubectl("apply", "-f", "-", stdin=planned.split("---\n")[-1].replace(": 5m", ": 30m"))
         self.run("kubectl create namespace images")
         labels = {"app": "resize"}
-        template = {"metadata": {"labels": labels}, "spec": pod("resize", DEFAULT, cpu="100m")["spec"]}
+        cores = int(self.cluster.kubectl.get("nodes")["items"][0]["status"]["allocatable"]["cpu"])
+        template = {"metadata": {"labels": labels}, "spec": pod("resize", DEFAULT, cpu=f"{250 * cores}m")["spec"]}
         # Its image cannot be pulled here, so a rollout must not wait for ready pods.
         spec = {"replicas": 3, "selector": {"matchLabels": labels}, "strategy": {"type": "Recreate"}}
         manifest = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "resize"}}
@@ -72,6 +73,11 @@ class Reader:
             return self.schedulers() == [scheduler] * 3
 
         self.cluster.until(are_new, f"new pods go to {scheduler}")
+
+    def has_current_status(self):
+        pods = self.cluster.api.all("v1", "Pod", "images")
+        nodes = {found["spec"].get("nodeName") for found in pods if found["spec"]["schedulerName"] == "pack"}
+        return (self.work().get("pods"), self.work().get("nodes")) == (3, len(nodes))
 
     def work(self):
         return self.cluster.status("pack").get("work", {})
@@ -109,12 +115,12 @@ def test_the_file_of_the_readme_is_planned_applied_seen_and_undone(rig, reposito
             cluster.wait("pack", Ready="True", Unrouted="True")
             assert "PodsNotRouted" in reader.run("kubectl describe sprof pack")
             reader.apply(PATCHES)
-        cluster.until(lambda: reader.work().get("pods") == 3, "the status counts the pods")
+        cluster.until(reader.has_current_status, "the status counts the pods and their nodes")
         assert (reader.work()["namespaces"], "unroutedNamespaces" in reader.work()) == (["images"], False)
         table = reader.run("kubectl get sprof")
-        print(table)  # TMP
         row = dict(zip(*map(str.split, table.splitlines()), strict=True))
-        assert (row["PLACED"], row["PENDING"], row["NODES"]) == ("3", "0", "1")
+        assert (row["PLACED"], row["PENDING"], row["NODES"]) == ("3", "0", str(reader.work()["nodes"]))
+        assert int(row["FULL%"]) >= 25
 
         assert json.loads(reader.run(f"{PLAN} -f pack.yaml"))["review"]["unappliedEdits"] == 0
         assert ("routingPolicy" in (tmp_path / "stowplan-plan/data/cluster.json").read_text()) == has_policy

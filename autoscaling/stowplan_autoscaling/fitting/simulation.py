@@ -320,7 +320,7 @@ def _of_present_load(objects: Sequence[Object], change: Change | None, loaded: L
 
 def _finished(spec: dict[str, Any], objects: Sequence[Object], history: History | None, out: Output) -> Fit:
     recording = {**spec.get("recording", {}), **out.recording}
-    if found := incidents(objects, history):
+    if found := [*incidents(objects, history), *out.incidents]:
         recording["incidents"] = found
     return Fit(spec | {"recording": recording}, out.files)
 

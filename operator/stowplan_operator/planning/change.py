@@ -243,12 +243,13 @@ class ProposedChange:
 
     def baseline(self, cluster: Sequence[Object]) -> list[Object]:
         """Return a cluster's objects with the scheduler profiles that only the base shows."""
-        from .scheduler_baseline import with_base_schedulers
+        from .scheduler_baseline import with_base_schedulers, with_shown_policy
 
         changed = {id(pair.old) for pair in self._pairs}
         # A repository may configure several clusters. The one whose file changes is the one that is planned.
         base = sorted(self._old.files.items(), key=lambda file: changed.isdisjoint(map(id, file[1])))
-        return with_base_schedulers(cluster, dict(base), self._third_party, self.warnings)
+        objects = with_base_schedulers(cluster, dict(base), self._third_party, self.warnings)
+        return with_shown_policy(objects, self._third_party)
 
     def against(self, cluster: Sequence[Object], recorded: Callable[[], Sequence[Object]] = tuple) -> Change | None:
         """Return the change to a cluster's objects, or None if nothing was proposed. Raises InputError.

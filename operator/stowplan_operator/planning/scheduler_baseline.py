@@ -5,11 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
+from stowplan_autoscaling.edits.component import manifest_of
+from stowplan_autoscaling.fitting.cluster_version import cluster_version
 from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.json_reader import plain_documents
 from stowplan_autoscaling.inputs.leaves import Object
 from stowplan_autoscaling.inputs.sources import STDIN, Progress, open_source
+from stowplan_autoscaling.loading.routing import Routing, profile_label
 from stowplan_autoscaling.loading.running_profiles import in_one_scheduler, sharing_a_queue
 from stowplan_autoscaling.loading.running_schedulers import (
     RunningSchedulers,
@@ -87,6 +90,15 @@ def with_base_schedulers(
             running.kube_scheduler = {**(running.kube_scheduler or _stored(document, warnings)), "profiles": profiles}
             data[config_maps.KUBE_SCHEDULER] = running.kube_scheduler
     return with_snapshot_data(objects, data)
+
+
+def with_shown_policy(objects: Sequence[Object], third_party: Mapping[str, PluginFactory]) -> list[Object]:
+    """Return the objects with a note if their pods show the admission policy. The fit drops the one-off pods."""
+    if not any(value["kind"] == "Namespace" and profile_label(value) for value in objects):
+        return list(objects)
+    running = running_schedulers(objects, third_party)
+    routing = Routing.of(list(map(manifest_of, objects)), running, cluster_version(objects))
+    return with_snapshot_data(objects, {config_maps.ROUTING_POLICY: "true"} if routing.has_policy else {})
 
 
 def _active_documents(

@@ -10,7 +10,9 @@ import yaml
 
 from stowplan_autoscaling.changes.effects import changes_between
 from stowplan_autoscaling.experiment import plan_of
+from stowplan_autoscaling.loading.running_schedulers import running_schedulers
 from stowplan_operator.planning import Inputs, Proposal, plan, prepared
+from stowplan_operator.planning.scheduler_baseline import with_base_schedulers, with_shown_policy
 from stowplan_scheduler.conformance.scenario import First
 from stowplan_scheduler.scheduler import Scheduler
 from support.provider_settings import scheduler_profile
@@ -88,6 +90,15 @@ def test_a_label_that_the_cluster_has_is_a_route_only_with_evidence(ask, version
     both = sides(ask(version, [workload(), scheduler_profile(), LABELLED, *more], [LABELLED, workload(cpu="2")]))
     assert [side.routes for side in both] == [ROUTED if is_routed else {}] * 2
     assert not both[1].spec.candidates[1].gaps
+
+
+def test_what_a_pod_shows_of_the_policy_outlives_that_pod():
+    owner, pod = stateful("default-scheduler", "dense")
+    for value in (owner, pod):
+        value["metadata"]["namespace"] = "default"
+    cluster = with_base_schedulers([scheduler_profile(), LABELLED, owner, pod], {}, {}, [])
+    kept = [value for value in with_shown_policy(cluster, {}) if value is not pod]
+    assert running_schedulers(kept, {}).has_routing_policy
 
 
 @pytest.mark.slow
