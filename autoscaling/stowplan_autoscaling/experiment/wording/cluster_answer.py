@@ -10,6 +10,7 @@ from typing import Final
 import msgspec
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, FindingCard, FindingList, Listing, Paragraph
+from stowplan_autoscaling.answers.sentences import as_sentences
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding
 from stowplan_autoscaling.experiment.idle_requests import IDLE_REQUESTS
 from stowplan_autoscaling.inputs.keys import Key
@@ -75,7 +76,7 @@ def cluster_answer(
         pool_table(report),
         Paragraph(" ".join(filter(None, usage)), is_apart=True),
         *(cost_tables.who_pays(report) if with_costs and asks_who_pays and not details else ()),
-        Listing("Checked", list(filter(None, [other_cost, *checked]))),
+        Listing("Checked", list(filter(None, [other_cost, *map(as_sentences, checked)]))),
         Listing("Further assumptions", further, is_folded=True),
         pool_size_table(report),
         node_table(report),

@@ -14,6 +14,7 @@ from string import Formatter
 from typing import Any, Final
 
 from stowplan_autoscaling.answers.durations import seconds
+from stowplan_autoscaling.answers.sentences import as_sentences
 from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.inputs.keys import Key
 
@@ -41,8 +42,8 @@ def capitalized(clause: str) -> str:
 
 
 def as_sentence(clause: str) -> str:
-    """Return a clause as a sentence of its own."""
-    return f"{capitalized(clause.removesuffix('.'))}." if clause else ""
+    """Return a clause as a sentence of its own. Evidence can hold several clauses, and each becomes one."""
+    return as_sentences(capitalized(clause))
 
 
 def named(objects: Sequence[str]) -> str:
