@@ -52,7 +52,7 @@ def idle_findings(report: ComparisonReport, shares: Sequence[Share]) -> list[Fin
     ]
     others = len(workloads) - len(named)
     largest = f"{', '.join(named)} and {others:,} more" if others else " and ".join(named)
-    cost = FindingCost(monthly=bill.idle, currency=report.currency, is_estimate=report.is_estimate)
-    found = finding(IDLE_REQUESTS, [], cost, cause=cause, used=used, largest=largest)
+    amount = FindingCost(monthly=bill.idle, currency=report.currency, is_estimate=report.is_estimate)
+    found = finding(IDLE_REQUESTS, [], amount, cause=cause, used=used, largest=largest)
     stored = Finding(**asdict(found), text=sentence(found), seeds=report.seeds)
     return [replace(stored, involved=tuple(workloads[:_MOST_NAMED]))]

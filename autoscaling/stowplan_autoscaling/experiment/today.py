@@ -91,7 +91,8 @@ def _with_facts(found: Finding, symptoms: Sequence[report.Finding]) -> Finding:
     evidence = dict(found.evidence)
     for symptom in symptoms:
         is_down = "down" in symptom.evidence
-        if is_down and has_trait(found, Trait.RECORDED):
+        is_unready = has_trait(found, Trait.NOT_READY) and not found.cost.outage_seconds
+        if is_down and (is_unready or has_trait(found, Trait.RECORDED)):
             evidence["down"] = symptom.evidence["down"]
         # An outage, or a count of kills, has the duration of a symptom only if no pod is spared.
         needs_all_pods = found.cost.outage_seconds or has_trait(found, Trait.RECORDED)

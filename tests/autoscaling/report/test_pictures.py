@@ -68,7 +68,7 @@ def test_the_map_of_the_snapshot_has_the_sums_of_the_json(browser, example, widt
         assert shares == pytest.approx({node.name: node.cpu for node in example.comparison.nodes}, abs=1e-4)
         total = sum(node.monthly for node in example.comparison.nodes)
         assert f"14 nodes {total:,.0f} USD a month" in page.locator(".total").text_content()
-        assert "On average, pods request 51%" in page.locator("#verdict").inner_text()
+        assert "On average, pods request 51%" in page.locator("#verdict").text_content()
         assert page.locator(".tile.could-go").count() == sum(node.state == "spare" for node in example.comparison.nodes)
         page.get_by_role("button", name="Memory", exact=True).click()
         memory = sum(pod["memory"] for pod in stored["pods"]) / 2**20

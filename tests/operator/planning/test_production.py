@@ -432,7 +432,7 @@ def test_a_cluster_without_machines_gets_answers_without_advice_about_nodes():
     del dump.items[:2]
     _, text = plan(dump)
     assert ("43 USD a month" in text, "% of the cluster's CPU" in text) == (True, False), text
-    assert "shop/burst 43 " in plan(dump, "--no-replay")[1]
+    assert "shop/burst 43 " in plan(dump, "--no-replay", "--by", "namespace")[1]
     assert snapshot_cost(dump.items, None, Settings()).startswith("43 USD a month")
     verdict, text = plan(dump, "-f", file_of("new.json", workload("Deployment", "new", 2)))
     assert (verdict, "Try" in text) == ("not-evaluated", False), text
@@ -535,7 +535,7 @@ def test_a_cron_job_that_fits_no_pool_is_such_a_gap_whether_it_is_due_or_not(sch
 def test_a_drill_that_runs_out_of_room_has_that_gap_too(labels, said):
     dump = cluster(labels)
     dump.running(workload("Deployment", "web", 2, cpu="3"))
-    assert ("losing the largest node" in plan(dump)[1]) == (not labels)
+    assert ("Losing the largest node" in plan(dump)[1]) == (not labels)
     assert said in invoke(*"drill node --snapshot cluster.json --no-prometheus --no-report -j1".split()).stdout
 
 
@@ -598,8 +598,9 @@ def test_the_recorded_replicas_of_a_paused_rollout_do_not_count_its_preview_twic
             recorded.pod(f"{name}-{number}", owner, template("web"), Life(), used, 2**27, {"app": 1})
     recorded.objects = dump.items
     objects, history = recorded.write(tmp_path)
+    options = [*recorded.window, "--seeds", 1, "-j1", "--details"]
     with serving(history, tmp_path / "prometheus") as url:
-        result = invoke("plan", "--snapshot", objects, "--prometheus-url", url, *recorded.window, "--seeds", 1, "-j1")
+        result = invoke("plan", "--snapshot", objects, "--prometheus-url", url, *options)
     text = " ".join(result.stdout.split())
     assert "request 50% of the cluster's CPU and 25% of its memory, and use 10%" in text
     assert "matches the recording" in text

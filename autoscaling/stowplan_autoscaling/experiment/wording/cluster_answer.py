@@ -65,7 +65,12 @@ def cluster_answer(
     problems = _finding_blocks(report, findings, options, patches or {}, is_whole=details or bool(report.only))
     money_table, why = cost_tables.money_table(report), cluster_explanations(report)
     checked, further = _checked(report)
-    usage = ("" if report.only else _fullness(report), _gpus(report), job_sentence(report.candidates[0]))
+    fullness = "" if report.only else _fullness(report)
+    if money_table.rows and _has_history(report):
+        # The split of the money says the same.
+        further.insert(0, fullness)
+        fullness = ""
+    usage = (fullness, _gpus(report), job_sentence(report.candidates[0]))
     allocation = report.candidates[0].allocation
     asks_who_pays = bool(report.only or (allocation and allocation.label))
     blocks: list[Block] = [
@@ -77,7 +82,7 @@ def cluster_answer(
         Paragraph(" ".join(filter(None, usage)), is_apart=True),
         *(cost_tables.who_pays(report) if with_costs and asks_who_pays and not details else ()),
         Listing("Checked", list(filter(None, [other_cost, *map(as_sentences, checked)]))),
-        Listing("Further assumptions", further, is_folded=True),
+        Listing("Further assumptions", list(filter(None, further)), is_folded=True),
         pool_size_table(report),
         node_table(report),
         *(replace(table, digest="") for table in (cost_tables.blocks_of(report) if with_costs else ())),

@@ -99,7 +99,7 @@ CODES: Final[Mapping[str, Code]] = {
     "replicas-not-ready": Code(
         when="Replicas were not ready for ten minutes or more at a stretch, and no other finding says why.",
         title="{object} had replicas that were not ready for ten minutes or more",
-        why=("that adds up to {seconds:duration} of replica time",),
+        why=("in all, {seconds:duration} of replica time went missing",),
         traits=Trait.NOT_READY | Trait.LIMITS_GROWTH | Trait.NORMAL_FOR_PLACEHOLDERS,
     ),
     "slow-image-pull": Code(

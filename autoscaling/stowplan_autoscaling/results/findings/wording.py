@@ -63,11 +63,13 @@ def reason_has(reason: str, traits: Trait) -> bool:
 
 
 class _Clauses(NamedTuple):
-    """The parts of a finding before they are sentences. `cause` says why, and `more` adds reasons and figures."""
+    """The parts of a finding before they are sentences. `cause` and `reason` say why, and the others add facts."""
 
     title: str
     where: str
     cause: list[str]
+    figures: list[str]
+    reason: list[str]
     more: list[str]
 
     def as_line(self) -> str:
@@ -77,7 +79,7 @@ class _Clauses(NamedTuple):
             line += f" ({self.where})" if self.cause else f": {self.where}"
         if self.cause:
             line += ": " + "; ".join(self.cause)
-        return "; ".join([line, *self.more])
+        return "; ".join([line, *self.figures, *self.reason, *self.more])
 
 
 def rendered(found: _Found, seeds: Sequence[Finding]) -> _Found:
@@ -90,7 +92,7 @@ def rendered(found: _Found, seeds: Sequence[Finding]) -> _Found:
         found,
         title=capitalized(parts.title),
         where=parts.where,
-        why=tuple(map(as_sentence, (*parts.cause, *parts.more))),
+        why=tuple(map(as_sentence, (*parts.cause, *parts.reason, *parts.figures, *parts.more))),
         message=message,
         fix=found.fix if found.edits else fields.get("advice") or usual_fix(found),
     )
@@ -107,10 +109,10 @@ def _clauses(found: Finding, seeds: Sequence[Finding], fields: dict[str, Any]) -
         fields = fields | {"detail": "", "reasons": ""}
     template = _title_template(found, code, cause)
     title, causes = fill(template, fields), _why(cause, fields)
-    more = [fill(clause, fields) for clause in code.why]
-    more.append(fields.get("need", ""))
-    if reason := REASONS.get(str(found.evidence.get("reason"))):
-        more += _reason_clauses(reason, fields)
+    figures = list(filter(None, (*(fill(clause, fields) for clause in code.why), fields.get("need"))))
+    reason = REASONS.get(str(found.evidence.get("reason")))
+    reasons = _reason_clauses(reason, fields) if reason else []
+    more = []
     lasted = number_range(fields["lasted"], "duration") if "lasted" in fields else ""
     if down := fields.get("down"):
         # That a workload is down matters most, so its symptom becomes the first cause.
@@ -119,7 +121,7 @@ def _clauses(found: Finding, seeds: Sequence[Finding], fields: dict[str, Any]) -
     elif lasted and not any(":duration}" in text for text in (template, *code.why)):
         more.append(f"this has lasted {lasted}")
     more += [_unserved(found, seeds), _still_kept(found, fields)]
-    return _Clauses(title, fill(code.where, fields), causes, [clause for clause in more if clause])
+    return _Clauses(title, fill(code.where, fields), causes, figures, reasons, [clause for clause in more if clause])
 
 
 def _title_template(found: Finding, code: Code, cause: Cause) -> str:
