@@ -172,7 +172,7 @@ def test_recorded_oom_kills_stand_for_their_replay_but_not_for_those_of_another_
 def test_a_budget_over_a_single_replica_is_opened_together_with_a_second_replica(tmp_path):
     cluster = Cluster().deployment("web", 1).budget("web", maxUnavailable=1)
     (check,) = static_findings(*sides(tmp_path, cluster, {"maxUnavailable": 0}, "PodDisruptionBudget"))
-    assert check.fix.endswith("raise replicas from 1 to 2 in Deployment shop/web, if the application allows it")
+    assert check.fix.endswith("Raise replicas from 1 to 2 in Deployment shop/web, if the application allows it")
 
 
 def test_only_keeps_the_budget_that_guards_a_workload(tmp_path):
