@@ -1,6 +1,7 @@
 """An answer about today has the cluster's facts, and a run adds only causes and edits."""
 
 import json
+from copy import deepcopy
 
 import pytest
 
@@ -136,3 +137,37 @@ def test_the_node_hours_of_the_pools_add_up_without_a_replay(tmp_path):
     plan(tmp_path, grouped([("work", 2, 2, 5), ("batch", 1, 1, 5)], flags=None).deployment("web", 3), "--no-replay")
     hours = {name: band["median"] for name, band in candidates(tmp_path)[0]["metrics"].items() if "nodeHours" in name}
     assert hours == {"nodeHours": 3, "nodeHours.work": 2, "nodeHours.batch": 1}
+
+
+def test_a_pool_that_loses_by_its_weight_is_named(tmp_path):
+    cluster = Cluster(
+        karpenter=["on-demand"], weight=50, disruption={"consolidationPolicy": "WhenEmptyOrUnderutilized"}
+    )
+    cheap = cluster.add(deepcopy(cluster.of("NodePool")[0]))
+    cheap["metadata"] |= {"name": "cheap", "uid": "cheap"}
+    cheap["spec"]["weight"] = 10
+    cheap["spec"]["template"]["spec"]["requirements"][0]["values"] = ["m6a.xlarge"]
+    found = findings(tmp_path, cluster.deployment("web", 3, "3"), "--no-replay")["node-kept", "pool-weight"]
+    assert (found["objects"], found["cost"]["monthly"]) == (["NodePool cheap"], pytest.approx(3 * NODE / 4))
+
+
+def test_a_higher_limit_ends_the_kills_of_an_init_container(tmp_path):
+    init = {"name": "wait", "image": "wait:1", "resources": {"limits": {"memory": "200Mi"}}}
+    cluster = Cluster().deployment("web", 1, initContainers=[init])
+    killed = {"name": "wait", "lastState": {"terminated": {"reason": "OOMKilled"}}}
+    cluster.of("Pod")[0]["status"]["initContainerStatuses"] = [killed]
+    assert findings(tmp_path, cluster, "--set=deploy/web:memoryLimit@wait=512Mi", candidate=1) == {}
+    (kills,) = candidates(tmp_path)[0]["findings"]
+    assert [(edit["key"], edit["value"]) for edit in kills["edits"]] == [("memoryLimit@wait", "300Mi")]
+
+
+@pytest.mark.parametrize(("memory", "is_held"), [(85, True), (40, False)])
+def test_idle_replicas_are_a_finding_if_memory_holds_them(tmp_path, memory, is_held):
+    cluster = Cluster().deployment("web", 9).hpa("web", 9, "5m", 20)
+    (hpa,) = cluster.of("HorizontalPodAutoscaler")
+    hpa["spec"]["minReplicas"] = 1
+    target = {"type": "Utilization", "averageUtilization": 80}
+    hpa["spec"]["metrics"].append({"type": "Resource", "resource": {"name": "memory", "target": target}})
+    reading = {"name": "memory", "current": {"averageUtilization": memory}}
+    hpa["status"]["currentMetrics"].append({"type": "Resource", "resource": reading})
+    assert (("hpa-held-by-memory", "") in findings(tmp_path, cluster, "--no-replay")) == is_held

@@ -47,7 +47,7 @@ def _mebibytes(amount: float) -> str:
 
 def _more_memory(problem: Problem, holder: Manifest) -> Values:
     """Raise each limit to a multiple of the one that killed, unless it is that high already."""
-    limits, values = _memory_limits(problem, holder), {}
+    limits, values = limits_of(holder, "memory", problem.origins.loaded.of("LimitRange"), with_init=True), {}
     for incident in _incidents(problem, holder):
         limit = limits.get(incident.container, inf)
         enough = CLEAR_RAISE * (incident.memory_limit or limit)
