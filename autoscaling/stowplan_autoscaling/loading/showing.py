@@ -22,6 +22,11 @@ _VERSION_KEY: Final = re.compile(r"\b(version|tag|semver|revision)$")
 _OF_AMOUNTS: Final = re.compile(r"\b(cpus?|cores|mem|memory|gpus?|storage|replicas|resources|requests|limits)\b")
 _POD_SIZE: Final = re.compile(r"\.((requests|limits)\.(cpu|memory)|replicas|replicaCount)$")
 _OWN_AMOUNTS: Final = ("stowplan.io/max-wait", "stowplan.io/min-ready", "stowplan.io/run-time")
+_CHOICE_KEY: Final = re.compile(r"(ex|in)ternalTrafficPolicy|sessionAffinity|ipFamilyPolicy|trafficDistribution")
+_CHOICE: Final = re.compile(
+    r"Local|Cluster|ClientIP|None|SingleStack|(Prefer|Require)DualStack|Prefer(Close|SameZone|SameNode)"
+)
+"""The values that Kubernetes allows for these fields of a Service. None of them can be a secret."""
 _LONGEST: Final = 160
 
 
@@ -49,6 +54,8 @@ def _form(leaf: Leaf) -> re.Pattern[str] | None:
         return None
     if leaf.keys[-1] in _OWN_AMOUNTS:
         return _AMOUNT
+    if _CHOICE_KEY.fullmatch(leaf.keys[-1]):
+        return _CHOICE
     if is_image(leaf.keys):
         return _IMAGE
     if _VERSION_KEY.search(words_of(leaf.keys[-1])):

@@ -57,6 +57,14 @@ def test_a_second_replica_in_another_zone_costs_a_node(answer):
     assert "Costs an estimated" in answer(PRICE, cluster)
 
 
+@pytest.mark.parametrize(("replicas", "condition"), [(6, ", if a new node comes"), (3, "")])
+def test_a_drill_says_if_its_recovery_needs_a_new_node(answer, replicas, condition):
+    """Each of the three nodes has room for two pods."""
+    cluster = Cluster(karpenter=["on-demand"]).deployment("web", replicas, "1500m")
+    text = answer("drill node --no-report", cluster)
+    assert text.startswith(f"The cluster survives the loss of any one node{condition}.")
+
+
 def test_the_nodes_that_a_drill_adds_cost_what_the_others_do(answer):
     cluster = Cluster().deployment("web", 6, "1500m")
     assert "add 3 nodes" in answer(DRILL, cluster).lower()
