@@ -62,7 +62,7 @@ def test_two_more_replicas_fail_the_cost_gate_although_no_node_is_added(tmp_path
     assert "Costs 36 USD a month (2.5%) more" in text
     assert "priced by its requests" in text
     before, after = monthly(tmp_path)
-    assert f"(whole cluster) {before:,.0f} -> {after:,.0f}" in text
+    assert f"USD a month {before:,.0f} {after:,.0f} " in text
     assert_table_has_todays_cost(tmp_path)
 
 
@@ -87,8 +87,8 @@ def test_a_pool_with_one_gateway_on_each_node_is_priced_by_its_nodes(tmp_path, e
         tmp_path, with_gateways(12), f"--set=deploy/{edit}", "--max-cost-increase=10", code=3 if nodes > 0 else 0
     )
     assert added(tmp_path) == pytest.approx(nodes * NODE)
-    total = {1: "1,752 -> 1,898", -1: "1,752 -> 1,606", 0: "1,752"}[nodes]
-    assert f"(whole cluster) {total} " in text
+    total = {1: "1,898", -1: "1,606", 0: "1,752"}[nodes]
+    assert f"USD a month 1,752 {total} " in text
     assert_table_has_todays_cost(tmp_path)
 
 
@@ -138,7 +138,7 @@ def test_noise_excuses_no_rise_in_a_pool_that_is_not_fluid(tmp_path, limit, obje
             run.values["costPerMonth"] += NODE
     report = report_of(asked, runs)
     assert len(cost_objections(report, limit, is_percent=False)) == objections
-    assert "from -146 USD to 146 USD" in cost_range(report, "proposed").replace("\N{MINUS SIGN}", "-")
+    assert "between -146 USD and 146 USD" in cost_range(report, "proposed").replace("\N{MINUS SIGN}", "-")
 
 
 def test_two_lucky_seeds_do_not_turn_more_replicas_into_a_saving(tmp_path):

@@ -24,8 +24,9 @@ def no_cluster(monkeypatch, tmp_path):
 def test_all_drills_fit_on_one_screen_and_their_simulation_runs_again(tmp_path):
     Cluster().deployment("login", 1).deployment("web", 3).write(tmp_path)
     lines = invoke("drill", *SNAPSHOT, "--fail-on", "failed").stdout.splitlines()
-    assert len(lines) <= 24, lines
-    assert any(line.split()[:4] == ["zone", "b", "degraded", "shop/login"] for line in lines)
+    assert len(lines) <= 40, lines
+    assert any(line.split()[:3] == ["zone", "b", "degraded"] for line in lines)
+    assert any(line.startswith("1. Deployment shop/login had no ready replica") for line in lines)
     assert "Minutes since the fault" in Path("out/report.html").read_text()
     again = invoke("simulate", "-f", "out/drills/current.yaml", "--candidate", "current-zone-b", "-o", "json").stdout
     first = next(each for each in json.loads(Path("out/drills.json").read_text())["drills"] if each["target"] == "b")

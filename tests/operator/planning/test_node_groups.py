@@ -62,7 +62,7 @@ def test_a_group_follows_its_settings(tmp_path, settings, nodes):
     text = plan(tmp_path, two_groups(), *(f"--set=nodegroup/work-a:{setting}" for setting in settings))
     assert nodes_paid(tmp_path) == [4, nodes]
     assert "No harm found" in text
-    assert "- node group work-a: " in text
+    assert "Change node group work-a " in text
 
 
 @pytest.mark.parametrize(
@@ -171,7 +171,7 @@ def test_the_undo_of_a_threshold_cannot_show_the_saving_under_steady_load(tmp_pa
     flags = ["--scale-down-utilization-threshold=0.7"]
     applied = grouped([("work-a", 3, 1, 5)], flags=flags).deployment("web", 20, cpu="540m")
     text = plan(tmp_path, applied, "--patch", tmp_path / "out/undo/proposed")
-    assert "Whether the change paid is not known: both runs start from the nodes that the change has left" in text
+    assert "Whether the change paid is not known: neither run removes a node. Both start from the nodes" in text
     assert "saving that was predicted: 292 USD" in text
 
 
@@ -191,7 +191,7 @@ def test_an_added_group_takes_the_pods_of_a_large_node(tmp_path):
     sets = [f"--set=nodegroup/small:{setting}" for setting in ("instanceTypes=m5.large", "min=1", "max=3")]
     text = plan(tmp_path, cluster, *sets, "--fail-on", "harm,not-evaluated")
     assert nodes_paid(tmp_path) == [1, 0.5]
-    assert "- node group small: min unset -> 1" in text
+    assert " node group small min unset -> 1" in text
     assert "Create the node group small" in (tmp_path / "out/patches/proposed/node-groups.sh").read_text()
     assert "delete-nodegroup" in (tmp_path / "out/undo/proposed/node-groups.sh").read_text()
 
