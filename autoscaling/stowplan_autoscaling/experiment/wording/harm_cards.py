@@ -45,8 +45,8 @@ def harm_cards(
         paths |= {_path(check.workload) for check in own_checks}
         own_harms = [harm for harm in harms if _path(harm.workload) in {*paths, ""}]
         own_harms.sort(key=lambda harm: _path(harm.workload) not in map(_path, found.objects))
-        others = [check for check in own_checks if not _is_same_cause(found, check)]
-        card = _with_why(finding_card(found, command_of(found)), [], [_in_full(check) for check in others[:1]])
+        unrelated = [check for check in own_checks if not _is_same_cause(found, check)]
+        card = _with_why(finding_card(found, command_of(found)), [], [_in_full(check) for check in unrelated[:1]])
         harmed = [*(owner for cause in alike for owner in cause.objects), *(check.workload for check in own_checks)]
         cards.append(_led_by(own_harms, card, [name for name in harmed if name not in found.objects]))
         harms = [harm for harm in harms if harm not in own_harms]
