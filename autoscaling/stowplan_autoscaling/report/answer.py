@@ -69,7 +69,7 @@ def answer_section(
         picture.content,
         tag("div", left, chart, class_="beside"),
         [_unfolded(each, dots, picture.findings) for each in blocks[len(top) + len(lists) :]],
-        _details(answer.folded, dots),
+        _details(answer.folded, dots, picture.findings),
         more,
         id=identity,
         class_="answer",
@@ -77,12 +77,12 @@ def answer_section(
     )
 
 
-def _details(blocks: Sequence[Section], colours: Mapping[str, str]) -> Child:
+def _details(blocks: Sequence[Section], colours: Mapping[str, str], findings: Sequence[str]) -> Child:
     """Return a fold for each block, or one fold for all of them if they are many."""
     if len(blocks) <= _MOST_FOLDS:
-        return [folded(block.title, size_of(block), _content(block, colours)) for block in blocks]
+        return [folded(block.title, size_of(block), _content(block, colours, findings)) for block in blocks]
     titles = dict.fromkeys(block.title.partition(":")[0] for block in blocks)
-    parts = [[tag("h3", block.title), _content(block, colours)] for block in blocks]
+    parts = [[tag("h3", block.title), _content(block, colours, findings)] for block in blocks]
     return tag("details", tag("summary", f"Details: {'; '.join(titles)}"), parts)
 
 
@@ -156,11 +156,11 @@ def _to_map(item: str, findings: Sequence[str]) -> Child:
     return None if number is None else [" ", tag("a", "Show on the map", href="#nodes", data_finding=str(number))]
 
 
-def _content(block: Section, colours: Mapping[str, str]) -> Markup:
+def _content(block: Section, colours: Mapping[str, str], findings: Sequence[str] = ()) -> Markup:
     if isinstance(block, Listing):
         return bullets(_items(block, None))
     if isinstance(block, FindingList):
-        return _cards(block, None)
+        return _cards(block, None, findings)
     head, label = [column.heading for column in block.columns], block.title or "Results"
     rows = [
         [_cell(column, cell, colours) for column, cell in zip(block.columns, row, strict=True)] for row in block.rows

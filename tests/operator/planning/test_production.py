@@ -531,7 +531,9 @@ def test_a_cron_job_that_fits_no_pool_is_such_a_gap_whether_it_is_due_or_not(sch
     assert (verdict, "auto-provisioning" in text) == ("not-evaluated", True), text
 
 
-@pytest.mark.parametrize(("labels", "said"), [(AUTO_PROVISIONED, "2 not evaluated"), ({}, "2 failed")])
+@pytest.mark.parametrize(
+    ("labels", "said"), [(AUTO_PROVISIONED, "2 of 2 drills is not known"), ({}, "fails 2 of 2 drills")]
+)
 def test_a_drill_that_runs_out_of_room_has_that_gap_too(labels, said):
     dump = cluster(labels)
     dump.running(workload("Deployment", "web", 2, cpu="3"))
