@@ -95,7 +95,6 @@ class Output:
             "assumptions": [text.replace("{}", some_of(sorted(about))) for text, about in self._assumed.items()],
             "replayed": self._replayed and self._replayed.model_dump(by_alias=True),
             "missingSeries": list(dict.fromkeys(self.missing_series)),
-            "incidents": self.incidents,
         }
         return {"warnings": self.warnings} | {name: value for name, value in fields.items() if value}
 
