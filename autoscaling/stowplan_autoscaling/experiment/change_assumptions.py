@@ -101,7 +101,7 @@ def _scheduler(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[st
     if rerouted:
         namespaces = "namespace" if len(rerouted) == 1 else "namespaces"
         if not before.has_routing_policy:
-            yield "The admission policy is installed: Helm value namespaceProfiles.enabled=true, on Kubernetes 1.36+."
+            yield "The label routes pods only with the Helm value namespaceProfiles.enabled=true, on Kubernetes 1.36+."
         yield f"Only new pods in the {namespaces} {some_of(rerouted)} change their scheduler. Running pods stay."
 
 
