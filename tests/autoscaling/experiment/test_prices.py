@@ -238,7 +238,7 @@ def test_a_memory_limit_that_falls_below_the_heap_is_not_evaluated(tmp_path, lim
         container["env"] = [{"name": "JAVA_TOOL_OPTIONS", "value": "-Xmx3g"}]
         container["resources"]["limits"]["memory"] = "4Gi"
     text = plan(tmp_path, cluster, f"--set=deploy/java:memoryLimit={limit}")
-    assert ("the heap now reaches the memory limit" in text) == is_below
+    assert ("the heap now reaches the memory limit" in text.lower()) == is_below
     assert text.count("limits.memory of app") == 1
 
 
