@@ -134,7 +134,7 @@ def _cost_sentences(report: ComparisonReport) -> tuple[str, str]:
     nodes, today = counted(len(report.nodes), "node"), report.snapshot_monthly
     if today is None or not _has_history(report) or abs(today - mean) <= _SAME_COST * mean:
         return f"{start} {money(mean, report.currency)} a month, on {nodes}.", " ".join(others)
-    others.append(f"The pools are those of the snapshot: {nodes}, at {money(today, report.currency)} a month.")
+    others.append(f"The snapshot has {nodes}, at {money(today, report.currency)} a month.")
     return f"{start} {money(mean, report.currency)} a month on average.", " ".join(others)
 
 
