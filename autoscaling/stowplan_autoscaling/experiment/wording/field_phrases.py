@@ -8,13 +8,13 @@ from collections.abc import Sequence
 from typing import Final
 
 from stowplan_autoscaling.inputs.leaves import HIDDEN
+from stowplan_autoscaling.loading.routing import PROFILE_LABEL
 from stowplan_autoscaling.results.review import FieldChange, ObjectChange
 
 _REQUIREMENT: Final = re.compile(r"\brequirements\[[^]]+\]\.(key|operator|values)$")
 _VARIABLE_VALUES: Final = ("ontainers.env.value", "ontainers.env.valueFrom")
 _CLOSER_PART: Final = re.compile(r"\[[^]0-9][^]]*\]|\.(node|pod|podAnti)Affinity")
 _AMOUNTS: Final = ("resources", "requests", "limits")
-_PROFILE_LABEL: Final = "labels.stowplan.io/profile"
 _MOST_LISTED: Final = 2
 """An added or removed part with no more fields than this, and no list, is shown field by field."""
 _PATH_PREFIX: Final = re.compile(r"^spec\.(jobTemplate\.spec\.)?(template\.spec\.)?")
@@ -121,7 +121,7 @@ def field_text(change: ObjectChange, field: FieldChange) -> str:
     """Return one changed field as old → new."""
     if (found := _PLUGIN.fullmatch(field.path)) and None in (field.old, field.new):
         return _plugin_text(field, found[1], found[2])
-    if change.kind == "Namespace" and field.path.endswith(_PROFILE_LABEL) and field.old is None:
+    if change.kind == "Namespace" and field.path.endswith(f"labels.{PROFILE_LABEL}") and field.old is None:
         return f"scheduled by {field.new}"
     name = _name_in(change, field.path)
     if field.old == field.new:
