@@ -14,6 +14,9 @@ from .history import Floats, Series
 
 _APART: Final = 5 * DAY
 """A level that two releases reached this far apart comes back, as a weekly peak does."""
+_LEAST_SILENCE: Final = 3 * DAY
+"""A level that was reached within this time has not ended, however often it came before."""
+_NEAR: Final = 0.8
 _WARM_UP: Final = 900
 """The CPU use in so many first seconds of a release is that of its starts."""
 
@@ -67,6 +70,7 @@ class Releases:
         self._rollouts = np.unique(np.array(rollouts, dtype=np.float64))
         ends = {release: float(part.times[-1]) for release, part in sorted(self._parts(usage), key=_last_time)}
         end = max(ends.values(), default=0.0)
+        self._end = end
         latest = {release for release in ends if ends[release] == end}
         self._current = {Release(name, 0) for name, count in replicas.items() if count}
         self._current |= {release for release in latest if replicas.get(release.replica_set) != 0}
@@ -84,7 +88,7 @@ class Releases:
             return found
         reached = list(_reached(parts, levels))
         own = [peak.level for peak in reached if peak.release in self._current]
-        cap = max([_recurring(reached), *own])
+        cap = max([_recurring(reached, self._end), *own])
         return [
             part if release in self._current else part._replace(values=np.minimum(part.values, cap))
             for release, part in parts
@@ -92,7 +96,7 @@ class Releases:
 
     def recurs(self, found: Sequence[Series], above: float = 0.0) -> bool:
         """Return whether two releases had a value above a threshold, at least five days apart."""
-        return _recurring(list(_reached(list(self._parts(found)), every_sample))) > above
+        return _recurring(list(_reached(list(self._parts(found)), every_sample)), self._end) > above
 
     def _parts(self, found: Sequence[Series]) -> Iterator[tuple[Release, Series]]:
         for series in found:
@@ -118,7 +122,21 @@ def _reached(parts: Sequence[tuple[Release, Series]], levels: Levels) -> Iterato
             yield Reached(level, time, release)
 
 
-def _recurring(reached: Sequence[Reached]) -> float:
+def _recurring(reached: Sequence[Reached], end: float) -> float:
+    """Return the highest level that comes back and has not ended, or 0. The usage ends at the Unix time `end`.
+
+    A level has ended, as after an optimization, if it has stayed away twice as long as it ever did before.
+    """
+    level = _reached_twice(reached)
+    if level <= 0:
+        return 0.0
+    times = np.sort([peak.time for peak in reached if peak.level >= _NEAR * level])
+    if end - times[-1] <= max(2 * np.diff(times).max(), _LEAST_SILENCE):
+        return level
+    return _recurring([peak for peak in reached if peak.time > times[-1]], end)
+
+
+def _reached_twice(reached: Sequence[Reached]) -> float:
     """Return the highest level that two releases reached at least five days apart, or 0."""
     spans: dict[Release, tuple[float, float]] = {}
     for level, time, release in sorted(reached, reverse=True):

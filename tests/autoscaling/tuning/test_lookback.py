@@ -119,6 +119,9 @@ def released(*days, gigabytes=(), kills=(), cores=(), throttled=(), rss=None, ob
         ((8,), [0, 7], False),
         ((3,), [5], True),
         (range(1, 14), [3, 10], True),
+        (range(1, 14), [0, 7], True),
+        (range(1, 14), range(8), False),
+        (range(1, 14), range(12), True),
     ],
 )
 def test_only_the_current_release_or_a_level_that_comes_back_is_evidence_for_a_raise(releases, days, counts):
