@@ -169,13 +169,14 @@ def test_one_pull_request_follows_the_advice(tmp_path):
 @pytest.mark.parametrize("overlay", ["prod", "plain"])
 def test_the_advice_edits_the_users_own_file_and_only_the_check_states_a_saving(tmp_path, overlay):
     remote = Remote(tmp_path, [deployment("web")])
-    remote.commit({"plain/apps.yaml": yaml.safe_dump(deployment("web"))}, "main")
+    remote.commit({"plain/apps.yaml": "\ufeff" + yaml.safe_dump(deployment("web"))}, "main")
     assert remote.review(inputs={"overlay": overlay, "folder": ""}, cpu="200m") == (0, ["open"])
     assert remote.git("diff", "--numstat", "main", BRANCH, "--", "*.yaml").split() == ["1", "1", f"{overlay}/apps.yaml"]
     (pull,) = json.loads((tmp_path / "pulls.json").read_text())
     old, _, new = pull["body"].partition("becomes")
     assert ("name: web" in old, "cpu: 200m" in old, "cpu: 200m" in new) == (True, False, True)
     assert (f"-> 200m ({overlay}/apps.yaml:" in new, "Saves" in pull["body"]) == (True, False)
+    assert "\ufeff" not in pull["body"]
 
 
 @pytest.mark.parametrize("inputs", [{"branch": "main"}, {"branch": "a..b"}, {"folder": "absent"}])

@@ -68,7 +68,8 @@ rendered() {
     fi
   done
   git diff --cached --name-only -z --diff-filter=M -- "$OVERLAY" ':!*.stowplan-merged' | while read -r -d '' file; do
-    git show "$1:$file"
+    # A byte order mark is allowed only at the start of the joined text.
+    git show "$1:$file" | sed $'1s/^\xef\xbb\xbf//'
     printf '\n---\n'
   done
 }
