@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 import yaml
@@ -27,6 +28,15 @@ class Scalar(NamedTuple):
     key: str
     value: Any
     quote: str
+
+
+def root_of(text: str) -> yaml.Node | None:
+    """Return the root of a text's first document, or None if it has none that can be read."""
+    # Kubernetes allows a tab between tokens, and PyYAML does not. A space keeps every position.
+    for spelling in dict.fromkeys((text, text.replace("\t", " "))):
+        with suppress(yaml.YAMLError):
+            return next(yaml.compose_all(spelling, yaml.SafeLoader), None)
+    return None
 
 
 def scalars_of(text: str) -> list[Scalar]:
@@ -55,8 +65,8 @@ def inline(value: Any, quote: str = "") -> str:
 def _in_part(text: str, start: int, end: int) -> Iterator[Scalar]:
     """Yield the values of a part of a text that is a YAML document of its own."""
     try:
-        root = next(yaml.compose_all(text[start:end], yaml.SafeLoader), None)
-    except (yaml.YAMLError, RecursionError):
+        root = root_of(text[start:end])
+    except RecursionError:
         return
     pending, seen = [(root, "", "")] if root else [], set()
     while pending:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import codecs
+import re
 from collections.abc import Iterator
 from difflib import SequenceMatcher
 from textwrap import indent
@@ -15,7 +16,7 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.yaml_reader import read_yaml
 from stowplan_autoscaling.inputs.yaml_writer import dumped
 
-from .yaml_scalars import inline
+from .yaml_scalars import inline, root_of
 
 
 class NotEditableError(InputError):
@@ -40,7 +41,7 @@ class YamlText:
             raise NotEditableError(source, "", "", "must hold one YAML document")
         self.value: Any = values[0] if values else None
         self.text = plain.decode().replace("\r\n", "\n")
-        self._line_end = "\r\n" if b"\r\n" in plain else "\n"
+        self._line_ends: list[str] = re.findall(r"\r?\n", plain.decode())
         self._byte_order_mark = codecs.BOM_UTF8 if data.startswith(codecs.BOM_UTF8) else b""
 
     @property
@@ -55,12 +56,21 @@ class YamlText:
 
     def encoded(self, text: str) -> bytes:
         """Return a text with the line ends and the byte order mark of this file."""
-        return self._byte_order_mark + text.replace("\n", self._line_end).encode()
+        *lines, rest = text.split("\n")
+        ends = [max(("\n", "\r\n"), key=self._line_ends.count)] * len(lines)
+        if len(set(self._line_ends)) > 1:
+            matcher = SequenceMatcher(None, self.text.split("\n")[:-1], lines)
+            for old, new, count in matcher.get_matching_blocks():
+                ends[new : new + count] = self._line_ends[old : old + count]
+        ended = "".join(line + end for line, end in zip(lines, ends, strict=True))
+        return self._byte_order_mark + (ended + rest).encode()
 
     def with_value(self, value: Any, comments: str | None = None) -> bytes:
         """Return the file with another value, and with other `comments` at its top. Raises NotEditableError."""
         text = self.text if self.text.endswith("\n") else f"{self.text}\n"
-        root = next(yaml.compose_all(text, yaml.SafeLoader))
+        root = root_of(text)
+        if root is None:
+            raise NotEditableError(self.source, "", "", "cannot be edited: write it as plain YAML, without tabs")
         splices = list(_Editor(text).splices(root, self.value, value, root))
         for start, end, new in reversed(splices):
             text = text[:start] + new + text[end:]

@@ -5,6 +5,7 @@ import os
 import subprocess
 from difflib import ndiff
 from pathlib import Path
+from textwrap import indent
 
 import pytest
 import yaml
@@ -177,6 +178,53 @@ def test_a_file_that_another_overlay_reads_is_not_edited():
     assert (merge_into(advice, Path("prod")).left, built(), Path("prod/apps/web.yaml").read_text()) == ([], after, WEB)
 
 
+def test_a_patch_that_another_overlay_uses_is_not_edited():
+    overlay("patches: [{path: size.yaml}]\n", size=SIZE)
+    write({"staging/kustomization.yaml": "resources: [../base]\npatches: [{path: ../prod/size.yaml}]\n"})
+    advice, after = advised(built(), ("web", CPU, "250m"))
+    assert (merge_into(advice, Path("prod")).left, built(), Path("prod/size.yaml").read_text()) == ([], after, SIZE)
+
+
+@pytest.mark.parametrize("link", ["plain/.stowplan-merged", "advice/kustomization.yaml"])
+def test_no_file_outside_the_folder_is_written_through_a_link(link):
+    write({"plain/web.yaml": WEB, "advice/README.md": "", "shared.yaml": "kind: Component\n"})
+    Path(link).symlink_to("../shared.yaml")
+    before = tree()
+    with pytest.raises(InputError, match=r"is a link to shared\.yaml"):
+        merge_into(advised(in_cluster(WEB), ("web", CPU, "250m"))[0], Path(link).parent)
+    assert tree() == before
+
+
+def test_a_manifest_that_is_not_edited_is_named_with_the_cause():
+    write({"shared.yaml": WEB, "plain/apps/kustomization.yaml": "resources: []"})
+    Path("plain/web.yaml").symlink_to("../shared.yaml")
+    Path("plain/hpa.yaml").write_text(HPA, encoding="utf-16")
+    before = tree()
+    advice, _ = advised(in_cluster(f"{WEB}---\n{HPA}"), ("web", CPU, "250m"), ("scaler", TARGET, 65))
+    merge = merge_into(advice, Path("plain"))
+    assert (tree(), merge.warnings) == (before, ["a folder was skipped: plain/apps is a kustomization"])
+    assert sorted(left.partition("by hand, since ")[2] for left in merge.left) == [
+        "it is not saved as UTF-8",
+        "it is outside the folder, which only links to it",
+    ]
+
+
+@pytest.mark.parametrize(
+    "saved",
+    [
+        lambda text: text.replace("  # measured", "\t# measured"),
+        lambda text: text.replace("proxy:1\n", "proxy:1\r\n"),
+        lambda text: f"kind: List\nitems:\n- {{kind: Service}}\n-\n{indent(text, '  ')}",
+    ],
+    ids=["tab", "mixed-line-ends", "list"],
+)
+def test_a_manifest_keeps_the_form_in_which_it_was_saved(saved):
+    write({"plain/web.yaml": saved(WEB)})
+    merge_into(advised(in_cluster(WEB), ("web", CPU, "250m"), ("web", LIMIT, "2Gi"))[0], Path("plain"))
+    expected = WEB.replace("500m", "250m") + "          limits:\n            memory: 2Gi\n"
+    assert Path("plain/web.yaml").read_bytes().decode() == saved(expected)
+
+
 def test_a_shared_base_is_refused():
     overlay()
     with pytest.raises(InputError, match="base: is a base that prod, staging share"):
@@ -260,8 +308,9 @@ def test_no_request_passes_a_limit_that_is_not_synced_yet():
     assert (merge.changed, "lower limit than this request" in merge.left[0]) == ([], True)
 
 
-def test_json_stays_json():
-    write({"plain/web.json": json.dumps(in_cluster(WEB)["web"], indent=2)})
+@pytest.mark.parametrize("step", [2, "\t"])
+def test_json_stays_json(step):
+    write({"plain/web.json": json.dumps(in_cluster(WEB)["web"], indent=step)})
     advice, after = advised(in_cluster(WEB), ("web", CPU, "250m"), ("web", LIMIT, "2Gi"))
     merge_into(advice, Path("plain"))
     assert json.loads(Path("plain/web.json").read_text()) == after["web"]

@@ -18,6 +18,7 @@ KUSTOMIZATIONS: Final = ("kustomization.yaml", "kustomization.yml", "Kustomizati
 MANIFEST_SUFFIXES: Final = frozenset({".yaml", ".yml", ".json"})
 
 _INCLUDING: Final = ("resources", "bases", "components")
+_PATCHING: Final = ("patches", "patchesStrategicMerge", "patchesJson6902")
 _PLUGINS: Final = ("transformers", "generators")
 """The configuration of a built-in plugin may name more files."""
 _LONGEST_PATH: Final = 1000
@@ -83,6 +84,9 @@ class Includes:
                 for value in _readable(parent / name):
                     for text in _texts([at(value).get(key) for key in _INCLUDING]):
                         self._includers[(parent / text).resolve()].add(parent)
+                    for text in _texts([at(value).get(key) for key in _PATCHING]):
+                        if os.path.isfile(parent / text):  # noqa: PTH113
+                            self._includers[(parent / text).resolve()].add(parent)
 
     def of(self, path: Path) -> list[Path]:
         """Return the folders whose kustomization lists a path."""

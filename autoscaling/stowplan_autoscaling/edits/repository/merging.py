@@ -47,10 +47,15 @@ def merge_into(advice: Components, folder: Path) -> Merge:
         merge.left += [f"no patch makes this part of the advice: {text}" for text in record.by_hand]
         if isinstance(renderer, PlainManifests) and merge.left:
             merge.warnings += [f"a file was skipped: {error}" for error in renderer.unreadable[:3]]
+            merge.warnings += [f"a folder was skipped: {text}" for text in renderer.skipped[:3]]
         for includer in includes.of(folder) if drafts else ():
             with suppress(RenderError):
                 above = Overlay(includer)
                 merge.warnings += Effects(above, above.render({}), drafts, files.merged_parts(record.objects)).left
+    for file in drafts:
+        if not file.resolve().is_relative_to(folder):
+            message = f"is a link to {shown_path(file.resolve())}, and no file outside the folder is changed"
+            raise InputError(shown_path(file), "", "", f"{message}: replace the link with a copy")
     merge.changed = sorted(str(file.relative_to(folder)) for file in drafts if not file.name.startswith("."))
     if drafts:
         write_together(folder, {str(file.relative_to(folder)): data for file, data in drafts.items()})
@@ -83,7 +88,8 @@ def _renderer_of(folder: Path, includes: Includes) -> Renderer:
     else:
         renderer = PlainManifests(folder)
         if not renderer.files:
-            cause = f" ({renderer.unreadable[0]})" if renderer.unreadable else ""
+            causes = [*renderer.unreadable, *renderer.skipped]
+            cause = f" ({causes[0]})" if causes else ""
             message = f"has no kustomization and no plain manifests{cause}: name the folder that you deploy"
             raise InputError(shown_path(folder), "", "", message)
         sharing = sorted({user for file in renderer.files for user in includes.sharing(file)})

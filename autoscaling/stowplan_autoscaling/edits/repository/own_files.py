@@ -15,6 +15,7 @@ from stowplan_autoscaling.edits.edit import Object, written_key
 from stowplan_autoscaling.edits.fields import FieldEdit, shown_field, value_at, with_field
 from stowplan_autoscaling.edits.undo import ObjectRecord
 from stowplan_autoscaling.edits.yaml_text import YamlText
+from stowplan_autoscaling.inputs.encoding import wide_encoding
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.owners import at
@@ -166,11 +167,17 @@ class OwnFiles:
         if field in written.sources:
             return f"Edit {written.sources[field]} by hand, which sets other fields too"
         if not isinstance(self._renderer, Overlay):
-            files = some_of([shown_path(file) for file in self._files_of(field)])
-            return f"Edit {files} by hand, since an edit there would change more than this"
-        return (
-            f"No patch of {shown_path(self._folder)} sets this field alone. Look at its replacements and transformers"
-        )
+            file = next(self._files_of(field), self._folder)
+            return f"Edit {shown_path(file)} by hand, since {self._why_not_edited(file)}"
+        suspects = "replacements, transformers and patchesJson6902"
+        return f"No patch of {shown_path(self._folder)} sets this field alone. Look at its {suspects}"
+
+    def _why_not_edited(self, file: Path) -> str:
+        if not file.is_relative_to(self._folder):
+            return "it is outside the folder, which only links to it"
+        if file.is_file() and wide_encoding(file.read_bytes()):
+            return "it is not saved as UTF-8"
+        return "an edit there would change more than this"
 
     def _files_of(self, field: Field) -> Iterator[Path]:
         for file in self._renderer.files:

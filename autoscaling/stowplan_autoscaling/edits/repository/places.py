@@ -61,10 +61,11 @@ class Written(NamedTuple):
 
 
 class Added(NamedTuple):
-    """A field that an object's manifest, or a merge patch of it, is given."""
+    """A field that an object's manifest, or a merge patch of it, is given. In a List, that is `within` its items."""
 
     document: Document
     field: Field
+    within: FieldPath
 
     def __str__(self) -> str:
         return shown_path(self.document.file)
@@ -124,14 +125,15 @@ class Places:
         found: list[Place] = []
         for document in self._all():
             text = document.text if field.key.kind.encode() in document.data else None
-            if text is None or at(text.value).get("kind") != field.key.kind:
+            if text is None:
                 continue
-            own = written_key(text.value)
-            is_elsewhere = not self._sets_namespace and own.namespace not in {"", field.key.namespace}
-            if own.name in names and not is_elsewhere and self._suits(text.value, field.path):
-                with suppress(NotEditableError):
-                    text.with_value(with_field(text.value, field.path, "probe"))
-                    found.append(Added(document, field))
+            for within, value in _objects_of_kind(text.value, field.key.kind):
+                own = written_key(value)
+                is_elsewhere = not self._sets_namespace and own.namespace not in {"", field.key.namespace}
+                if own.name in names and not is_elsewhere and self._suits(value, field.path):
+                    with suppress(NotEditableError):
+                        text.with_value(with_field(text.value, (*within, *field.path), "probe"))
+                        found.append(Added(document, field, within))
         return found
 
     def _suits(self, document: Object, path: FieldPath) -> bool:
@@ -154,17 +156,19 @@ class Places:
     def drafts(self, values: Mapping[Place, Any]) -> dict[Path, bytes]:
         """Return the files that differ once these values are in their places. Raises InputError."""
         scalars: dict[Document, dict[Scalar, Any]] = defaultdict(dict)
-        fields: dict[Document | Path, dict[Field, Any]] = defaultdict(dict)
+        fields: dict[Document, dict[Added, Any]] = defaultdict(dict)
+        patched: dict[Path, dict[Field, Any]] = defaultdict(dict)
         for place, value in values.items():
             if isinstance(place, Written):
                 scalars[place.document][place.scalar] = value
+            elif isinstance(place, Added):
+                fields[place.document][place] = value
             else:
-                fields[place.document if isinstance(place, Added) else place.file][place.field] = value
+                patched[place.file][place.field] = value
         drafts, entries = dict(self._edited), []
-        for file, own in fields.items():
-            if isinstance(file, Path):
-                drafts[file], target = self._patch(own)
-                entries.append({"path": file.name, "target": target})
+        for file, own in patched.items():
+            drafts[file], target = self._patch(own)
+            entries.append({"path": file.name, "target": target})
         for file, documents in self._documents.items():
             parts = [_edited(document, scalars.get(document), fields.get(document)) for document in documents]
             if parts != [document.data for document in documents]:
@@ -208,6 +212,15 @@ class Places:
             yield from documents
 
 
+def _objects_of_kind(document: Any, kind: str) -> Iterator[tuple[FieldPath, Object]]:
+    """Yield a document, or the items of a List, if they are of a kind. Each comes with its path."""
+    items = at(document).get("items")
+    if at(document).get("kind") == kind:
+        yield (), document
+    elif isinstance(items, list):
+        yield from ((("items", index), item) for index, item in enumerate(items) if at(item).get("kind") == kind)
+
+
 def _split(file: Path, data: bytes) -> Iterator[Document]:
     line = 1
     for part in _DOCUMENT_START.split(data):
@@ -215,14 +228,14 @@ def _split(file: Path, data: bytes) -> Iterator[Document]:
         line += part.count(b"\n")
 
 
-def _edited(document: Document, scalars: Mapping[Scalar, Any] | None, fields: Mapping[Field, Any] | None) -> bytes:
+def _edited(document: Document, scalars: Mapping[Scalar, Any] | None, fields: Mapping[Added, Any] | None) -> bytes:
     data, text = document.data, document.text if scalars or fields else None
     if text and scalars:
         data = text.encoded(with_scalars(text.text, scalars))
         text = YamlText(data, text.source)
     if text and fields:
         value = text.value
-        for field, new in fields.items():
-            value = with_field(value, field.path, new)
+        for place, new in fields.items():
+            value = with_field(value, (*place.within, *place.field.path), new)
         data = text.with_value(value)
     return data

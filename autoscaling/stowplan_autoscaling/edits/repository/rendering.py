@@ -103,9 +103,12 @@ class PlainManifests:
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         self.unreadable: list[InputError] = []
+        self.skipped: list[str] = []
         self._objects: dict[Path, list[Object]] = {}
         for parent, subfolders, names in folders_under(folder):
             if kustomization_in(parent) or "Chart.yaml" in names:
+                form = "a Helm chart, whose values take the advice" if "Chart.yaml" in names else "a kustomization"
+                self.skipped.append(f"{shown_path(parent)} is {form}")
                 subfolders.clear()
                 continue
             for file in (parent / name for name in names):
