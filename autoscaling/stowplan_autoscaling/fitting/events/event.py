@@ -33,7 +33,10 @@ _CREDENTIALS: Final = (
     # The query of a URL, which may be signed
     re.compile(r"(?P<before>://[^\s?]{1,512}\?)[^\s\"']+"),
     re.compile(r"(?P<before>\b(Bearer|Basic) )[\w.~+/=-]{16,}"),
-    re.compile(rf"(?P<before>({_PRIVATE_NAMES})(=|\" ?: ?)[\"']?|password: )[^\s\"',;&]+", re.IGNORECASE),
+    re.compile(rf"(?P<before>({_PRIVATE_NAMES})(=|[\"'] ?: ?)[\"']?|password: [\"']?)[^\s\"',;&]+", re.IGNORECASE),
+    # In a chain of errors, plain words follow "token: ". So the name is a variable's, or the value has a digit.
+    re.compile(r"(?P<before>(SECRET|TOKEN|KEY): [\"']?)[^\s\"',;&]+"),
+    re.compile(rf"(?P<before>({_PRIVATE_NAMES}): [\"']?)(?=[\w+/=.-]{{0,256}}\d)[\w+/=.-]{{8,}}", re.IGNORECASE),
 )
 
 
