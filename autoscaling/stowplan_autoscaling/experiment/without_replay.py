@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -94,6 +95,16 @@ def _with_survey(metrics: Mapping[str, float], whole: LoadedSimulation) -> dict[
     return values
 
 
+def _placed_beside_pending(whole: LoadedSimulation) -> dict[str, int]:
+    """Return how many pods have a node, for each workload with pods stuck in Pending. A run may place them all."""
+    stuck = [symptom.objects[0] for symptom in read_symptoms(whole.source) if symptom.cause == "pending"]
+    node_map = read_node_map(Path(whole.source).parent) if stuck else None
+    if node_map is None:
+        return {}
+    placed = Counter(pod.owner for pod in node_map.pods if pod.node)
+    return {name: placed[name] for name in stuck}
+
+
 def _measures(
     whole: LoadedSimulation, today: LoadedSimulation, short: RunReport, capacities: Mapping[str, Capacity]
 ) -> Measures:
@@ -105,7 +116,10 @@ def _measures(
     unplaced = (found for found in findings if has_trait(found, Trait.LACKS_NODE | Trait.REFUSED))
     lacking = {name for found in unplaced for name in found.objects}
     hosts = Placement(today).hosts
-    costs = RecordedCosts(cluster, capacities, {name: hosts[name].total() for name in lacking})
+    placed = {name: hosts[name].total() for name in lacking}
+    if whole.recording is None:
+        placed |= _placed_beside_pending(whole)
+    costs = RecordedCosts(cluster, capacities, placed)
     down = {str(symptom.evidence.get("down")) for symptom in read_symptoms(whole.source)}
     findings += map(Fixes(today).added_to, spare_replica_findings(today, lacking | down))
     return Measures(
