@@ -53,6 +53,8 @@ _TOPICS_OF_OUTAGES: Final = {
 _TOPICS_OF_SYMPTOMS: Final = {
     **dict.fromkeys(("pending", "scheduler", "gated", "claim"), (Topic.PENDING,)),
     **dict.fromkeys(("image", "crash", "unready", "not-started", "volume-in-use"), (Topic.CONTAINERS,)),
+    **dict.fromkeys(("container-not-created", "readiness-gate"), (Topic.CONTAINERS,)),
+    "stuck-terminating": (Topic.TERMINATING,),
     **dict.fromkeys(("autoscaler", "no-request", "at-max"), (Topic.SCALING,)),
     **dict.fromkeys(("drain", "drain-unhealthy", "cordoned"), (Topic.SCALE_DOWN, Topic.BUDGET)),
     "no-scale-up": (Topic.PENDING, Topic.SCALE_UP),
@@ -78,10 +80,16 @@ def _topics(found: Finding) -> set[Topic]:
     """Return the topics that can explain a finding. A crash does not explain that a workload has only one replica."""
     if found.code == SYMPTOM:
         return set(_TOPICS_OF_SYMPTOMS.get(found.cause) or set(Topic) - {Topic.SCALE_DOWN, Topic.FAILED_POD})
+    if _is_of_failing_group(found):
+        return {Topic.SCALE_UP, Topic.PENDING}
     if found.code == "no-ready-pod":
         return set(_TOPICS_OF_OUTAGES.get(found.cause, ()))
     of_traits = {topic for trait, topic in _TOPICS_OF_TRAITS.items() if has_trait(found, trait)}
     return of_traits.union(_TOPICS_OF_CODES.get(found.code, ()))
+
+
+def _is_of_failing_group(found: Finding) -> bool:
+    return found.evidence.get("reason") == "scale-up-fails"
 
 
 def _objects(found: Finding, nodes: Sequence[SurveyedNode]) -> list[str]:
@@ -89,6 +97,9 @@ def _objects(found: Finding, nodes: Sequence[SurveyedNode]) -> list[str]:
     if (found.code, found.cause) == (SYMPTOM, "no-scale-up"):
         # The scheduler only says that there is no node.
         return [str(found.evidence.get("pool")), CLUSTER_AUTOSCALER, *found.objects]
+    if _is_of_failing_group(found):
+        # The pod's Event only says that the group is in backoff.
+        return [CLUSTER_AUTOSCALER, *found.objects]
     if found.code == SYMPTOM and "pod" in found.evidence:
         # Other pods of the workload may be broken in another way.
         pod = Key("Pod", Key.parse(found.objects[0]).namespace, str(found.evidence["pod"]))

@@ -92,7 +92,7 @@ def _with_facts(found: Finding, symptoms: Sequence[report.Finding]) -> Finding:
     for symptom in symptoms:
         is_down = "down" in symptom.evidence
         is_unready = has_trait(found, Trait.NOT_READY) and not found.cost.outage_seconds
-        if is_down and (is_unready or has_trait(found, Trait.RECORDED)):
+        if is_down and (is_unready or found.code == "no-ready-pod" or has_trait(found, Trait.RECORDED)):
             evidence["down"] = symptom.evidence["down"]
         # An outage, or a count of kills, has the duration of a symptom only if no pod is spared.
         needs_all_pods = found.cost.outage_seconds or has_trait(found, Trait.RECORDED)

@@ -60,6 +60,8 @@ _BAD_CONDITIONS: Final = {
 }
 _INTENDED: Final = frozenset({"ScalingDisabled", "ScaledObjectPaused", "ScaledJobPaused"})
 """The reasons of an autoscaler that is paused, or whose workload is scaled to zero."""
+_NOT_CREATED: Final = frozenset({"CreateContainerConfigError", "CreateContainerError"})
+"""A container that waits for one of these reasons has not run, so no log tells why."""
 
 
 class _Symptom(NamedTuple):
@@ -77,6 +79,7 @@ def symptoms_of(
     """Return at most one finding for each broken workload, autoscaler, budget, pool and node."""
     snapshot = _Snapshot(objects, Owners(objects, history or NO_HISTORY), messages)
     of_pods = list(snapshot.pod_findings())
+    of_pods += snapshot.terminating_findings(skipped={found.objects[0] for found in of_pods})
     return [*of_pods, *snapshot.condition_findings(skipped={found.objects[0] for found in of_pods})]
 
 
@@ -91,6 +94,10 @@ class _Snapshot:
         for pod in self._of("Pod"):
             owner = controller_key(pod)
             self._pods[owners.top(owner) if owner and owner.kind != "Node" else key_of(pod)].append(pod)
+        self._terminating: dict[Key, list[Object]] = defaultdict(list)
+        for pod in objects:
+            if pod["kind"] == "Pod" and dig(pod, "metadata", "deletionTimestamp") and (owner := controller_key(pod)):
+                self._terminating[owners.top(owner)].append(pod)
         self._lost_nodes = {key_of(node).name for node in self._of("Node") if _is_unready(node)}
         # A claim that waits for its first consumer is Pending only because its pod is.
         lazy = {
@@ -135,6 +142,27 @@ class _Snapshot:
                 evidence |= self._lasted(map(_broken_since, pods), max)
             yield finding(SYMPTOM, [str(workload)], FindingCost(), cause=cause, **evidence)
 
+    def terminating_findings(self, skipped: Collection[str]) -> Iterator[Finding]:
+        """Yield a finding for each workload that lacks pods because it waits for old ones that do not go."""
+        if self._now is None:
+            return
+        for workload in sorted(filter(_waits_for_old_pods, self._objects), key=key_of):
+            key, wanted = key_of(workload), dig(workload, "spec", "replicas")
+            live = [pod for pod in self._pods.get(key, ()) if dig(pod, "status", "phase") in ("Pending", "Running")]
+            # The deletionTimestamp is the end of the grace period.
+            stuck = [pod for pod in self._terminating[key] if self._has_lasted(pod["metadata"]["deletionTimestamp"])]
+            if not stuck or str(key) in skipped or not isinstance(wanted, int) or len(live) >= wanted:
+                continue
+            evidence: dict[str, float | str] = {"pods": len(stuck), "pod": key_of(stuck[0]).name}
+            if (node := str(dig(stuck[0], "spec", "nodeName"))) in self._lost_nodes:
+                evidence["node"] = node
+            if not live and all(map(_is_unready, self._terminating[key])):
+                evidence["down"] = str(key)
+                evidence |= self._lasted(map(_broken_since, self._terminating[key]), min)
+            else:
+                evidence |= self._lasted(pod["metadata"]["deletionTimestamp"] for pod in stuck)
+            yield finding(SYMPTOM, [str(key)], FindingCost(), cause="stuck-terminating", **evidence)
+
     def _lasted(self, timestamps: Iterable[object], choose: Callable[[list[float]], float] = max) -> dict[str, float]:
         """Return the evidence of how long before the snapshot a state began. It is empty if that is not known."""
         begins = [begin for begin in map(seconds_of, timestamps) if begin is not None]
@@ -151,6 +179,8 @@ class _Snapshot:
             return self._why_pending(pod) if self._has_lasted(dig(pod, "metadata", "creationTimestamp")) else None
         if failure := container_failure(pod):
             cause = "image" if "Image" in failure.reason else "crash"
+            if failure.reason in _NOT_CREATED:
+                cause = "container-not-created"
             return _Symptom(cause, f"container {failure.container}: {failure.reason}")
         is_stuck = dig(pod, "status", "phase") == "Pending" and self._has_lasted(_broken_since(pod))
         if is_stuck and (held := volume_holder(pod, self._pods, self._of("PersistentVolumeClaim"))):
@@ -160,6 +190,8 @@ class _Snapshot:
             return _Symptom("not-started")
         since = _condition(pod, "Ready").get("lastTransitionTime")
         if _runs_for_good(pod) and _is_unready(pod) and self._has_lasted(since, LONGEST_START / NANOS):
+            if _condition(pod, "Ready").get("reason") == "ReadinessGatesNotReady":
+                return _Symptom("readiness-gate", _closed_gate(pod))
             return _Symptom("not-started" if _has_no_log(pod) else "unready")
         return None
 
@@ -250,6 +282,18 @@ class _Snapshot:
 
 def _condition(value: Object, name: str) -> Object:
     return next((found for found in entries(at(value, "status"), "conditions") if found.get("type") == name), {})
+
+
+def _waits_for_old_pods(workload: Object) -> bool:
+    """Return whether a workload creates a pod only when the one that it replaces has gone."""
+    kind, strategy = str(workload["kind"]), str(dig(workload, "spec", "strategy", "type"))
+    return kind == "StatefulSet" or (kind, strategy) == ("Deployment", "Recreate")
+
+
+def _closed_gate(pod: Object) -> str:
+    """Return the first readiness gate of a pod whose condition is not true, or the empty string."""
+    gates = (str(gate.get("conditionType")) for gate in entries(at(pod, "spec"), "readinessGates"))
+    return next((gate for gate in gates if str(_condition(pod, gate).get("status")) != "True"), "")
 
 
 def _attempts(pod: Object) -> dict[str, float | str]:

@@ -27,6 +27,8 @@ class Topic(StrEnum):
     """Why a pod with a node does not start, or is not ready."""
     FAILED_POD = "failed-pod"
     """Why a pod has ended for good. An evicted pod stays for days, and says nothing about its successors."""
+    TERMINATING = "terminating"
+    """Why a deleted pod does not go."""
     WORKLOAD = "workload"
     """Why a controller creates no pods, or does not finish."""
     SCALING = "scaling"

@@ -194,6 +194,10 @@ def test_the_colours_of_a_log_are_dropped():
         'Get "https://blob/layer?sig=hunter2&se=1": timeout',
         "host=db DB_PASSWORD=hunter2 failed",
         '{"token": "hunter2"}',
+        "{'password': 'hunter2'}",
+        'password: "hunter2"',
+        "AWS_SECRET_ACCESS_KEY: hunter2",
+        "token: ghp_hunter2",
         "Authorization: Bearer hunter2hunter2hunter2",
     ],
 )
@@ -244,3 +248,42 @@ def test_the_pod_of_a_job_is_stuck_only_if_the_kubelet_says_so():
     assert causes(pod) == []
     no_address = event(pod, "FailedCreatePodSandBox", "failed to assign an IP address")
     assert causes(pod, no_address) == [("Pod shop/api-5d8f7c-p0", "not-started")]
+
+
+def test_the_cause_in_a_chain_of_errors_is_not_masked():
+    text = "failed to fetch token: WebIdentityErr: failed to get secret: serviceaccounts not found"
+    assert short_text(text) == text
+
+
+def test_a_container_that_cannot_be_created_has_no_log_to_read():
+    dump = workload(failing("CreateContainerConfigError", "Pending", restarts=0))
+    (symptom,) = symptoms_of([node(), *dump])
+    assert (symptom.cause, "logs" in symptom.action.command) == ("container-not-created", False)
+
+
+def test_a_closed_readiness_gate_is_named():
+    status = {"phase": "Running", "conditions": [condition("Ready", "False", "ReadinessGatesNotReady")]}
+    (symptom,) = symptoms_of(redact_dump([node(), *workload(status, readinessGates=[{"conditionType": "lb/api"}])]))
+    assert (symptom.cause, symptom.evidence["detail"], symptom.action.command) == ("readiness-gate", "lb/api", "")
+
+
+@pytest.mark.parametrize(
+    ("kind", "spec", "deleted", "is_stuck"),
+    [
+        ("StatefulSet", {"replicas": 1}, "09:00", True),
+        ("StatefulSet", {"replicas": 1}, "11:59", False),
+        ("StatefulSet", {"replicas": 0}, "09:00", False),
+        ("Deployment", {"replicas": 1, "strategy": {"type": "Recreate"}}, "09:00", True),
+        ("Deployment", {"replicas": 1}, "09:00", False),
+    ],
+)
+def test_a_workload_that_waits_for_a_terminating_pod_is_down(kind, spec, deleted, is_stuck):
+    owner = dumped(kind, "db", "apps/v1", spec=spec)
+    status = {"phase": "Running", "conditions": [condition("Ready", "False")]}
+    pod = dumped("Pod", "db-0", owner=owner, spec={"nodeName": "a"}, status=status)
+    pod["metadata"]["deletionTimestamp"] = f"2026-03-02T{deleted}:00Z"
+    events = [event(pod, "FailedKillPod", "the network plugin failed"), event(pod, "Unhealthy", "probe failed")]
+    dump = redact_dump([node(), owner, pod, *events])
+    found = [(symptom.cause, symptom.evidence["down"]) for symptom in symptoms_of(dump)]
+    assert found == ([("stuck-terminating", f"{kind} shop/db")] if is_stuck else [])
+    assert [message.quote.reason for message in messages_of(dump)] == ["FailedKillPod"]

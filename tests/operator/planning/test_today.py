@@ -5,6 +5,9 @@ from copy import deepcopy
 
 import pytest
 
+from stowplan_autoscaling.loading.pools.autoscaler_groups import failing_groups
+from support.broken_dumps import condition, dumped, pending
+from support.broken_dumps import node as dumped_node
 from support.drill_clusters import Cluster
 from support.eks_dump import stored
 from support.priced_clusters import NODE, candidates, grouped, plan
@@ -35,6 +38,15 @@ def in_backoff(cluster):
     status["nodeGroups"][0]["scaleUp"] = {"status": "Backoff", "backoffInfo": {"errorMessage": "no addresses"}}
     config_map["data"]["status"] = json.dumps(status)
     return cluster
+
+
+def test_the_status_of_an_autoscaler_before_1_30_shows_a_backoff_too():
+    times = "               LastProbeTime:      2026-01-05\n               LastTransitionTime: 2026-01-05\n"
+    groups = (
+        f"  Name:        {name}\n  Health:      Healthy (ready=2)\n{times}  ScaleUp:     {state} (ready=2)\n{times}\n"
+        for name, state in (("calm", "NoActivity"), ("spot", "Backoff"), ("growing", "InProgress"))
+    )
+    assert failing_groups("NodeGroups:\n" + "".join(groups)) == {"spot"}
 
 
 def one_node_group():
@@ -73,6 +85,9 @@ def test_a_group_in_backoff_is_the_cause_and_launches_nothing(tmp_path):
     (outage,) = [one for one in found.values() if one["objects"] == ["Deployment shop/orders"]]
     assert outage["evidence"]["reason"] == "scale-up-fails"
     assert not outage["edits"]
+    assert "no addresses" in outage["quote"]["text"]
+    assert outage["title"].startswith("Deployment shop/orders has had no ready pod for ")
+    assert outage["why"][0] == "Its pods were Pending."
 
 
 @pytest.mark.parametrize(
@@ -89,6 +104,8 @@ def test_a_pod_that_a_run_gets_a_node_for_shows_that_the_autoscaler_does_not_act
     found = findings(tmp_path, with_pending_pod(one_node_group()), "--no-replay")
     assert found["broken-in-snapshot", "no-scale-up"]["objects"] == ["Deployment shop/orders"]
     assert all(one["trial"] != "fixed" for one in found.values())
+    costs = {share["name"]: share["monthly"] for share in candidates(tmp_path)[0]["allocation"]["byWorkload"]}
+    assert (costs.get("Deployment shop/orders", 0), costs["Deployment shop/web"] > 0) == (0, True)
 
 
 @pytest.mark.parametrize(("budget", "is_used_up"), [(None, True), ("1", True), ("2", False)])
@@ -171,3 +188,21 @@ def test_idle_replicas_are_a_finding_if_memory_holds_them(tmp_path, memory, is_h
     reading = {"name": "memory", "current": {"averageUtilization": memory}}
     hpa["status"]["currentMetrics"].append({"type": "Resource", "resource": reading})
     assert (("hpa-held-by-memory", "") in findings(tmp_path, cluster, "--no-replay")) == is_held
+
+
+def test_a_daemon_whose_host_port_is_taken_names_the_holder_and_no_figure_of_the_run(tmp_path):
+    spec = {"containers": [{"name": "main", "image": "a:1", "ports": [{"containerPort": 9100, "hostPort": 9100}]}]}
+    term = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["a"]}]}
+    pinned = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [term]}}}
+    running = {"phase": "Running", "conditions": [condition("Ready", "True")]}
+    cluster = Cluster(0)
+    cluster.add(dumped_node())
+    for name, place, status in (("old", {"nodeName": "a"}, running), ("new", {"affinity": pinned}, pending())):
+        labels = {"app": name}
+        shape = {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": spec}}
+        daemon = dumped("DaemonSet", name, "apps/v1", spec=shape)
+        cluster.add(daemon)
+        cluster.add(dumped("Pod", f"{name}-a", owner=daemon, labels=labels, spec=spec | place, status=status))
+    found = findings(tmp_path, cluster, "--no-replay")["replicas-not-ready", ""]
+    assert found["title"] == "DaemonSet shop/new has had no ready pod for 4 h"
+    assert found["why"] == ["Its hostPort 9100 is taken on its nodes by DaemonSet shop/old."]

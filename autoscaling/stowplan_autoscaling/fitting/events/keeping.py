@@ -31,6 +31,7 @@ class _Subject:
     uid: str
     created: float
     outdated: frozenset[str]
+    is_terminating_pod: bool
     events: list[Event] = field(default_factory=list)
 
 
@@ -60,7 +61,8 @@ class EventKeeper:
         outdated = _outdated_reasons(value) if value["kind"] == "Pod" else frozenset[str]()
         # The kubelet's Events about a static pod have the UID that its mirror pod keeps in this annotation.
         uid = text_in(at(metadata, "annotations"), MIRROR_ANNOTATION) or text_in(metadata, "uid")
-        subject = _Subject(uid=uid, created=created_at(value), outdated=outdated)
+        is_terminating = value["kind"] == "Pod" and bool(metadata.get("deletionTimestamp"))
+        subject = _Subject(uid=uid, created=created_at(value), outdated=outdated, is_terminating_pod=is_terminating)
         self._subjects[subject_key(value["kind"], metadata)] = subject
         for event in status_events(value):
             self._keep(event, subject)
@@ -83,6 +85,9 @@ class EventKeeper:
     def _keep(self, event: Event, subject: _Subject) -> None:
         if event.reason in subject.outdated or self.is_full:
             return
+        if subject.is_terminating_pod and event.reason != reasons.FAILED_KILL_POD:
+            # The probes of every pod fail while it stops.
+            return
         events = [kept for kept in subject.events if not _is_same(kept, event)]
         same = [kept for kept in subject.events if _is_same(kept, event)]
         events.append(_latest([*same, event]))
@@ -104,7 +109,8 @@ def keeper_of(objects: Sequence[Object]) -> EventKeeper:
 
 def _pod_state(pod: Object) -> tuple[object, ...]:
     waits = (text_in(at(container, "state", "waiting"), "reason") for container in container_statuses(pod))
-    return text_in(at(pod, "status"), "phase"), bool(dig(pod, "spec", "nodeName")), *waits
+    is_terminating = bool(dig(pod, "metadata", "deletionTimestamp"))
+    return text_in(at(pod, "status"), "phase"), bool(dig(pod, "spec", "nodeName")), is_terminating, *waits
 
 
 def _outdated_reasons(pod: Object) -> frozenset[str]:

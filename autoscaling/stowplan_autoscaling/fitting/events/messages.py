@@ -75,6 +75,8 @@ class _Relatives:
             return Topic.SCALE_DOWN
         if event.subject.kind == "Pod":
             pod = self._objects[event.subject]
+            if dig(pod, "metadata", "deletionTimestamp"):
+                return Topic.TERMINATING
             if dig(pod, "status", "phase") == "Failed":
                 return Topic.FAILED_POD
             return Topic.CONTAINERS if dig(pod, "spec", "nodeName") else Topic.PENDING

@@ -17,6 +17,7 @@ class Weight(IntEnum):
 
 KILLING: Final = "Killing"
 """The kubelet restarts a container, and names the probe or hook that failed. It also stops deleted pods so."""
+FAILED_KILL_POD: Final = "FailedKillPod"
 FAILED_CREATE: Final = "FailedCreate"
 SCALE_UP_FAILED: Final = "ScaleUpFailed"
 UNHEALTHY: Final = "Unhealthy"
@@ -113,6 +114,7 @@ _WEIGHTS: Final = {
         NOT_TRIGGER_SCALE_UP,
         "FailedScaleUp",
         "FailedToScaleUpGroup",
+        "ScaleUpTimedOut",
         SCALE_UP_FAILED,
         "InsufficientCapacityError",
     ),

@@ -80,7 +80,7 @@ def _is_autoscaler_status(value: Object) -> bool:
 
 def _is_broken_pod(pod: Object) -> bool:
     phase = dig(pod, "status", "phase")
-    if phase == "Succeeded" or dig(pod, "metadata", "deletionTimestamp"):
+    if phase == "Succeeded":
         return False
     return phase != "Running" or any(_bad_conditions(pod))
 

@@ -13,6 +13,7 @@ _PODS: Final = "{object} has {pods:pod}"
 _NO_DRAIN: Final = "Node {node} is cordoned and cannot be drained"
 _NO_EVICTION: Final = "{object} allows no eviction of {by}"
 _CONDITION: Final = "{many:its|their} condition {detail}"
+_DESCRIBE: Final = Next("read the Events of such a pod", "kubectl describe pod -n {namespace} {pod}")
 
 CODES: Final = {
     SYMPTOM: Code(
@@ -52,13 +53,28 @@ CODES: Final = {
                 title=_PODS + " with a failing container ({detail})",
                 if_known=("that container has restarted {restarts:time}", "its last exit code was {exit_code}"),
             ),
+            "container-not-created": Cause(
+                title=_PODS + " with a container that cannot be created ({detail})",
+                fix=_DESCRIBE,
+            ),
+            "readiness-gate": Cause(
+                "the containers are ready, but a readiness gate is not{detail: (%)}",
+                "check the controller that sets the gate's condition, such as that of a load balancer",
+                title=_PODS + " stuck without becoming Ready",
+            ),
+            "stuck-terminating": Cause(
+                "it creates a new pod only when the old one has gone",
+                _DESCRIBE,
+                title=_PODS + " stuck in Terminating",
+                if_known=("the pod's node {node} is not ready",),
+            ),
             "unready": Cause(
                 fix=Next("read the log of such a pod", "kubectl logs -n {namespace} {pod} --all-containers"),
                 title=_PODS + " stuck without becoming Ready",
             ),
             "not-started": Cause(
                 "{pods:it has a node|they have nodes}, but the kubelet has started no container",
-                Next("read the Events of such a pod", "kubectl describe pod -n {namespace} {pod}"),
+                _DESCRIBE,
                 title=_PODS + " stuck before the first start",
             ),
             "refused": Cause(

@@ -22,6 +22,8 @@ _Found = TypeVar("_Found", bound=Finding)
 
 USAGE_UNIT: Final = "core-second"
 """The evidence `unit` of a finding about recorded usage: its `cost.unserved` is CPU time, not requests."""
+_SAID_BY_DOWN: Final = ("no-ready-pod", "replicas-not-ready")
+"""The titles of these codes add nothing to the statement that a workload is down."""
 _OPTIONAL: Final = {
     **dict.fromkeys(("detail", "said", "present", "policies", "meant", "claims", "also", "decided", "by", "seen"), ""),
     "bound": "limit of the node pool",
@@ -109,16 +111,19 @@ def _clauses(found: Finding, seeds: Sequence[Finding], fields: dict[str, Any]) -
         fields = fields | {"detail": "", "reasons": ""}
     template = _title_template(found, code, cause)
     title, causes = fill(template, fields), _why(cause, fields)
-    figures = list(filter(None, (*(fill(clause, fields) for clause in code.why), fields.get("need"))))
+    # The replica time is that of the run, and the real cluster's duration replaces it.
+    why = () if found.code == "replicas-not-ready" and "lasted" in fields else code.why
+    figures = list(filter(None, (*(fill(clause, fields) for clause in why), fields.get("need"))))
     reason = REASONS.get(str(found.evidence.get("reason")))
     reasons = _reason_clauses(reason, fields) if reason else []
     more = []
     lasted = number_range(fields["lasted"], "duration") if "lasted" in fields else ""
     if down := fields.get("down"):
         # That a workload is down matters most, so its symptom becomes the first cause.
-        causes.insert(0, fill(template, fields | {"object": "it"}) if down == fields["object"] else title)
+        if found.code not in _SAID_BY_DOWN:
+            causes.insert(0, fill(template, fields | {"object": "it"}) if down == fields["object"] else title)
         title = f"{down} has had no ready pod for {lasted}" if lasted else f"{down} has no ready pod"
-    elif lasted and not any(":duration}" in text for text in (template, *code.why)):
+    elif lasted and not any(":duration}" in text for text in (template, *why)):
         more.append(f"this has lasted {lasted}")
     more += [_unserved(found, seeds), _still_kept(found, fields)]
     return _Clauses(title, fill(code.where, fields), causes, figures, reasons, [clause for clause in more if clause])
