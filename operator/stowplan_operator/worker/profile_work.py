@@ -9,6 +9,8 @@ import msgspec
 
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 
+from .settings import Mode
+
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
@@ -44,11 +46,18 @@ class ProfileWork(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
 
 
 class LabelledNamespaces:
-    """The namespaces with the label stowplan.io/profile, and the newest pod that each got while it had its label."""
+    """The namespaces with the label stowplan.io/profile, and the newest pod that each got while it had its label.
+
+    Where only some workloads set schedulerName, the newest pod would say yes and no in turn. So a stray, which is a pod
+    that misses the profile after another has reached it, stands for its namespace as long as it runs.
+    """
 
     def __init__(self) -> None:
         self._labels: dict[str, str] = {}
         self._arrivals: dict[str, Arrival] = {}
+        self._reached: set[str] = set()
+        self._strays: dict[str, tuple[str, Arrival]] = {}
+        """The namespace and the arrival of each stray, by its UID."""
 
     def namespace_changed(self, namespace: Namespace, *, is_gone: bool) -> None:
         """Take the newest state of a namespace."""
@@ -56,6 +65,8 @@ class LabelledNamespaces:
         label = "" if is_gone else namespace.metadata.labels.get(PROFILE_LABEL, "")
         if self._labels.pop(name, "") != label:
             self._arrivals.pop(name, None)
+            self._reached.discard(name)
+            self._strays = {uid: stray for uid, stray in self._strays.items() if stray[0] != name}
         if label:
             self._labels[name] = label
 
@@ -65,13 +76,24 @@ class LabelledNamespaces:
         label = self._labels.get(namespace)
         if label is None or _is_left_alone(pod):
             return
-        own = [profile.scheduler_name for profile in profiles if profile.profile == label]
-        if own and scheduler in (DEFAULT_SCHEDULER_NAME, *own):
-            self._arrivals[namespace] = Arrival(pod.metadata.creation_timestamp or "", scheduler)
+        active = (profile for profile in profiles if profile.mode == Mode.ACTIVE)
+        own = [profile.scheduler_name for profile in active if profile.profile == label]
+        if not own or scheduler not in (DEFAULT_SCHEDULER_NAME, *own):
+            return
+        arrival = self._arrivals[namespace] = Arrival(pod.metadata.creation_timestamp or "", scheduler)
+        if scheduler in own:
+            self._reached.add(namespace)
+        elif namespace in self._reached:
+            self._strays[pod.metadata.uid] = namespace, arrival
+
+    def pod_ended(self, uid: str) -> None:
+        """Forget a pod that has finished or was deleted."""
+        self._strays.pop(uid, None)
 
     def arrivals(self, profile: str) -> dict[str, Arrival | None]:
-        """Return the newest pod of each namespace whose label names a SchedulerProfile."""
-        return {name: self._arrivals.get(name) for name, label in sorted(self._labels.items()) if label == profile}
+        """Return the newest stray, or else the newest pod, of each namespace whose label names a SchedulerProfile."""
+        newest = self._arrivals | dict(self._strays.values())
+        return {name: newest.get(name) for name, label in sorted(self._labels.items()) if label == profile}
 
 
 def _is_left_alone(pod: Pod) -> bool:

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from stowplan_operator.handlers.observed import Health, WorkerReport, heard
 from stowplan_operator.resources.profile_status import SchedulerProfileStatus
+from stowplan_operator.worker.settings import Mode
 from stowplan_scheduler.objects import Namespace, ObjectMeta, OwnerReference
 from stowplan_scheduler.timestamps import format_time
 from support import machines
@@ -34,7 +35,9 @@ class Site:
     def create(self, name, scheduler, where="images", metadata=None, **spec):
         pod = waiting(name, scheduler=scheduler)
         metadata = {"namespace": where, "creation_timestamp": format_time(self.cluster.now), **(metadata or {})}
-        self.desk.see(replace(pod, metadata=replace(pod.metadata, **metadata), spec=replace(pod.spec, **spec)))
+        pod = replace(pod, metadata=replace(pod.metadata, **metadata), spec=replace(pod.spec, **spec))
+        self.desk.see(pod)
+        return pod
 
     def report(self, after=30):
         """Return the Events that the worker's next report causes."""
@@ -77,6 +80,25 @@ def test_a_pod_that_misses_the_profile_is_reported_until_one_reaches_it():
     site.create("b", "dense")
     site.report()
     assert "Unrouted" not in site.cluster.shown("dense")
+
+
+def test_a_namespace_that_is_half_patched_stays_reported_until_the_pod_that_missed_has_ended():
+    site = Site(namespace("images"))
+    site.create("patched", "dense")
+    stray = site.create("forgotten", DEFAULT)
+    site.create("patched-again", "dense")
+    assert site.report() == [("Warning", "PodsNotRouted")]
+    site.desk.lose(stray)
+    site.report()
+    assert "Unrouted" not in site.cluster.shown("dense")
+
+
+def test_a_pod_that_came_while_the_profile_was_a_shadow_is_not_reported():
+    shadow = machines.profile("dense", Mode.SHADOW, profile="dense")
+    site = Site()
+    site.desk = Desk(namespace("images"), given=machines.settings(shadow))
+    site.create("a", DEFAULT)
+    assert site.report() == []
 
 
 def test_removing_the_label_ends_the_report():
