@@ -238,6 +238,24 @@ def test_an_account_without_rights_is_told_which_ones_are_missing(bench: Operato
         assert "create pods/binding" in line
 
 
+def test_a_definition_that_lacks_new_fields_of_the_status_gets_the_others(
+    bench: OperatorBench, repository: Path, tmp_path: Path
+) -> None:
+    fields = "/spec/versions/0/schema/openAPIV3Schema/properties/status/properties"
+    older = [{"op": "remove", "path": f"{fields}/{name}"} for name in ("work", "running/properties/strategy")]
+    bench.kubectl("patch", "customresourcedefinition", DEFINITION, "--type=json", "--patch", json.dumps(older))
+    bench.profiles.create("dense", **PACK)
+    with bench.operator(tmp_path) as operator:
+        bench.wait(operator, "dense", Ready="True")
+        operator.until(lambda: "pending" in bench.profiles.read("dense")["status"], "the figures are written")
+        warnings = operator.records("the CRD lacks a field of the status: apply the CRDs of this version")
+        assert sorted(record["field"] for record in warnings) == ["status.running.strategy", "status.work"]
+        bench.kubectl("apply", "--kustomize", str(repository / "crds"))
+        bench.create_pods("dense", "older", 1)
+        operator.until(lambda: "work" in bench.profiles.read("dense")["status"], "the new field is written")
+        assert operator.stop() == 0
+
+
 def test_a_kind_that_vanishes_ends_the_operator_with_a_reason_and_the_next_says_what_to_apply(
     bench: OperatorBench, repository: Path, tmp_path: Path
 ) -> None:

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import logging
+import re
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Final
 
 from stowplan_operator.api.apply import apply_status
 from stowplan_operator.api.client import ApiClient
-from stowplan_operator.api.errors import ConflictError, NotFoundError
+from stowplan_operator.api.errors import ApiError, ConflictError, NotFoundError
 from stowplan_operator.api.events import EventRecord, EventWriter, ObjectReference
 
 from .listing import OURS
@@ -19,6 +21,8 @@ from .transitions import Happening
 from .write_budget import WriteBudget
 
 log = logging.getLogger("stowplan.operator")
+
+_UNDECLARED: Final = re.compile(r"\.status\.([\w.]+): field not declared in schema")
 
 
 class StatusWriter:
@@ -38,6 +42,8 @@ class StatusWriter:
         self._budget = WriteBudget()
         self._held_back: set[str] = set()
         """UIDs of objects of which that was said: once is enough."""
+        self._undeclared: set[tuple[str, str]] = set()
+        """The kinds and fields about which the log has said that the CRD lacks them."""
 
     async def write(self, write: StatusWrite) -> float:
         """Apply one status, and tell what there is to tell about it; 0, or the seconds that it has to wait.
@@ -57,16 +63,7 @@ class StatusWriter:
     async def apply(self, write: StatusWrite) -> None:
         """Write a status at once, whatever the rate limit says. Raises ApiError."""
         try:
-            # By force: what we write there is ours, whoever edited it by hand. Conditions of others are not touched.
-            found = await apply_status(
-                self._client,
-                OURS[write.kind],
-                write.name,
-                write.uid,
-                STATUS_MANAGER,
-                {"status": write.status},
-                force=True,
-            )
+            found = await self._apply_declared(write, write.status)
         except NotFoundError:
             self._objects.gone(write.kind, write.name, write.uid)
             return
@@ -79,6 +76,34 @@ class StatusWriter:
                 "condition", extra={"object": f"{each.kind} {each.name}", "condition": each.action, "why": each.note}
             )
             self._events.emit(event_of(each))
+
+    async def _apply_declared(self, write: StatusWrite, status: Mapping[str, Any]) -> dict[str, Any]:
+        """Apply a status without the fields that an older CRD lacks, and return the object. Raises ApiError."""
+        try:
+            # By force: what we write there is ours, whoever edited it by hand. Conditions of others are not touched.
+            return await apply_status(
+                self._client, OURS[write.kind], write.name, write.uid, STATUS_MANAGER, {"status": status}, force=True
+            )
+        except ApiError as error:
+            fields, declared = _UNDECLARED.findall(error.message), status
+            for field in fields:
+                declared = _without(declared, field.split("."))
+            if declared == status:
+                raise
+        for field in fields:
+            if (write.kind, field) not in self._undeclared:
+                self._undeclared.add((write.kind, field))
+                about = {"kind": write.kind, "field": f"status.{field}"}
+                log.warning("the CRD lacks a field of the status: apply the CRDs of this version", extra=about)
+        return await self._apply_declared(write, declared)
+
+
+def _without(value: Mapping[str, Any], path: Sequence[str]) -> Mapping[str, Any]:
+    name, *rest = path
+    if not rest:
+        return {key: part for key, part in value.items() if key != name}
+    inner = value.get(name)
+    return {**value, name: _without(inner, rest)} if isinstance(inner, Mapping) else value
 
 
 def event_of(happening: Happening) -> EventRecord:
