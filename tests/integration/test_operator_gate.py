@@ -34,7 +34,9 @@ def test_a_gate_passes_a_good_profile_and_keeps_it_running_when_it_refuses_the_n
                 metadata = {"name": name, "labels": {"stowplan.io/profile": label}}
                 sure(api.create({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}))
             operator.until(lambda: status().get("pending") == 2, "the pods are counted without a worker")
-            assert bench.kubectl("get", "sprof", "--no-headers").split()[2:5] == ["Stopped", "False", "2"]
+            header, row = bench.kubectl("get", "sprof").splitlines()
+            cells = [row[header.index(column) :].split()[0] for column in ("MODE", "READY", "PENDING")]
+            assert cells == ["Stopped", "False", "2"]
             operator.until(lambda: "PodsNotScheduled" in warnings_about(api, "packer"), "the pods are reported")
             operator.until(lambda: "ProfileNotFound" in warnings_about(api, "typo"), "the label is reported")
             assert (warnings_about(api, "right"), operator.metric("stowplan_namespace_profile_missing")) == (set(), 1)
