@@ -1,13 +1,16 @@
 """Each proposer is broken on a fault that it would repair, and its wrong edit is never called a fix."""
 
+import json
+from copy import deepcopy
 from functools import partial
 from typing import NamedTuple
 
+import numpy as np
 import pytest
 
 from autoscaling.cosim import test_gpus
 from autoscaling.cosim.diagnosis import test_binding_rules as rules
-from autoscaling.cosim.scenes import deployment, scene
+from autoscaling.cosim.scenes import deployment, scene, steps, visits
 from autoscaling.cosim.test_supply import pooled
 from autoscaling.cosim.volume_scenes import claim, storage_class, volume
 from autoscaling.drills import test_drills, test_needs
@@ -21,8 +24,11 @@ from stowplan_autoscaling.experiment.runner import InProcess
 from stowplan_autoscaling.experiment.short_runs import ShortRuns
 from stowplan_autoscaling.results.findings.codes import CODES, REASONS
 from stowplan_autoscaling.results.findings.edits import Fixes
-from support import job_pods
+from support import job_pods, priced_clusters
+from support.commands import invoke
 from support.drill_clusters import ZONE, Cluster
+from support.prometheus import serving
+from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, hpa
 from support.simulations import write
 
 from . import test_one_fix, test_printed_commands, test_remedies
@@ -114,12 +120,88 @@ def churning():
     return cluster
 
 
+def overloaded():
+    """Return a scene in which one pod with ten threads serves 100 of 180 requests a second, and has CPU to spare."""
+    demand = visits(steps(("0s", 180)), cpuPerRequest="1m", waitPerRequest="99ms", threads=10, timeout="1s")
+    return scene(deployment(), demand=[demand], settle="1m", duration="3m")
+
+
+def with_low_target():
+    cluster = Cluster().deployment("web", 3).hpa("web", 3, "75m", 3)
+    cluster.of("HorizontalPodAutoscaler")[0]["spec"]["metrics"][0]["resource"]["target"]["averageUtilization"] = 5
+    return cluster
+
+
+def with_unready_node():
+    """Return a cluster with two empty nodes, and a NotReady one that uses up the default budget of 10%."""
+    cluster = Cluster(4, karpenter=["on-demand"], disruption={"consolidateAfter": "30s"}).deployment("web", 1)
+    for node in cluster.of("Node"):
+        node["metadata"]["labels"]["karpenter.sh/initialized"] = "true"
+    cluster.of("Node")[-1]["status"]["conditions"][0]["status"] = "Unknown"
+    return cluster
+
+
+def with_cheaper_pool():
+    disruption = {"consolidationPolicy": "WhenEmptyOrUnderutilized", "consolidateAfter": "30s"}
+    cluster = Cluster(karpenter=["on-demand"], weight=50, disruption=disruption)
+    cheap = cluster.add(deepcopy(cluster.of("NodePool")[0]))
+    cheap["metadata"] |= {"name": "cheap", "uid": "cheap"}
+    cheap["spec"]["weight"] = 10
+    cheap["spec"]["template"]["spec"]["requirements"][0]["values"] = ["m6a.xlarge"]
+    return cluster.deployment("web", 3, "3")
+
+
+def skewed():
+    """Return a cluster whose pods are on two nodes of three, against their topology spread constraint."""
+    rule = {"maxSkew": 1, "topologyKey": ZONE, "whenUnsatisfiable": "DoNotSchedule"}
+    rule["labelSelector"] = test_one_fix.SELECTOR
+    cluster = Cluster().deployment("web", 4, topologySpreadConstraints=[rule])
+    for number, pod in enumerate(cluster.of("Pod")):
+        pod["spec"]["nodeName"] = cluster.nodes[number % 2]
+    return cluster
+
+
+def with_full_fixed_group():
+    cluster = test_one_fix.labelled(Cluster(), {priced_clusters.EKS: "work"})
+    return cluster.deployment("web", 3, "3")
+
+
+def planned(cluster):
+    """Return a function that gives the findings of `stowplan plan` on a dump."""
+
+    def findings(folder):
+        priced_clusters.plan(folder, cluster, "--no-replay", "-o", "json")
+        return priced_clusters.candidates(folder)[0]["findings"]
+
+    return findings
+
+
+def planned_after_release(folder):
+    """Return the findings of an hour of flat load, in which the new pods of a release burn CPU for five minutes."""
+    cluster = RecordedCluster(3600)
+    cluster.node("node-0", cpu=16)
+    old, new, extra = Life(deleted=1230), Life(1200, 1230), Life(1290, 1320, 1830)
+    lives = [old] * 3 + [new] * 3 + [extra] * 6
+    cluster.workload("web", lives, lambda seconds: np.where((seconds >= 1230) & (seconds < 1500), 6, 0.9))
+    for name in ("web-abc-0", "web-abc-1", "web-abc-2"):
+        cluster.lines = [text.replace("web-abc", "web-old") if f'"{name}"' in text else text for text in cluster.lines]
+    owner = {"owner_kind": "Deployment", "owner_name": "web"}
+    cluster.series("kube_replicaset_owner", 1, namespace=NAMESPACE, replicaset="web-old", **owner)
+    cluster.add(hpa("web", 80, minReplicas=3, maxReplicas=9))
+    objects, history = cluster.write(folder)
+    options = [*cluster.window, "--no-replay", "--no-report", "--results", folder / "out", "-o", "json"]
+    with serving(history, folder / "prometheus") as url:
+        result = invoke("plan", "--snapshot", objects, "--prometheus-url", url, *options)
+    return json.loads(result.stdout)["candidates"][0]["findings"]
+
+
 FAST_SCALE_DOWN = ["--scale-down-unneeded-time=30s", "--scale-down-delay-after-add=30s"]
 COMMANDS, PENDING = test_printed_commands.FAULTS, test_one_fix.PENDING
 IN_ZONE_A = {"matchExpressions": [{"key": ZONE, "operator": "In", "values": ["a"]}]}
 RUNNERS = [job_pods.arrival("linux", at, seconds) for at in (0, 120) for seconds in (300, 1200)]
 NEAR_API = {"topologyKey": ZONE, "labelSelector": {"matchLabels": {"app": "api"}}}
 BUSY = [{"name": "web", "target": test_drills.WEB, "series": {"constant": {"value": 1.3}}, "usage": {}}]
+OVERLOAD = Fault("requests-failed/overloaded", written(overloaded()))
 
 FAULTS = [
     *(Fault(cause, written(simulation)) for cause, simulation in rules.REPAIRED.items() if cause != "oom-killed/"),
@@ -148,6 +230,7 @@ FAULTS = [
     Fault("over-limit", written(rules.REPAIRED["oom-killed/"])),
     Fault("sidecar-over-limit", written(with_killed_sidecar())),
     Fault("over-request", written(rules.using("3Gi", rules.web(3, rules.requesting(memory="100Mi"))))),
+    OVERLOAD,
     recorded("recorded-oom-kills", oomKills=3),
     recorded("recorded-throttling", throttled="0.5"),
     recorded("recorded-evictions", evictions=2, largest="main", peakMemory="900Mi"),
@@ -161,6 +244,17 @@ FAULTS = [
     Fault("drill-load-lost/too-few-left", partial(Cluster().deployment("web", 3).write, demand=BUSY), drill="node"),
 ]
 
+# Here `write` also runs `stowplan plan`, and returns its findings. Each fault has the result of its real edit.
+OF_SNAPSHOTS = {
+    Fault("hpa-at-max/low-target", planned(with_low_target())): "fixed",
+    Fault("hpa-inflated/release", planned_after_release): "harmless",
+    Fault("node-kept/budget-used-up", planned(with_unready_node())): "fixed",
+    Fault("node-kept/pool-weight", planned(with_cheaper_pool())): "fixed",
+    Fault("spread-violated/", planned(skewed())): "fixed",
+    Fault("no-spare-replica/", planned(Cluster().deployment("web", 1))): "fixed",
+    Fault("no-room-after-loss/node", planned(with_full_fixed_group())): "fixed",
+}
+
 
 def function_of(proposer):
     """Return one value for the proposers that differ only in an amount, such as two or three more nodes."""
@@ -169,7 +263,8 @@ def function_of(proposer):
 
 def test_every_proposer_has_a_fault():
     causes = [*REASONS.values(), *(code.cause_named(name) for code in CODES.values() for name in code.causes or [""])]
-    broken = {function_of(fault.fix.proposers[place]) for fault in FAULTS for place in fault.proposers}
+    faults = [*FAULTS, *OF_SNAPSHOTS]
+    broken = {function_of(fault.fix.proposers[place]) for fault in faults for place in fault.proposers}
     assert {
         cause.fix.advice for cause in causes if not broken.issuperset(map(function_of, cause.fix.proposers))
     } == set()
@@ -190,16 +285,27 @@ def break_proposers(monkeypatch, fault):
     monkeypatch.setattr(Fixes, "_passes", lambda *_: True)
 
 
+def before_and_after_trial(folder, fault):
+    """Return each finding of a fault twice: as it was proposed, and after its edit has run."""
+    plan = plan_of(fault.write(folder), seeds=1)
+    report = compare(plan, str(folder / "out"), InProcess())
+    tried = with_tried_fixes(report, ShortRuns(plan, lambda: "", str(folder), lambda: False), Silent())
+    return list(zip(report.candidates[0].findings, tried.candidates[0].findings, strict=True))
+
+
+def finding_of_plan(folder, fault):
+    findings = {f"{found['code']}/{found['cause']}": found for found in fault.write(folder)}
+    assert fault.cause in findings, [found["text"] for found in findings.values()]
+    return findings[fault.cause]
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("fault", [fault for fault in FAULTS if not fault.drill], ids=lambda fault: fault.cause)
 def test_the_edit_of_a_broken_proposer_is_not_called_a_fix(tmp_path, monkeypatch, fault):
     break_proposers(monkeypatch, fault)
-    plan = plan_of(fault.write(tmp_path), seeds=1)
-    report = compare(plan, str(tmp_path / "out"), InProcess())
-    tried = with_tried_fixes(report, ShortRuns(plan, lambda: "", str(tmp_path), lambda: False), Silent())
-    pairs = zip(report.candidates[0].findings, tried.candidates[0].findings, strict=True)
+    pairs = before_and_after_trial(tmp_path, fault)
     trials = {after.trial for before, after in pairs if before.fix == WRONG}
-    assert trials, [found.text for found in report.candidates[0].findings]
+    assert trials, [before.text for before, _ in pairs]
     assert trials <= {"failed", "harmless"}
 
 
@@ -210,3 +316,26 @@ def test_a_drill_does_not_confirm_the_edit_of_a_broken_proposer(tmp_path, monkey
     runs = Runs(source=fault.write(tmp_path), results=str(tmp_path / "out"))
     drills = Rehearsal(runs, Settings(kinds=[fault.drill])).run().drills
     assert {fix.confirmed for drill in drills for fix in drill.fixes if fix.text == WRONG} == {False}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", OF_SNAPSHOTS, ids=lambda fault: fault.cause)
+def test_plan_does_not_call_the_edit_of_a_broken_proposer_a_fix(tmp_path, monkeypatch, fault):
+    break_proposers(monkeypatch, fault)
+    found = finding_of_plan(tmp_path, fault)
+    assert (found["trial"], found["fix"] == WRONG) in {("failed", False), ("harmless", True)}, found["text"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", OF_SNAPSHOTS, ids=lambda fault: fault.cause)
+def test_plan_offers_the_edit_of_an_intact_proposer(tmp_path, fault):
+    found = finding_of_plan(tmp_path, fault)
+    assert found["edits"], found["text"]
+    assert found["trial"] == OF_SNAPSHOTS[fault], found["text"]
+
+
+@pytest.mark.slow
+def test_the_replicas_of_an_intact_proposer_end_an_overload(tmp_path):
+    ((_, found),) = before_and_after_trial(tmp_path, OVERLOAD)
+    assert (found.cause, found.trial) == ("overloaded", "fixed")
+    assert [(edit.key, edit.value) for edit in found.edits] == [("replicas", "2")]
