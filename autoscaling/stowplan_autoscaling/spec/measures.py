@@ -65,7 +65,7 @@ class Measure(NamedTuple):
     better: Better
     definition: str
     advice: str = ""
-    """What to do about harm to it that no finding explains."""
+    """A next step, which is no edit, for harm to it that no finding explains."""
 
     @property
     def member_word(self) -> str:
@@ -100,11 +100,7 @@ _PARTS: Final = {
     "start": "starting containers",
     "readiness": "from started to ready",
 }
-_MORE_CPU: Final = "Raise the CPU limit."
-_AS_TODAY: Final = "Give the workload back the CPU and replicas that it has today."
-_MORE_WORKERS: Final = (
-    "Keep as many workers as today. If the longer wait is acceptable, state it in stowplan.io/max-wait."
-)
+_STATE_WAIT: Final = "If the longer wait is acceptable, state it in the annotation stowplan.io/max-wait."
 
 _LISTED: Final[tuple[Measure, ...]] = (
     Measure("cost", "cost", _COST, CURRENCY, LOWER, "What the nodes cost over the run, commitments included."),
@@ -193,7 +189,6 @@ _LISTED: Final[tuple[Measure, ...]] = (
         "How long work waited for capacity, in the worst workload. Jobs: p95 of the wait for a node. Queue consumers: "
         "the mean wait of an item. Other workloads: the time in which the autoscaler failed, or held back replicas "
         "that its metrics called for, for more than 5 minutes on end.",
-        "Let the workload get its pods as soon as it does today.",
     ),
     Measure(
         MESSAGE_WAIT,
@@ -203,7 +198,7 @@ _LISTED: Final[tuple[Measure, ...]] = (
         LOWER,
         "p95 of the time that a message waits for a worker, in the worst queue. One that still waits at the end "
         "counts with its age.",
-        _MORE_WORKERS,
+        _STATE_WAIT,
     ),
     Measure(
         BACKLOG, "largest backlog", _WAIT, "count", LOWER, "The most messages waiting or in flight for one worker."
@@ -270,11 +265,11 @@ _LISTED: Final[tuple[Measure, ...]] = (
         LOWER,
         "Time in which a workload had fewer ready pods than it needs, however short; added up over workloads.",
     ),
-    Measure("sloMisses", "SLOs missed", _SERVICE, "count", LOWER, "Entries of spec.slo that were not met.", _AS_TODAY),
+    Measure("sloMisses", "SLOs missed", _SERVICE, "count", LOWER, "Entries of spec.slo that were not met."),
     Measure(
         "sloMissedTime", "time out of SLO", _SERVICE, SECONDS, LOWER, "How long SLOs were missed, added up over all."
     ),
-    Measure("slo.*", "SLO {}", _SERVICE, SHARE, HIGHER, "Attainment: the share that met the SLO.", _AS_TODAY),
+    Measure("slo.*", "SLO {}", _SERVICE, SHARE, HIGHER, "Attainment: the share that met the SLO."),
     Measure(
         "unserved",
         "not served",
@@ -282,7 +277,6 @@ _LISTED: Final[tuple[Measure, ...]] = (
         SHARE,
         LOWER,
         "The largest share of a demand that was not served.",
-        _AS_TODAY,
     ),
     Measure(
         "unserved.*",
@@ -291,7 +285,6 @@ _LISTED: Final[tuple[Measure, ...]] = (
         SHARE,
         LOWER,
         "Share of a demand, with the backlog that it began with, that was not served in the run.",
-        _AS_TODAY,
     ),
     Measure(
         "latency.*",
@@ -300,7 +293,6 @@ _LISTED: Final[tuple[Measure, ...]] = (
         SECONDS,
         LOWER,
         "Mean latency of the served requests of a demand.",
-        _AS_TODAY,
     ),
     Measure(
         NODE_RISK,
@@ -340,7 +332,6 @@ _LISTED: Final[tuple[Measure, ...]] = (
         LOWER,
         "Throttled share of the active CFS periods, for the worst container with recorded usage in its worst hour. "
         "It assumes the smallest bursts that the history allows.",
-        _MORE_CPU,
     ),
     Measure(
         "throttleDelay",
@@ -350,7 +341,6 @@ _LISTED: Final[tuple[Measure, ...]] = (
         LOWER,
         "Mean time that CPU limits add to such a burst in its worst hour, summed over the containers of a pod. "
         "For `web` demand it is part of the latency.",
-        _MORE_CPU,
     ),
     Measure(
         "podsKilled",

@@ -94,7 +94,7 @@ FAULTS = {
     "memory request of container migrate": without_pods(initContainers=[MIGRATE]),
     "--skip-nodes-with-system-pods": in_kube_system(),
     "consolidateAfter from 0s to 30m": with_cron_job(),
-    "raise replicas from 1 to 2": single_replicas(0),
+    "Raise replicas from 1 to 2": single_replicas(0),
     "run at least 2 replicas": single_replicas(1),
 }
 

@@ -85,7 +85,7 @@ def test_both_scopes_fail_a_cost_gate_and_the_whole_run_shows_the_small_one_firs
     assert added_cost(small) == pytest.approx(added_cost(whole), rel=0.25)
     assert whole["scope"] == {"isReplayed": True, "isWholeCluster": True, "workloads": [], "reason": ""}
     assert "nodeHours" in whole["candidates"][1]["metrics"]
-    assert f"Only {SERVICE} ran" in on_one_line(result.stderr)
+    assert "No harm found. Costs " in result.stderr.partition("--quick would stop at it")[2]
     assert "--quick would stop at it" in result.stderr
     assert "Only" not in result.stdout
 

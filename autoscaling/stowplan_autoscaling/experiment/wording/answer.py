@@ -151,12 +151,17 @@ def _figures(report: ComparisonReport, subjects: Sequence[Subject], *, details: 
 def _harm(report: ComparisonReport, causes: dict[str, list[Finding]], command_of: CommandOf) -> list[Block]:
     """Return the harm to any workload of the cluster, with its cause and its fix."""
     limits = first_limits(report, causes)
-    cards = {
-        name: harm_cards(report, name, [found for found in own if found != limits.get(name)], command_of)
-        for name, own in causes.items()
-    }
-    title = "Harm" if limits else ""
-    return [*limit_blocks(report, limits), FindingList(of_candidates(cards), title=title, most=_CARDS)]
+    cards, limit_cards = {}, {}
+    for name, own in causes.items():
+        limit = limits.get(name)
+        cards[name] = harm_cards(report, name, sorted(own, key=lambda found: found != limit), command_of)
+        if limit in own and cards[name]:
+            # A limit that does harm has one card with that harm.
+            limit_cards[name] = [cards[name].pop(0)]
+        else:
+            limit_cards[name] = [finding_card(limit, command_of(limit))] if limit else []
+    title = "Other harm" if any(limit_cards.values()) else ""
+    return [*limit_blocks(report, limits, limit_cards), FindingList(of_candidates(cards), title=title, most=_CARDS)]
 
 
 def _open_questions(report: ComparisonReport, verdict: str, subjects: Sequence[Subject]) -> list[Block]:

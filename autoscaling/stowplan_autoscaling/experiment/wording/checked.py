@@ -13,7 +13,7 @@ from stowplan_autoscaling.experiment.comparison import ComparisonReport
 
 from . import counted, parts, seconds, sentence
 from .effect import rebuilt_sentences, rollout_lines, saving_source, why_no_effect
-from .headline import cost_doubt, cost_of
+from .headline import FEW_SEEDS, cost_doubt, cost_of
 from .sizes import size_doubts
 from .small_changes import is_priced_by_requests, scope_sentence
 from .subject import Subject
@@ -52,7 +52,12 @@ def _runs(report: ComparisonReport, subjects: Sequence[Subject]) -> str:
     else:
         runs = f"{counted(count, 'replay')} of {seconds(report.backtest.duration)} from {report.start[:10]}"
         remarks = []
-    if count == 1 and not all(subject.candidate.metrics == subject.baseline.metrics for subject in subjects):
+    has_doubt = any(_cost_doubt(subject) for subject in subjects)
+    if (
+        count == 1
+        and not has_doubt
+        and not all(subject.candidate.metrics == subject.baseline.metrics for subject in subjects)
+    ):
         remarks.append("With one seed, any difference may be chance.")
     spread = parts.cost_range(report, subjects[0].candidate.name, runs) if len(subjects) == 1 else ""
     return " ".join([spread or f"The figures are from {runs}.", *remarks])
@@ -71,13 +76,29 @@ def _of_change(subject: Subject, *, is_alone: bool) -> list[str]:
     if cost := cost_of(report, candidate):
         if is_priced_by_requests(candidate, cost):
             lines.append("The change is priced by its requests, and not by whole nodes.")
-        elif cost.median and not parts.is_negligible(cost) and (doubt := cost_doubt(report, cost)):
-            lines.append(f"The difference in cost is uncertain: {doubt.removeprefix('but ')}.")
+        lines.append(_cost_doubt(subject))
         if cost.outcome == "better":
             lines.append(saving_source(subject, cost))
         if not is_alone:
             lines.append(parts.cost_range(report, candidate.name))
+    # A run that left out a part of the change would only reassure.
+    is_evaluated = not (report.coverage and report.coverage.gaps_of(candidate.name))
+    if report.seeds and is_evaluated:
+        lines += transition_lines(report, candidate)
     if report.seeds:
-        lines += [*transition_lines(report, candidate), *size_doubts(report, candidate)]
-    lines += [*rollout_lines(report, candidate.name), rebuilt_sentences(report, candidate.name)]
+        lines += size_doubts(report, candidate)
+    lines += rollout_lines(report, candidate.name)
+    if is_evaluated:
+        lines.append(rebuilt_sentences(report, candidate.name))
     return list(filter(None, lines))
+
+
+def _cost_doubt(subject: Subject) -> str:
+    """Return why a difference in the cost of the nodes may not be real, or "" if there is no doubt."""
+    cost = cost_of(subject.report, subject.candidate)
+    if not cost or not cost.median or parts.is_negligible(cost) or is_priced_by_requests(subject.candidate, cost):
+        return ""
+    doubt = cost_doubt(subject.report, cost)
+    if doubt == FEW_SEEDS:
+        return "Runs differ by chance, and there were too few seeds to be sure of the amount. --seeds 4 adds runs."
+    return f"The difference in cost is uncertain: {doubt.removeprefix('but ')}." if doubt else ""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from stowplan_autoscaling.answers.blocks import Block, FindingList, Paragraph
+from stowplan_autoscaling.answers.blocks import Block, FindingCard, FindingList, Paragraph
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding
 from stowplan_autoscaling.loading.changed_fields import LOAD
 from stowplan_autoscaling.results.findings import identity, rank
@@ -12,7 +12,6 @@ from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
 
 from . import parts
-from .finding_cards import finding_card
 from .harm_cards import of_candidates
 from .headline import is_open, outcomes_headline
 
@@ -55,10 +54,11 @@ def first_limits(report: ComparisonReport, harmful: Mapping[str, Sequence[Findin
     return limits
 
 
-def limit_blocks(report: ComparisonReport, limits: dict[str, Finding | None]) -> list[Block]:
-    """Return a card for the first limit of each candidate, and a line for those that meet none."""
+def limit_blocks(
+    report: ComparisonReport, limits: dict[str, Finding | None], cards: dict[str, list[FindingCard]]
+) -> list[Block]:
+    """Return the card of the first limit of each candidate, and a line for those that meet none."""
     names = [candidate.name for candidate in report.candidates if not candidate.is_baseline]
-    cards = {name: [finding_card(limit)] if (limit := limits.get(name)) else [] for name in names}
     free = {name for name, limit in limits.items() if limit is None and not is_open(report, name)}
     lines = {name: ["The run met no new limit."] if name in free else [] for name in names}
     return [

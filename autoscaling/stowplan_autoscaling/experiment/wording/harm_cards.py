@@ -164,14 +164,14 @@ def _check_card(check: StaticFinding) -> FindingCard:
 
 
 def _unexplained(harms: Sequence[Ruling]) -> Iterator[FindingCard]:
-    """Yield a card for the harms of each workload, with what usually helps."""
+    """Yield a card for the harms of each workload."""
     by_workload: dict[str, list[Ruling]] = defaultdict(list)
     for harm in harms:
         by_workload[harm.workload].append(harm)
     for own in by_workload.values():
         measures = filter(None, (measure_of(harm.metric) for harm in own))
         advice = next((measure.advice for measure in measures if measure.advice), "")
-        yield _led_by(own, FindingCard("", lines=_lines(Try=advice)))
+        yield _led_by(own, FindingCard("", lines=_lines(Next=advice)))
 
 
 def _lines(**texts: str) -> list[LabelledLine]:

@@ -20,6 +20,7 @@ from .small_changes import is_priced_rise
 from .subject import Subject
 from .summary import more_evictions
 
+FEW_SEEDS: Final = "too few seeds to be sure"
 _UNJUDGED: Final = frozenset({"no results", "unknown", "pods missing", "misses a limit"})
 """The rulings alone do not explain these statuses."""
 _MOST_WORDS: Final = 25
@@ -218,7 +219,7 @@ def cost_doubt(report: ComparisonReport, cost: Difference) -> str:
         return f"but a saving of under {LEAST_SAVING:.0%} may not be real"
     if cost.is_noise:
         return "within noise"
-    return "too few seeds to be sure" if cost.is_indicative else ""
+    return FEW_SEEDS if cost.is_indicative else ""
 
 
 def _is_small_saving(report: ComparisonReport, cost: Difference) -> bool:
