@@ -47,6 +47,16 @@ def test_only_what_is_known_to_be_new_and_holds_no_data_is_deleted(added, cluste
     assert (len(undo.edits), len(undo.by_hand)) == ((1, 0) if is_deleted else (0, 1))
 
 
+@pytest.mark.parametrize(
+    ("when_scaled", "replicas", "is_undone"), [("Delete", 5, False), ("Delete", 2, True), ("Retain", 5, True)]
+)
+def test_a_stateful_set_is_not_scaled_down_if_that_deletes_claims(when_scaled, replicas, is_undone):
+    live = workload("db", "StatefulSet", replicas=3, persistentVolumeClaimRetentionPolicy={"whenScaled": when_scaled})
+    applied = {**live, "spec": {**live["spec"], "replicas": replicas}}
+    undo = ManifestUndo([ObjectEdit("new.yaml", live, applied)], [SNAPSHOT, live], {})
+    assert (len(undo.edits), len(undo.by_hand)) == ((1, 0) if is_undone else (0, 1))
+
+
 @pytest.mark.slow
 def test_the_undo_has_only_the_changed_fields_and_outlives_a_plan_of_what_is_applied(write):
     live = workload(revisionHistoryLimit=10, replicas=2)

@@ -10,12 +10,12 @@ import msgspec
 
 from stowplan_autoscaling.edits.component import HEADER, KUSTOMIZATION, components_of
 from stowplan_autoscaling.edits.edit import Identity, Object, ObjectEdit, written_key
-from stowplan_autoscaling.edits.fields import fields_of, with_field
+from stowplan_autoscaling.edits.fields import FieldEdit, fields_of, with_field
 from stowplan_autoscaling.edits.folders import MANIFEST_UNDO_FOLDER, is_replaceable, replace_files
 from stowplan_autoscaling.edits.undo import RECORD_FILE, UndoRecord
 from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.shapes import WITHHELD
-from stowplan_autoscaling.loading.changed_fields import SCHEDULER, changed_checksums, changed_fields
+from stowplan_autoscaling.loading.changed_fields import SCHEDULER, changed_checksums, changed_fields, is_lower
 from stowplan_autoscaling.loading.cluster_settings import unlisted_in
 from stowplan_autoscaling.loading.fields import RULES
 from stowplan_autoscaling.loading.kinds import kind_of
@@ -83,7 +83,11 @@ class ManifestUndo:
         """Keep the fields that the manifest changes, and not the defaults that it leaves out."""
         old = new = _as_manifest(live)
         for field in fields_of(old, _as_manifest(applied)):
-            if changed_fields(old, with_field(old, field.path, field.new)):
+            if not changed_fields(old, with_field(old, field.path, field.new)):
+                continue
+            if _adds_pods(field) and any(_deletes_claims(value, "whenScaled") for value in (live, applied)):
+                self.by_hand.append(f"{field.name} of {written_key(live)}, since removing its pods would delete data")
+            else:
                 new = with_field(new, field.path, field.new)
         if new != old:
             self.edits.append(ObjectEdit("", old, new))
@@ -94,7 +98,7 @@ class ManifestUndo:
         value = edit.latest
         if not self._is_new(value):
             self.by_hand.append(f"{edit.target}, since the snapshot does not show what it was before")
-        elif value["kind"] in _HOLDS_DATA or _deletes_claims(value):
+        elif value["kind"] in _HOLDS_DATA or _deletes_claims(value, "whenDeleted"):
             self.by_hand.append(f"{edit.target}, since deleting it would delete data")
         else:
             self.edits.append(ObjectEdit("", None, value))
@@ -153,5 +157,12 @@ def _as_manifest(value: Object) -> Object:
     return manifest
 
 
-def _deletes_claims(value: Object) -> bool:
-    return at(value, "spec", "persistentVolumeClaimRetentionPolicy").get("whenDeleted") == "Delete"
+def _adds_pods(field: FieldEdit) -> bool:
+    """Return whether a changed field may give a StatefulSet pods that its rollback would remove."""
+    if field.keys == ("spec", "replicas"):
+        return is_lower(1 if field.old is None else field.old, field.new)
+    return field.keys[:2] == ("spec", "ordinals")
+
+
+def _deletes_claims(value: Object, when: str) -> bool:
+    return at(value, "spec", "persistentVolumeClaimRetentionPolicy").get(when) == "Delete"
