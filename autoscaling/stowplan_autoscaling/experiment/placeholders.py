@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.loading.manifests import Manifest
 
 PLACEHOLDER: Final = "stowplan.io/placeholder"
-_PAUSE_IMAGE: Final = re.compile(r"pause(-(amd64|arm|arm64|ppc64le|s390x))?([:@].*)?")
+_PAUSE_IMAGE: Final = re.compile(r"(mirrored-)?pause(-(amd64|arm|arm64|ppc64le|s390x))?([:@].*)?")
 
 
 def placeholders_of(loaded: LoadedSimulation) -> frozenset[str]:

@@ -20,7 +20,13 @@ def sides(folder, cluster, **change):
 
 @pytest.mark.parametrize(
     ("image", "annotations", "is_placeholder"),
-    [("indexer:4", {}, False), ("registry.k8s.io/pause:3.10", {}, True), ("busybox", {PLACEHOLDER: "true"}, True)],
+    [
+        ("indexer:4", {}, False),
+        ("pause-billing:3", {}, False),
+        ("registry.k8s.io/pause:3.10", {}, True),
+        ("rancher/mirrored-pause:3.6", {}, True),
+        ("busybox", {PLACEHOLDER: "true"}, True),
+    ],
 )
 def test_a_missing_history_marks_no_placeholder(tmp_path, image, annotations, is_placeholder):
     cluster, low = Cluster(), workload("Deployment", "low", 1)
