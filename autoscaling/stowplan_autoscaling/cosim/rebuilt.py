@@ -129,11 +129,15 @@ class RebuiltCluster(ReleaseRehearsal):
                 found[name] = Shortfall(active + refused, refused, len(pending))
         return found
 
-    def is_at_cap(self) -> bool:
-        """Return whether a pool would take a Pending pod but for a maximum or a limit."""
-        pods = filter(None, map(Placement(self._assembly).pending, self.shortfalls()))
-        refusals = filter(None, (refusal_of(self._assembly, pod) for pod in pods))
-        return any(refusal.rule == "pool-limit" for refusal in refusals)
+    def capped_workloads(self) -> set[str]:
+        """Return the workloads with a Pending pod that a pool would take but for a maximum or a limit."""
+        placement, capped = Placement(self._assembly), set()
+        for name in self.shortfalls():
+            pod = placement.pending(name)
+            refusal = None if pod is None else refusal_of(self._assembly, pod)
+            if refusal is not None and refusal.rule == "pool-limit":
+                capped.add(name)
+        return capped
 
     def why_short(self, workload: str, shortfall: Shortfall, *, is_diagnosed: bool) -> Holdup:
         """Return why a workload lacks pods. With `is_diagnosed`, find the cause and its fix, which takes a trial."""

@@ -144,9 +144,8 @@ def rebuilt_findings(before: Releases, after: Releases, changes: Changes) -> Rol
             old_fill, new_fill = (_Side(side, stripped(side.loaded, pools, None), changes) for side in (before, after))
             if has_other_choice:
                 comparison = _with_cost_of_choice(comparison, old_fill.state, new_fill.state)
-            # Packing decides which pods a cap leaves over. It does not explain an autoscaler that launches no node.
-            if has_other_autoscaler and not (old_fill.cluster.is_at_cap() or new_fill.cluster.is_at_cap()):
-                harms = list(_harms(old_fill, new_fill, "once the node autoscaler has to launch their nodes"))
+            if has_other_autoscaler:
+                harms = _failed_launches(old, old_fill, new_fill)
     if harms:
         return RolloutFindings(harms, [], skipped=[], unfinished=[], gaps=[], rebuilt=comparison)
     scopes = {record.target.namespace for record in changes.records if not (record.workloads or is_exercised(record))}
@@ -155,6 +154,16 @@ def rebuilt_findings(before: Releases, after: Releases, changes: Changes) -> Rol
     with suppress(CongestedError):
         slowed += _parked_without_room(old, new)
     return rollouts._replace(rebuilt=comparison, slowed=slowed)
+
+
+def _failed_launches(today: _Side, old_fill: _Side, new_fill: _Side) -> list[StaticFinding]:
+    """Return the harms of an autoscaler that no longer fills the pools from nothing."""
+    capped = new_fill.cluster.capped_workloads()
+    # Packing decides which pods a cap leaves over. A workload that lacks pods today excuses only itself.
+    if not capped.issubset(today.cluster.shortfalls()):
+        return []
+    harms = _harms(old_fill, new_fill, "once the node autoscaler has to launch their nodes")
+    return [harm for harm in harms if harm.workload not in capped]
 
 
 def _with_cost_of_choice(comparison: RebuiltComparison, old: RebuiltState, new: RebuiltState) -> RebuiltComparison:

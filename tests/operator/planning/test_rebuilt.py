@@ -130,6 +130,24 @@ def test_an_autoscaler_has_to_go_on_launching_nodes(tmp_path, delay, harmed):
     assert [finding.workload for finding in found.hanging] == [WEB] * harmed
 
 
+@pytest.mark.parametrize(("delay", "is_harm"), [("2h", True), ("30s", False)])
+def test_a_full_group_at_its_maximum_excuses_no_autoscaler_that_launches_nothing(tmp_path, delay, is_harm):
+    cluster = grouped([("main", 6, 1, 6)])
+    for name, cpu in (("big", "1700m"), ("mid", "1200m"), ("small", "800m")):
+        cluster.deployment(name, 6, cpu=cpu).of("Deployment")[-1]["spec"]["strategy"] = {"type": "Recreate"}
+    found = rebuilt(tmp_path, cluster, spec={"groupEdits": {"flags": {"new-pod-scale-up-delay": delay}}})
+    assert bool(found.hanging) == is_harm
+
+
+@pytest.mark.parametrize(("delay", "harmed"), [("2h", True), ("30s", False)])
+def test_a_workload_that_waits_at_a_cap_today_excuses_no_other(tmp_path, delay, harmed):
+    cluster = grouped([("main", 3, 1, 5), ("batch", 1, 1, 1)]).deployment("web", 9, cpu="1200m")
+    crunch = cluster.add(workload("Deployment", "crunch", 2, cpu="3"))
+    crunch["spec"]["template"]["spec"]["nodeSelector"] = {ZONE: "b"}
+    found = rebuilt(tmp_path, cluster, spec={"groupEdits": {"flags": {"new-pod-scale-up-delay": delay}}})
+    assert [finding.workload for finding in found.hanging] == [WEB] * harmed
+
+
 def test_a_successor_comes_from_the_new_template(tmp_path):
     edit = patch("NodePool", "default", {"template": {"spec": {"taints": [{"key": "a", "effect": "NoSchedule"}]}}})
     found = rebuilt(tmp_path, pooled(), patches=[edit])
