@@ -170,6 +170,7 @@ def _with_cost_of_choice(comparison: RebuiltComparison, old: RebuiltState, new: 
     """Return the comparison with the nodes and the cost of pools that were filled from nothing, if those differ.
 
     Such a pool is packed differently by up to one node, so a smaller difference says nothing.
+    A larger one is applied to today's nodes as a share, so that no node of the other packing is charged.
     """
     today = comparison.before
     if old.monthly_cost is None or new.monthly_cost is None or today.monthly_cost is None:
@@ -178,11 +179,11 @@ def _with_cost_of_choice(comparison: RebuiltComparison, old: RebuiltState, new: 
         is_beyond_one_node = abs(new.monthly_cost - old.monthly_cost) > today.monthly_cost / max(today.nodes, 1)
     if not is_beyond_one_node or old.missing_pods != new.missing_pods:
         return comparison
-    return replace(
-        comparison,
-        before=replace(comparison.before, nodes=old.nodes, monthly_cost=old.monthly_cost),
-        after=replace(comparison.after, nodes=new.nodes, monthly_cost=new.monthly_cost),
-    )
+    nodes = round(new.nodes * today.nodes / old.nodes) if old.nodes else new.nodes
+    cost = new.monthly_cost
+    if cost and old.monthly_cost and today.monthly_cost:
+        cost = rounded(cost * today.monthly_cost / old.monthly_cost)
+    return replace(comparison, after=replace(comparison.after, nodes=nodes, monthly_cost=cost))
 
 
 def _is_replayed(old: _Side, new: _Side) -> bool:

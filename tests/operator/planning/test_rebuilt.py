@@ -99,6 +99,17 @@ def test_a_full_pool_loses_only_the_nodes_beyond_its_limit(tmp_path, cpu, nodes,
     )
 
 
+def test_the_cost_of_another_weight_starts_from_the_nodes_of_today(tmp_path):
+    cluster = full_pool(6)
+    spare = put(cluster.of("NodePool")[0], ("metadata", "name"), "ample")
+    wanted = [{"key": "node.kubernetes.io/instance-type", "operator": "In", "values": ["r5.xlarge"]}]
+    wanted.append({"key": "karpenter.sh/capacity-type", "operator": "In", "values": ["on-demand"]})
+    cluster.add(put(spare, ("spec", "template", "spec", "requirements"), wanted))
+    found = rebuilt(tmp_path, cluster, patches=[patch("NodePool", "ample", {"weight": 10})]).rebuilt
+    assert (found.before.nodes, found.after.nodes) == (6, 6)
+    assert found.rise == pytest.approx(6 * (0.252 - 0.192) * 730, rel=0.1)
+
+
 def test_the_emptiest_node_is_the_one_beyond_the_limit(tmp_path):
     cluster = full_pool(3)
     empty = put(cluster.of("Node")[0], ("metadata", "name"), "a-spare")
