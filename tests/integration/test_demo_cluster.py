@@ -34,7 +34,7 @@ def test_the_bookshop_s_pods_are_placed_by_its_profile_beside_kube_scheduler_s(
     program("prometheus")
     done = demo(repository, tmp_path, STOWPLAN_RIG=str(rig))
     assert done.returncode == 0, done.stderr + done.stdout
-    assert re.search(r"^nightly +Completed .* 841 USD/month", done.stdout, re.MULTILINE)
+    assert re.search(r"^nightly +Completed .* 841 USD a month", done.stdout, re.MULTILINE)
     assert "patches: stowplan-nightly/patches, undo: stowplan-nightly/undo" in done.stdout
     lines = [line.split() for line in done.stdout.splitlines()]
     assert ["NODE", "batch-packer", "default-scheduler"] in lines

@@ -120,7 +120,7 @@ def test_an_annotation_starts_one_run_and_its_event_says_that_the_advice_is_not_
     site.operator.until(lambda: "same settings as before" in kubectl("get", "events", "-A"), "the Event is written")
     header, row = kubectl("get", "sim", "nightly").splitlines()
     assert "LAST-RESULT" in header
-    assert re.search(r"NeedsRepair .* Only .* of history. Costs 2,190 EUR/month.* repairs?, .* findings?\.$", row)
+    assert re.search(r"NeedsRepair .* Only .* of history. Costs 2,190 EUR a month.* repairs?, .* findings?\.$", row)
     assert not {"recommended", "verdict"} & status["lastResult"].keys()
 
 

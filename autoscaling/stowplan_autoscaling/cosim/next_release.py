@@ -25,6 +25,7 @@ from .observers.loop_reports import loop_reports
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.results.report import FixEdit
     from stowplan_scheduler.objects import PodTemplateSpec
 
 _STEP: Final = 5 * SECOND
@@ -52,6 +53,7 @@ class Holdup(NamedTuple):
     """The rollout hangs although all its pods have a node by now, as when one waits for a volume that another holds."""
     cause: str = ""
     """The key in `REASONS` of the cause that `fix` belongs to."""
+    edits: tuple[FixEdit, ...] = ()
 
 
 class _Progress(NamedTuple):
@@ -147,8 +149,9 @@ class ReleaseRehearsal(NullSink):
             evidence = constraint.evidence
         if not evidence:
             return holdup._replace(has_nodes=pod is None and not holdup.is_refused)
-        fix = FixTrial(placement).fix_for(workload, evidence)
-        return holdup._replace(message=reason_clause(evidence), fix=fix, cause=str(evidence["reason"]))
+        found = FixTrial(placement).fix_for(workload, evidence)
+        cause = str(evidence["reason"])
+        return holdup._replace(message=reason_clause(evidence), fix=found.fix, cause=cause, edits=found.edits)
 
     def _set_template(self, workload: Key, template: PodTemplateSpec) -> None:
         found = self._server.get(workload.kind, workload.path)

@@ -42,7 +42,7 @@ def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[str]:
     if is_estimate:
         yield "Prices are estimates; use your own with plan --prices or spec.prices.file."
     if spec.recording is not None and (charges := other_charges(plan.first.objects)):
-        yield f"The cost is that of the nodes alone, without {some_of(charges)}."
+        yield f"The cost is that of the nodes alone, without {' or '.join(charges)}."
     if (frozen := plan.first.frozen) and frozen.is_notable:
         yield (
             f"{frozen.cpu_share:.1%} of CPU requests and {frozen.memory_share:.1%} of memory requests are frozen: they "

@@ -237,4 +237,4 @@ def _finding(
     holdup = side.cluster.why_short(name, short, is_diagnosed=is_diagnosed)
     cause = Constraint("unplaced" if short.unplaced else "not-admitted", said=holdup.message)
     found = failed_check(side.loaded.candidate, check, name, cause, symptom)
-    return replace(found, cause=holdup.cause, fix=holdup.fix) if holdup.cause else found
+    return replace(found, cause=holdup.cause, fix=holdup.fix, edits=holdup.edits) if holdup.cause else found

@@ -47,6 +47,7 @@ if TYPE_CHECKING:
 _MOST_REHEARSED: Final = 20
 """Rollouts are rehearsed one after another, so this bounds the time that the check takes."""
 _MOST_COMPARED: Final = 3
+_WAITS_FOR_ROOM: Final = "a surge pod fits no node until an old pod has stopped"
 _STRATEGY: Final = ("strategy", "updateStrategy", "minReadySeconds")
 
 
@@ -281,10 +282,13 @@ def _caps(loaded: LoadedSimulation) -> dict[tuple[str, str], object]:
 def _finding(releases: Releases, name: str, holdup: Holdup) -> StaticFinding:
     size = f" at {counted(releases.peaks[name], 'replica')}" if name in releases.peaks else ""
     fault = f"{name} cannot finish a rollout" if holdup.hangs else f"slows the rollouts of {name}"
+    if not holdup.hangs and not holdup.is_refused:
+        # The rollout ended without a new node, so its old pods made the room.
+        holdup = holdup._replace(message=_WAITS_FOR_ROOM)
     surge = _surge(releases, name, holdup)
     found = failed_check(releases.loaded.candidate, "rollout", name, surge, f"{fault}{size}")
     if holdup.cause and surge.rule == "surge-pod":
-        return replace(found, cause=holdup.cause, fix=holdup.fix)
+        return replace(found, cause=holdup.cause, fix=holdup.fix, edits=holdup.edits)
     return found
 
 

@@ -221,16 +221,22 @@ class _Checks:
 
     def worded(self, name: str, failure: _Failure) -> StaticFinding:
         """Return a failure with the clause and the fix that a run would give for the same cause."""
-        cause, clause, fix = "", "", ""
+        cause, clause, fixed = "", "", Finding()
         if found := failure.found:
-            cause, fix = str(found.evidence.get("reason", found.cause)), self._fixes.added_to(found).fix
+            cause, fixed = str(found.evidence.get("reason", found.cause)), self._fixes.added_to(found)
             clause = reason_clause(found.evidence) if found.evidence else kept_by(found.cause, found.objects, "")
         elif constraint := self._trial.placement.why_pending(name, self._pods[name]):
-            cause, fix = constraint.rule, self._trial.fix_for(name, constraint.evidence, self._pods[name])
+            cause, fixed = constraint.rule, self._trial.fix_for(name, constraint.evidence, self._pods[name])
             clause = reason_clause(constraint.evidence)
         message = f"{name} {failure.clause}: {clause}" if clause else f"{name} {failure.clause}"
         return StaticFinding(
-            candidate=self._loaded.candidate, check=failure.check, workload=name, message=message, fix=fix, cause=cause
+            candidate=self._loaded.candidate,
+            check=failure.check,
+            workload=name,
+            message=message,
+            fix=fixed.fix,
+            cause=cause,
+            edits=fixed.edits,
         )
 
     @cached_property

@@ -7,7 +7,7 @@ from typing import Final, Literal
 
 import msgspec
 
-from .report import ReportPart
+from .report import FixEdit, ReportPart
 from .undo import UndoReport
 
 Bearing = Literal["none", "release", "capacity", "unknown"]
@@ -78,6 +78,8 @@ class StaticFinding(ReportPart, frozen=True, kw_only=True):
     title: str = ""
     """With `why`, these are the parts of `message`, as in a finding of a run."""
     why: tuple[str, ...] = ()
+    edits: tuple[FixEdit, ...] = ()
+    """The edits that `fix` describes, if it has any."""
 
 
 class RolloutCourse(ReportPart, frozen=True, kw_only=True):

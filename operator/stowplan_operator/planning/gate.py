@@ -108,7 +108,7 @@ def cost_objections(report: ComparisonReport, limit: float, *, is_percent: bool)
         elif monthly is None:
             lines.append(f"{name} needs more node-hours, and no node has a price: give prices, or a percentage")
         elif round(rise, 1) > limit:
-            lines.append(f"{name} costs {money(rise, report.currency)}/month more{basis}, and the limit is {limit:g}")
+            lines.append(f"{name} costs {money(rise, report.currency)} a month more{basis}, and the limit is {limit:g}")
     return lines
 
 

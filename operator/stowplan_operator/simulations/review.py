@@ -116,7 +116,7 @@ def _short_line(cluster: ComparisonReport, tuning: TuningReport, findings: int) 
     parts = ["Cost not known"]
     if MONTHLY in current.metrics:
         cost = present_cost(cluster, current) or money(current.metrics[MONTHLY].median, cluster.currency)
-        parts = [f"Costs about {cost}/month" if cluster.is_estimate else f"Costs {cost}/month"]
+        parts = [f"Costs about {cost} a month" if cluster.is_estimate else f"Costs {cost} a month"]
     if tuning.saving is not None and tuning.saving > 0:
         parts.append(f"can save {money(tuning.saving, tuning.currency)}")
     repairs = sum(change.is_repair for change in tuning.changes)

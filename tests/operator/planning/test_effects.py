@@ -109,7 +109,7 @@ def test_a_long_fix_is_a_patch_that_plan_takes(tmp_path, monkeypatch):
     monkeypatch.setattr("stowplan_autoscaling.experiment.fix_patches._LONGEST_VALUES", 10)
     cluster = Cluster(karpenter=["on-demand"]).deployment("web", 3)
     patch = re.search(r"--patch (\S+/fixes/node-kept-\w+)", plan(tmp_path, cluster))[1]
-    assert ". This kept 2 nodes" in plan(tmp_path, cluster, "--patch", patch).partition("Fixed - ")[2]
+    assert "Fixed - The change frees 2 nodes. Today they stay because" in plan(tmp_path, cluster, "--patch", patch)
     assert all(found["code"] != "node-kept" for found in candidates(tmp_path)[1]["findings"])
 
 

@@ -12,7 +12,7 @@ from stowplan_operator.handlers.transitions import happenings
 from stowplan_operator.resources.simulation import SimulationStatus
 from stowplan_operator.simulations.review import cost_split
 
-LINE = "Costs 900 USD/month. 1 repair, 0 other changes, 2 findings."
+LINE = "Costs 900 USD a month. 1 repair, 0 other changes, 2 findings."
 
 
 def review(status=None, requested_at=None, spec=None):

@@ -54,11 +54,11 @@ class FixTrial:
         self._results: dict[str, dict[tuple[Setting, ...], bool]] = {}
         self.fixes = Fixes(self._assembly.world.simulation, self.passes)
 
-    def fix_for(self, workload: str, evidence: Evidence, pod: Pod | None = None) -> str:
-        """Return the sentence of the fix for a constraint. `pod` stands for pods that do not exist yet."""
+    def fix_for(self, workload: str, evidence: Evidence, pod: Pod | None = None) -> Finding:
+        """Return a finding with the fix for a constraint. `pod` stands for pods that do not exist yet."""
         if pod is not None:
             self._samples[workload] = pod
-        return self.fixes.added_to(Finding(code="pods-pending", objects=(workload,), evidence=evidence)).fix
+        return self.fixes.added_to(Finding(code="pods-pending", objects=(workload,), evidence=evidence))
 
     @cached_property
     def _what_if(self) -> WhatIf:

@@ -210,7 +210,10 @@ def _fixed_line(subject: Subject, found: Finding) -> str:
         return as_sentences(finding_card(found).title)
     kept, freed = int(found.evidence["nodes"]), round(mean_nodes(subject.baseline) - mean_nodes(subject.candidate))
     cause = kept_by(found.cause, found.objects, str(found.evidence.get("detail", "")))
-    return f"{as_sentences(cause)} This kept {counted(kept, 'node') if kept <= freed else 'nodes'}."
+    if kept > freed:
+        return as_sentences(f"the change removes one reason why nodes stay; today they stay because {cause}")
+    stay = "it stays" if kept == 1 else "they stay"
+    return as_sentences(f"the change frees {counted(kept, 'node')}; today {stay} because {cause}")
 
 
 def _remaining(subject: Subject, told: Sequence[Finding]) -> list[Finding]:

@@ -119,7 +119,7 @@ def _cost_sentences(report: ComparisonReport) -> tuple[str, str]:
     """Return the headline's sentence on the cost, and one for another figure of it that a reader will meet."""
     monthly = report.candidates[0].metrics.get(parts.MONTHLY)
     if monthly is None:
-        return "The cost of this cluster is not known.", "Give the prices of its nodes with --prices."
+        return "The cost of this cluster is not known.", "To see costs, give the prices of the nodes with --prices."
     start = "This cluster costs an estimated" if report.is_estimate else "This cluster costs"
     replayed = money(monthly.median, report.currency)
     if present := present_cost(report, report.candidates[0]):

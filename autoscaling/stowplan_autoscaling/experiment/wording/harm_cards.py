@@ -55,7 +55,7 @@ def harm_cards(
         paths = {_path(check.workload) for check in same}
         own_harms = [harm for harm in harms if _path(harm.workload) in paths]
         others = [check.workload for check in same if check.workload != same[0].workload]
-        cards.append(_led_by(own_harms, _check_card(same[0]), others))
+        cards.append(_led_by(own_harms, _check_card(same[0], command_of), others))
         harms = [harm for harm in harms if harm not in own_harms]
     return [*cards, *_unexplained(harms)]
 
@@ -158,9 +158,10 @@ def _in_full(check: StaticFinding) -> str:
     return f"{title}. {why}".strip()
 
 
-def _check_card(check: StaticFinding) -> FindingCard:
+def _check_card(check: StaticFinding, command_of: CommandOf) -> FindingCard:
     title, why = _title_and_why(check)
-    return FindingCard(title, lines=_lines(Why=why, Try=as_sentences(check.fix)))
+    command = command_of(Finding(text=check.message, seeds=(), edits=check.edits))
+    return FindingCard(title, lines=_lines(Why=why, Try=as_sentences(check.fix)), command=command)
 
 
 def _unexplained(harms: Sequence[Ruling]) -> Iterator[FindingCard]:

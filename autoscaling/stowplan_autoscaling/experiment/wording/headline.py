@@ -135,7 +135,7 @@ def _safety(report: ComparisonReport, candidate: CandidateReport) -> Paragraph:
 
 def _harmless(report: ComparisonReport, candidate: CandidateReport) -> str:
     """Return the verdict with its worst side effect, and one sentence on what the change brings."""
-    # A rollout that waits for room is no news, and its line has the scheduler's message.
+    # A rollout that waits for room is no news, and has its own line.
     slower = {slow.message for slow in report.review.slowed if not slow.is_downtime} if report.review else set()
     rulings = rulings_to_list(report.rulings_of(candidate.name, "price"))
     subject = Subject(report, candidate)

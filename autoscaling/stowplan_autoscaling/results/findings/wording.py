@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
@@ -24,6 +25,8 @@ USAGE_UNIT: Final = "core-second"
 """The evidence `unit` of a finding about recorded usage: its `cost.unserved` is CPU time, not requests."""
 _SAID_BY_DOWN: Final = ("no-ready-pod", "replicas-not-ready")
 """The titles of these codes add nothing to the statement that a workload is down."""
+_KEDA_QUEUE: Final = re.compile(r"s\d+-(rabbitmq|aws-sqs|redis|kafka)-(?P<name>.+)(?<!-topics)")
+"""KEDA names a metric after the trigger's position, its type and its queue, as in s0-rabbitmq-mail."""
 _OPTIONAL: Final = {
     **dict.fromkeys(("detail", "said", "present", "policies", "meant", "claims", "also", "decided", "by", "seen"), ""),
     "bound": "limit of the node pool",
@@ -187,6 +190,8 @@ def _fields(found: Finding, seeds: Sequence[Finding]) -> dict[str, Any]:
     fields["many"] = [len(found.objects)]
     for name, value in found.evidence.items():
         fields[name] = value if isinstance(value, str) else [seed.evidence.get(name, value) for seed in seeds]
+    if isinstance(fields.get("metric"), str) and (queue := _KEDA_QUEUE.fullmatch(fields["metric"])):
+        fields["metric"] = f"queue {queue['name']}"
     # Older runs store only `unit`.
     fields.setdefault("metric_unit", "" if fields.get("unit") == USAGE_UNIT else fields.get("unit"))
     if "lasted" in fields:
