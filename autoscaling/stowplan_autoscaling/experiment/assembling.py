@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.changes.effects import Changes
 from stowplan_autoscaling.edits.origins import rollouts_of
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.placeholders import placeholders_of
 from stowplan_autoscaling.loading.pools.group_objects import added_groups, group_names
 from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.results.survey import SurveyedNode, read_pool_sizes
@@ -60,7 +61,6 @@ from .judging.statistics import BOOTSTRAP_SEED, RESAMPLES, band, paired, quantil
 from .judging.workloads import has_fewer_replicas, workload_effects
 from .measuring import Measures, RunCurve
 from .monthly.seeds import median_transition, shrinkage, transition_gaps, with_settled_nodes
-from .placeholders import placeholders_of
 from .plan import Plan
 from .pricing.choice import Prices
 from .quoting import with_quotes

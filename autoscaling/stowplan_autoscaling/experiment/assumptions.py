@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.placeholders import placeholders_of
 from stowplan_autoscaling.loading.providers.charges import other_charges
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import split_metric
@@ -14,7 +15,6 @@ from stowplan_autoscaling.spec.option_terms import worded_for
 from stowplan_autoscaling.spec.timeline import LoseNode
 
 from .judging.outcomes import FOOTPRINT
-from .placeholders import placeholders_of
 from .wording import extrapolation, seconds, sentence, share_of
 
 if TYPE_CHECKING:

@@ -7,12 +7,11 @@ from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.kernel import MINUTE
+from stowplan_autoscaling.loading.placeholders import placeholders_of
 from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.node_pools import duration_of
 from stowplan_autoscaling.supply.pools import POOL_LABEL
-
-from .placeholders import placeholders_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.rebuilt import RebuiltCluster

@@ -13,6 +13,7 @@ import msgspec
 
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of, scaled_object_of
+from stowplan_autoscaling.loading.placeholders import placeholders_of
 from stowplan_autoscaling.results.folder import replace_file
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.node_map import MapNode
@@ -25,7 +26,6 @@ from .footprints import Footprint, footprints
 from .job_metrics import gpu_metrics, job_metrics
 from .monthly.transition import transition_of
 from .pending import Wait, wait_quantile
-from .placeholders import placeholders_of
 from .pods import PARTS, Pods, read_pods
 from .pricing.pool_use import PoolUse, pool_uses
 from .run_maps import namespace_costs, nodes_of_run

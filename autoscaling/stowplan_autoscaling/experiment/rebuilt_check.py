@@ -20,6 +20,7 @@ from stowplan_autoscaling.loading.applying import CHANGED
 from stowplan_autoscaling.loading.changed_fields import is_running
 from stowplan_autoscaling.loading.checks.pool_use import pod_of
 from stowplan_autoscaling.loading.owners import at, controller_ref, template_of
+from stowplan_autoscaling.loading.placeholders import placeholders_of
 from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.prices.book import PricedNode
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint
@@ -31,7 +32,6 @@ from stowplan_scheduler.resources import pod_requests
 
 from .expiry_check import more_frequent_expiry
 from .monthly.conditions import outdated_nodes
-from .placeholders import placeholders_of
 from .rollout_check import Releases, RolloutFindings, rollout_findings
 from .static_checks import may_get_unknown_nodes
 from .static_wording import failed_check

@@ -16,6 +16,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.changed_fields import is_lower, rolls_out
 from stowplan_autoscaling.loading.checks.pool_use import pod_of, problem_of
 from stowplan_autoscaling.loading.owners import at, template_of
+from stowplan_autoscaling.loading.placeholders import placeholders_of
 from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.loading.sidecars import pending_sidecars
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint, Surge
@@ -32,7 +33,6 @@ from stowplan_autoscaling.spec.recording import Gap
 from stowplan_scheduler.objects import Affinity, claim_keys
 from stowplan_scheduler.resources import pod_requests
 
-from .placeholders import placeholders_of
 from .static_checks import may_get_unknown_nodes
 from .static_references import replica_bounds
 from .static_wording import failed_check

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Container
 from typing import TYPE_CHECKING
 
+from stowplan_autoscaling.loading.placeholders import placeholders_of
 from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.results.findings import finding
-
-from .placeholders import placeholders_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation

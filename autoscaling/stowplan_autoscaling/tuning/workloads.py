@@ -15,7 +15,6 @@ from stowplan_autoscaling.cluster.objects.quota import LimitRange, default_limit
 from stowplan_autoscaling.contention.containers import main_container, running_containers
 from stowplan_autoscaling.contention.qos import QosClass, has_pod_level_resources, qos_class
 from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS
-from stowplan_autoscaling.experiment.placeholders import placeholders_of
 from stowplan_autoscaling.hpa.defaults import default_hpa
 from stowplan_autoscaling.inputs.keys import CONVERTED, Key
 from stowplan_autoscaling.inputs.replica_bounds import bounds_of
@@ -28,6 +27,7 @@ from stowplan_autoscaling.loading.managers import reconciler_of
 from stowplan_autoscaling.loading.manifests import Files, Manifest, Manifests
 from stowplan_autoscaling.loading.mutations import mutations_of
 from stowplan_autoscaling.loading.owners import Owners, at, entries, owner_of, selects, target_of, template_of
+from stowplan_autoscaling.loading.placeholders import placeholders_of
 from stowplan_autoscaling.loading.queue_workers import accepted_waits
 from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.loading.vertical import verticals_of

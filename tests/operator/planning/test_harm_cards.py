@@ -16,6 +16,19 @@ def test_harm_in_the_rebuilt_cluster_has_the_command_that_repairs_it(tmp_path):
     assert "No harm found" in plan(tmp_path, cluster, "--set", repair)
 
 
+@pytest.mark.slow
+def test_a_workload_of_negative_priority_is_told_who_preempted_it(tmp_path):
+    cluster = Cluster(2).deployment("web", 2, "1700m").deployment("indexer", 2, "1", priorityClassName="low")
+    for pod in cluster.of("Pod"):
+        if pod["metadata"]["name"].startswith("indexer"):
+            pod["spec"]["priority"] = -1
+    metadata = {"name": "low", "uid": "low"}
+    cluster.add({"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": metadata, "value": -1})
+    text = plan(tmp_path, cluster, "--set", "deploy/shop/web:replicas=4")
+    assert "The change harms Deployment shop/indexer." in text
+    assert "preempted" in text
+
+
 @pytest.mark.parametrize(
     ("metric", "said"),
     [("s0-rabbitmq-mail", "Queue mail"), ("s1-aws-sqs-mail-out", "Queue mail-out"), ("cpu", "CPU")],

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cosim.observers.gangs import gang_findings
 from stowplan_autoscaling.cosim.observers.node_pools import pool_name
 from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.loading.placeholders import placeholders_of
 from stowplan_autoscaling.results.findings import finding, merged, rank
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import USAGE_UNIT, has_trait
@@ -81,7 +82,7 @@ class Diagnosis:
 
     def findings(self, report: RunReport, observed: Sequence[Finding] = ()) -> list[Finding]:
         """Return the report's findings and those that need the cluster. A stopped run gets no final check."""
-        placeholders = self._placeholders()
+        placeholders = placeholders_of(self._world.simulation)
         found = [
             each
             for each in report.finding_details
@@ -156,12 +157,6 @@ class Diagnosis:
             found = losses(what_if, pools, self._sizes, self._real)
             self._losses = [loss for loss in found if not provided.issuperset(loss.objects)]
         return what_if
-
-    def _placeholders(self) -> set[str]:
-        """Return the workloads with a negative priority and no demand, which exist to be preempted."""
-        assembly, pods = self._assembly, self._world.server.all("Pod")
-        low = (life.workload for key, life in assembly.book.lives.items() if (pods[key].spec.priority or 0) < 0)
-        return {each.name for each in low if each is not None and each.replicas} - assembly.loads.groups.keys()
 
     def _hpas(self, report: RunReport) -> Iterator[tuple[HorizontalPodAutoscaler, AutoscalerReport, ReplicaRules]]:
         scaled = scaled_objects(self._world)

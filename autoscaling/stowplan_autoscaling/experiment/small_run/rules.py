@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from stowplan_autoscaling.experiment.placeholders import placeholders_of
 from stowplan_autoscaling.experiment.pricing.placement import (
     COMPUTE,
     CPU,
@@ -25,6 +24,7 @@ from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.inputs.needs import ONE_POD
 from stowplan_autoscaling.loading.fields import Use
 from stowplan_autoscaling.loading.owners import at, entries, template_of
+from stowplan_autoscaling.loading.placeholders import placeholders_of
 from stowplan_autoscaling.loading.queue_workers import queue_workers
 from stowplan_autoscaling.spec.timeline import LoseNode
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
