@@ -99,7 +99,7 @@ ROWS = {
         "a second question, until its answer",
         "example",
         "plan --set hpa/storefront:target=80",
-        partial(has_printed, "^results:"),
+        partial(has_printed, "^(results:|The (results are|report is) in )"),
         "example",
     ),
     "quick": Row("one HPA, --quick", "typical", ONE_HPA, own_options="--quick", seeds=""),

@@ -51,6 +51,10 @@ def _pod_spec(manifest: Manifest) -> dict[str, Any]:
     return value
 
 
+def is_pause_image(image: str) -> bool:
+    """Return whether an image is Kubernetes' pause image, from any registry."""
+    return _PAUSE_IMAGE.fullmatch(image.rpartition("/")[2]) is not None
+
+
 def _only_pauses(pod: dict[str, Any]) -> bool:
-    images = (str(container.get("image")).rpartition("/")[2] for container in pod.get("containers") or ())
-    return all(_PAUSE_IMAGE.fullmatch(image) for image in images)
+    return all(is_pause_image(str(container.get("image"))) for container in pod.get("containers") or ())

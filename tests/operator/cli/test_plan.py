@@ -80,7 +80,7 @@ def test_a_new_scheduler_profile_takes_the_workloads(recorded, tmp_path):
     (tmp_path / "change").mkdir()
     (tmp_path / "change" / "profile.yaml").write_text(yaml.safe_dump(PACKING))
     done = invoke("plan", *recorded, "-f", "change", "--scheduler-for", NAMESPACE, "--results", "out")
-    assert f"Workloads of {NAMESPACE}: schedulerName unset" in done.stdout
+    assert f"Workloads of {NAMESPACE} schedulerName unset" in " ".join(done.stdout.split())
     proposed = yaml.safe_load((tmp_path / "out" / "simulation.yaml").read_text())["spec"]["candidates"][1]
     assert (proposed["schedulerName"], proposed["schedulerFor"]) == ("packer", [NAMESPACE])
     (web,) = load_simulation("out/simulation.yaml", candidate="proposed").of("Deployment")

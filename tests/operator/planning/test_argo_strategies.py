@@ -166,7 +166,7 @@ def test_a_rollout_is_told_from_the_deployment_of_its_name_that_holds_its_templa
     options = "--snapshot cluster.yaml --no-prometheus --set deploy/web:cpu=1500m --seeds 1 -j1 --no-report"
     text = invoke("plan", *options.split(), "--results", "out").output
     assert "harms Rollout default/web" in text
-    assert "Deployment default/web: requests.cpu" in text
+    assert "Deployment default/web   requests.cpu" in text
 
 
 def test_every_field_of_the_crd_is_accounted_for(repository):

@@ -17,6 +17,7 @@ from stowplan_autoscaling.cosim.one_off_pods import has_ended, has_started, usua
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.freezing import KEPT
 from stowplan_autoscaling.loading.job_groups import RUNS_ONCE, placeholder_groups
+from stowplan_autoscaling.loading.placeholders import is_pause_image
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.report import Finding, JobGroupReport, JobSizeReport, JobsReport, NodeWaits
@@ -76,7 +77,7 @@ class JobPods:
     def _runs_once(self, life: PodLife, pod: ClusterPod) -> bool:
         if pod.spec.restart_policy not in RUNS_ONCE or life.is_own or pod.is_terminal:
             return False
-        only_pauses = all(container.image.rpartition("/")[2].startswith("pause") for container in pod.spec.containers)
+        only_pauses = all(is_pause_image(container.image) for container in pod.spec.containers)
         if group_of(life) in self._placeholders or (only_pauses and (pod.spec.priority or 0) < 0):
             return False
         owner = controller_of(pod.metadata)
