@@ -135,7 +135,8 @@ def test_a_workload_whose_size_stays_gets_no_row(write):
     spread = put(workload("calm"), ("spec", "template", "spec", "terminationGracePeriodSeconds"), 5)
     write(before, before, [workload(cpu="500m"), spread])
     shown = comment()[1].partition("<details")[0]
-    assert ("| default/web |" in shown, "| default/calm |" in shown) == (True, False), shown
+    assert "default/web |" in shown
+    assert "default/calm |" not in shown
 
 
 def test_a_mistake_in_a_manifest_is_named_in_the_comment_and_other_errors_are_not(write):
