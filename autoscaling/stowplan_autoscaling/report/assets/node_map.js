@@ -255,7 +255,7 @@
     );
     return box(
       "pool",
-      pool || "Outside any pool",
+      pool || "(no pool)",
       summary(nodes),
       side,
       element(
