@@ -129,7 +129,7 @@ def test_a_finding_about_another_workload_is_not_given_as_the_cause():
     throttled = replace(HARM, metric="throttledShare.shop/api", workload="Deployment shop/api")
     shown, _ = comment(simulated([changed()], [throttled]))
     assert "was OOM-killed" not in shown
-    assert "Raise the CPU limit" in shown
+    assert "**Try:**" not in shown
 
 
 def test_a_pass_states_what_it_assumes_about_the_change():
