@@ -18,6 +18,8 @@ _FEWEST_STARTS: Final = 3
 _EXPLAINED: Final = 0.8
 """New pods must explain this share of the changes in CPU use around their starts."""
 _SCALED_OUT: Final = 1.5
+_SCRAPE_LAG: Final = 30
+"""A change of the replicas shows in their series within this many seconds."""
 _NO_POD: Final = 1e-6
 """A mean count of pods below this is an error of rounding."""
 
@@ -58,16 +60,32 @@ def warm_up_of(workload: Workload, history: History) -> WarmUp | None:
     usual = float(np.nanmedian(workload.cpu / np.fmax(replicas, 1)))
     if unexplained > min(1 - _EXPLAINED, fitted(starting)[0] / 2) or cores < usual:
         return None
-    before, most = _largest_rise(replicas, starting + warming > _NO_POD)
+    before, most = _largest_rise(replicas, starting + warming > _NO_POD, begins, history)
     if most < _SCALED_OUT * before:
         return None
     cpu = np.fmin(max(start_cores, 0.0) * starting + cores * warming, np.nan_to_num(workload.cpu))
     return WarmUp(seconds, round(float(cores), 2), cpu, before, most)
 
 
-def _largest_rise(replicas: Floats, has_new_pods: np.typing.NDArray[np.bool_]) -> tuple[int, int]:
-    """Return the first and the highest count of replicas in the stretch with new pods in which they rose most."""
+def _largest_rise(
+    replicas: Floats, has_new_pods: np.typing.NDArray[np.bool_], begins: Floats, history: History
+) -> tuple[int, int]:
+    """Return the first and the highest count of replicas in the stretch with new pods in which they rose most.
+
+    A stretch that begins with a scale-out does not count. Load caused it, and a spike of load looks like a warm-up.
+    """
     indexes = np.flatnonzero(has_new_pods & (replicas > 0))
-    stretches = [replicas[part] for part in np.split(indexes, np.flatnonzero(np.diff(indexes) > 1) + 1) if len(part)]
-    rises = [(int(counts[0]), int(counts.max())) for counts in stretches]
+    rises = []
+    for stretch in np.split(indexes, np.flatnonzero(np.diff(indexes) > 1) + 1):
+        if not len(stretch) or stretch[0] == 0:
+            continue
+        next_begins = begins[begins >= history.times[stretch[0] - 1]]
+        if len(next_begins) and _keeps_replicas(replicas, history.times, float(next_begins[0])):
+            rises.append((int(replicas[stretch[0]]), int(replicas[stretch].max())))
     return max(rises, key=lambda rise: rise[1] / rise[0], default=(1, 1))
+
+
+def _keeps_replicas(replicas: Floats, times: Floats, start: float) -> bool:
+    """Return whether a pod started without a change of the replicas, as in a release."""
+    before, after = replicas[times <= start - _SCRAPE_LAG], replicas[times >= start + _SCRAPE_LAG]
+    return bool(len(before) and len(after) and before[-1] == after[0])

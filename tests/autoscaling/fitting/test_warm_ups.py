@@ -1,5 +1,7 @@
 """CPU that new pods use after they are ready is told from load."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 
@@ -52,3 +54,10 @@ def test_a_warm_up_that_added_replicas_is_taken_out_of_the_load(burn):
 )
 def test_load_and_ordinary_starts_are_no_warm_up(recorded):
     assert warm_up_of(recorded, HISTORY) is None
+
+
+def test_pods_that_a_scale_out_started_show_no_warm_up():
+    """A short spike of load rises and falls with the pods that it brings, and only its order tells it apart."""
+    scaled_out_first = np.where((HISTORY.times >= SCHEDULED[0]) & (HISTORY.times < 1830), 6.0, 3.0)
+    scaled_out_first[(HISTORY.times >= 1290) & (HISTORY.times < 1830)] = 12
+    assert warm_up_of(replace(workload(180), replicas=scaled_out_first), HISTORY) is None
