@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from math import ceil
+from fractions import Fraction
+from math import ceil, floor
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from stowplan_autoscaling.loading.owners import at, controller_ref
@@ -16,8 +18,11 @@ from stowplan_scheduler.resources import CPU, MEMORY, pod_requests
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.loading.manifests import Manifest
+    from stowplan_autoscaling.supply.pools import Pool
 
 _NODES: Final = "nodes"
+_MOST_NODES: Final = 100_000
+_TOTALS: Final = frozenset({"cores-total", "memory-total"})
 
 
 class _Cap(NamedTuple):
@@ -65,6 +70,42 @@ def can_add(simulation: LoadedSimulation, requests: Mapping[str, int]) -> bool:
         ):
             return True
     return False
+
+
+def without_caps(simulation: LoadedSimulation) -> LoadedSimulation:
+    """Return a simulation in which each pool that may launch nodes may launch any number of them."""
+    pools = tuple(
+        _with_caps(pool, _MOST_NODES, {name: limit for name, limit in pool.spec.limits.items() if _is_zero(limit)})
+        for pool in simulation.pools
+    )
+    spec = simulation.spec
+    if (autoscaler := spec.supply.cluster_autoscaler) is not None:
+        flags = {flag: value for flag, value in autoscaler.flags.items() if flag not in _TOTALS}
+        autoscaler = autoscaler.model_copy(update={"max_nodes_total": 0, "flags": flags})
+        spec = spec.model_copy(update={"supply": spec.supply.model_copy(update={"cluster_autoscaler": autoscaler})})
+    document = simulation.simulation.model_copy(update={"spec": spec})
+    return dataclasses.replace(simulation, simulation=document, pools=pools)
+
+
+def with_wider_caps(simulation: LoadedSimulation, factor: Fraction) -> LoadedSimulation:
+    """Return a simulation whose pools have that multiple of their caps, and whose autoscaler has none of its own."""
+    pools = []
+    for pool in simulation.pools:
+        most = None if pool.spec.max is None else floor(pool.spec.max * factor)
+        limits = {name: str(parse_quantity(limit) * factor // NANOS) for name, limit in pool.spec.limits.items()}
+        pools.append(_with_caps(pool, most, limits))
+    return dataclasses.replace(without_caps(simulation), pools=tuple(pools))
+
+
+def _is_zero(limit: str) -> bool:
+    return not parse_quantity(limit)
+
+
+def _with_caps(pool: Pool, most: int | None, limits: Mapping[str, str]) -> Pool:
+    """Return a pool with another maximum and other limits, unless its size is fixed."""
+    if pool.replicas is not None or pool.spec.max == pool.spec.min:
+        return pool
+    return dataclasses.replace(pool, spec=pool.spec.model_copy(update={"max": most, "limits": limits}))
 
 
 def _caps(simulation: LoadedSimulation, nodes: Collection[str]) -> Iterator[_Cap]:

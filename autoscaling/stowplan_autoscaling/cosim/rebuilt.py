@@ -18,7 +18,7 @@ from stowplan_scheduler.config import KubeSchedulerConfiguration, default_config
 from stowplan_scheduler.objects import claim_keys
 
 from .autoscalers.frozen_pods import successor_of
-from .diagnosis.placement import Placement, refusal_of
+from .diagnosis.placement import Placement
 from .diagnosis.what_if import WhatIf
 from .next_release import Holdup, ReleaseRehearsal
 from .observers.pods import PENDING, READY, STARTING
@@ -26,6 +26,7 @@ from .stripping import Stripped, job_pod
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.pods import ClusterPod
+    from stowplan_autoscaling.supply.machines import Machine
     from stowplan_scheduler.objects import Node
 
 _CREATION: Final = 5 * SECOND
@@ -129,16 +130,6 @@ class RebuiltCluster(ReleaseRehearsal):
                 found[name] = Shortfall(active + refused, refused, len(pending))
         return found
 
-    def capped_workloads(self) -> set[str]:
-        """Return the workloads with a Pending pod that a pool would take but for a maximum or a limit."""
-        placement, capped = Placement(self._assembly), set()
-        for name in self.shortfalls():
-            pod = placement.pending(name)
-            refusal = None if pod is None else refusal_of(self._assembly, pod)
-            if refusal is not None and refusal.rule == "pool-limit":
-                capped.add(name)
-        return capped
-
     def why_short(self, workload: str, shortfall: Shortfall, *, is_diagnosed: bool) -> Holdup:
         """Return why a workload lacks pods. With `is_diagnosed`, find the cause and its fix, which takes a trial."""
         said = self._holdups.get(workload)
@@ -152,8 +143,7 @@ class RebuiltCluster(ReleaseRehearsal):
 
     def paid_nodes(self) -> list[tuple[Node, float]]:
         """Return the nodes with their hourly prices, without the empty ones that a node autoscaler would remove."""
-        assembly = self._assembly
-        machines = assembly.provider.machines if assembly.provider else {}
+        assembly, machines = self._assembly, self.machines()
         sizes = Counter(machine.pool.name for machine in machines.values())
         paid = []
         for name, node in self._server.all("Node").items():
@@ -168,6 +158,10 @@ class RebuiltCluster(ReleaseRehearsal):
             else:
                 paid.append((node, machine.offer.price))
         return paid
+
+    def machines(self) -> Mapping[str, Machine]:
+        """Return the machines of all pools, by the names of their nodes."""
+        return self._assembly.provider.machines if self._assembly.provider else {}
 
     def _set_scheduling(self, *, is_on: bool) -> None:
         """Stop or resume the scheduler and the node autoscaler."""

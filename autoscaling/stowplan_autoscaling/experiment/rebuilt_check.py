@@ -10,19 +10,16 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.changes.exercised import chooses_other_nodes, edited_pools, is_exercised
-from stowplan_autoscaling.cosim.caps import can_add
+from stowplan_autoscaling.cosim.caps import can_add, with_wider_caps, without_caps
 from stowplan_autoscaling.cosim.next_release import CongestedError
 from stowplan_autoscaling.cosim.rebuilt import RebuiltCluster, Shortfall
 from stowplan_autoscaling.cosim.stripping import Stripped, stripped
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import REPLICATED
 from stowplan_autoscaling.loading.applying import CHANGED
 from stowplan_autoscaling.loading.changed_fields import is_running
 from stowplan_autoscaling.loading.checks.pool_use import pod_of
 from stowplan_autoscaling.loading.owners import at, controller_ref, template_of
 from stowplan_autoscaling.loading.placeholders import placeholders_of
-from stowplan_autoscaling.loading.pools.members import offering_of
-from stowplan_autoscaling.prices.book import PricedNode
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.review import REBUILT, Check, RebuiltComparison, RebuiltState, Spread, StaticFinding
@@ -30,7 +27,9 @@ from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.resources import pod_requests
 
+from .choice_cost import Bill, packing_loss, with_cost_of_choice
 from .expiry_check import more_frequent_expiry
+from .launch_timeouts import unknown_boot_time, with_slow_boots
 from .monthly.conditions import outdated_nodes
 from .rollout_check import Releases, RolloutFindings, rollout_findings
 from .static_checks import may_get_unknown_nodes
@@ -39,6 +38,7 @@ from .wording import counted
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.changes.effects import Changes
+    from stowplan_autoscaling.loading.load import LoadedSimulation
 
 _MOST_EXPLAINED: Final = 20
 """The cause and the fix are looked for only for this many workloads, since each takes a trial."""
@@ -51,7 +51,7 @@ class _Side:
     """The rebuilt cluster of the baseline or of a candidate. It is built at its usual replicas."""
 
     def __init__(self, releases: Releases, start: Stripped, changes: Changes) -> None:
-        self.loaded = releases.loaded
+        self.releases, self.loaded = releases, releases.loaded
         at_zero = {name for name, peak in releases.peaks.items() if not peak and name not in changes.stopped}
         woken = at_zero.intersection(_woken_workloads(releases))
         self.parked = at_zero - woken
@@ -64,13 +64,10 @@ class _Side:
         }
         """The workloads whose pods the replay creates too."""
         self.cluster.rebuild(last={*self.restarted, *changes.workloads})
-        nodes = self.cluster.paid_nodes()
-        hourly = self.loaded.prices.hourly(
-            Counter(PricedNode(offering_of(node.metadata.labels), price) for node, price in nodes)
-        )
+        self.bill = Bill(self.loaded, self.cluster)
         self.state = RebuiltState(
-            nodes=len(nodes),
-            monthly_cost=rounded(hourly * HOURS_PER_MONTH) if self.loaded.has_prices else None,
+            nodes=self.bill.nodes(),
+            monthly_cost=rounded(self.bill.monthly_cost()) if self.loaded.has_prices else None,
             missing_pods=sum(shortfall.pods for shortfall in self.shortfalls().values()),
             spreads={name: self._spread(name) for name in _with_other_spreading(changes)},
         )
@@ -119,6 +116,13 @@ def rebuilt_findings(before: Releases, after: Releases, changes: Changes) -> Rol
     pools = edited_pools(before.loaded, after.loaded)
     try:
         old, new = (_Side(side, stripped(side.loaded, pools, before.loaded), changes) for side in (before, after))
+        comparison = RebuiltComparison(
+            candidate=after.loaded.candidate,
+            before=old.state,
+            after=new.state,
+            currency=after.loaded.prices.currency,
+            is_replayed=_is_replayed(old, new),
+        )
         expiries = list(more_frequent_expiry(before.loaded, after, new.cluster))
         harms = list(_harms(old, new, "once pods and nodes are replaced"))
         if not harms:
@@ -127,25 +131,11 @@ def rebuilt_findings(before: Releases, after: Releases, changes: Changes) -> Rol
         if not harms and new.shortfalls():
             old.cluster.grow()
             harms = list(_harms(old, new, "at the peak, once pods and nodes are replaced"))
+        if not harms:
+            comparison, harms = _from_nothing(comparison, old, new, changes)
     except CongestedError:
         gap = new_gap("rollout-not-rehearsed", "too many pods stay Pending to rehearse the replacement of all pods")
         return RolloutFindings([], [], skipped=[], unfinished=[], gaps=[gap])
-    comparison = RebuiltComparison(
-        candidate=after.loaded.candidate,
-        before=old.state,
-        after=new.state,
-        currency=after.loaded.prices.currency,
-        is_replayed=_is_replayed(old, new),
-    )
-    has_other_choice = not comparison.is_replayed and chooses_other_nodes(before.loaded, after.loaded)
-    has_other_autoscaler = before.loaded.spec.supply != after.loaded.spec.supply
-    if not harms and (has_other_choice or has_other_autoscaler):
-        with suppress(CongestedError):
-            old_fill, new_fill = (_Side(side, stripped(side.loaded, pools, None), changes) for side in (before, after))
-            if has_other_choice:
-                comparison = _with_cost_of_choice(comparison, old_fill.state, new_fill.state)
-            if has_other_autoscaler:
-                harms = _failed_launches(old, old_fill, new_fill)
     if harms:
         return RolloutFindings(harms, [], skipped=[], unfinished=[], gaps=[], rebuilt=comparison)
     scopes = {record.target.namespace for record in changes.records if not (record.workloads or is_exercised(record))}
@@ -153,37 +143,41 @@ def rebuilt_findings(before: Releases, after: Releases, changes: Changes) -> Rol
     slowed = [*expiries, *rollouts.slowed]
     with suppress(CongestedError):
         slowed += _parked_without_room(old, new)
-    return rollouts._replace(rebuilt=comparison, slowed=slowed)
+    gaps = [*rollouts.gaps, *unknown_boot_time(before.loaded, after.loaded)]
+    return rollouts._replace(rebuilt=comparison, slowed=slowed, gaps=gaps)
 
 
-def _failed_launches(today: _Side, old_fill: _Side, new_fill: _Side) -> list[StaticFinding]:
-    """Return the harms of an autoscaler that no longer fills the pools from nothing."""
-    capped = new_fill.cluster.capped_workloads()
-    # Packing decides which pods a cap leaves over. A workload that lacks pods today excuses only itself.
-    if not capped.issubset(today.cluster.shortfalls()):
-        return []
-    harms = _harms(old_fill, new_fill, "once the node autoscaler has to launch their nodes")
-    return [harm for harm in harms if harm.workload not in capped]
+def _from_nothing(
+    comparison: RebuiltComparison, old: _Side, new: _Side, changes: Changes
+) -> tuple[RebuiltComparison, list[StaticFinding]]:
+    """Return the comparison with the cost of another choice of nodes, and the harms of launches that fail.
 
-
-def _with_cost_of_choice(comparison: RebuiltComparison, old: RebuiltState, new: RebuiltState) -> RebuiltComparison:
-    """Return the comparison with the nodes and the cost of pools that were filled from nothing, if those differ.
-
-    Such a pool is packed differently by up to one node, so a smaller difference says nothing.
-    A larger one is applied to today's nodes as a share, so that no node of the other packing is charged.
+    The successors have judged the caps. Here packing would decide which pods they leave over, so they are lifted.
     """
-    today = comparison.before
-    if old.monthly_cost is None or new.monthly_cost is None or today.monthly_cost is None:
-        is_beyond_one_node = abs(new.nodes - old.nodes) > 1
-    else:
-        is_beyond_one_node = abs(new.monthly_cost - old.monthly_cost) > today.monthly_cost / max(today.nodes, 1)
-    if not is_beyond_one_node or old.missing_pods != new.missing_pods:
-        return comparison
-    nodes = round(new.nodes * today.nodes / old.nodes) if old.nodes else new.nodes
-    cost = new.monthly_cost
-    if cost and old.monthly_cost and today.monthly_cost:
-        cost = rounded(cost * today.monthly_cost / old.monthly_cost)
-    return replace(comparison, after=replace(comparison.after, nodes=nodes, monthly_cost=cost))
+    has_other_choice = not comparison.is_replayed and chooses_other_nodes(old.loaded, new.loaded)
+    has_other_autoscaler = old.loaded.spec.supply != new.loaded.spec.supply
+    if not has_other_choice and not has_other_autoscaler:
+        return comparison, []
+    pools = edited_pools(old.loaded, new.loaded)
+
+    def filled(side: _Side, simulation: LoadedSimulation) -> _Side:
+        return _Side(side.releases, stripped(with_slow_boots(simulation), pools, None), changes)
+
+    old_fill, new_fill = (filled(side, without_caps(side.loaded)) for side in (old, new))
+    harms = []
+    if has_other_autoscaler:
+        harms = list(_harms(old_fill, new_fill, "once the node autoscaler has to launch their nodes"))
+    if harms or not has_other_choice:
+        return comparison, harms
+    # A cap that holds today's nodes is not to send pods to another pool only because they are packed worse.
+    loss = packing_loss(old.bill, old_fill.bill, new_fill.bill)
+    old_capped, new_capped = (with_wider_caps(side.loaded, loss) for side in (old, new))
+    if old_fill.bill.beyond_caps(old_capped) or new_fill.bill.beyond_caps(new_capped):
+        old_fill, new_fill = filled(old, old_capped), filled(new, new_capped)
+        comparison = replace(comparison, is_approximate=True)
+    if old_fill.state.missing_pods == new_fill.state.missing_pods:
+        comparison = with_cost_of_choice(comparison, old.bill, old_fill.bill, new_fill.bill)
+    return comparison, []
 
 
 def _is_replayed(old: _Side, new: _Side) -> bool:

@@ -131,6 +131,8 @@ class RebuiltComparison(ReportPart, frozen=True, kw_only=True):
     """Whether the replay has replaced the same nodes or pods, so that only its own cost counts."""
     has_other_cost: bool = False
     """Whether the cost differs beyond chance, and beyond what the replay shows. A rise is then gated."""
+    is_approximate: bool = False
+    """Whether a pool reaches its cap as the autoscaler chooses nodes, so that packing decides what the others get."""
 
     @property
     def share(self) -> float | None:

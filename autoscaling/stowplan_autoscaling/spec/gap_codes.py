@@ -48,6 +48,12 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         part="change",
         bears_on="Always",
     ),
+    "boot-time-not-known": GapCode(
+        "The change lowers `max-node-provision-time` to under 3 minutes, and the boot time of nodes is assumed",
+        remedy="allow at least 3 minutes, or record a history with more scale-ups (--history)",
+        part="change",
+        bears_on="Always",
+    ),
     "route-not-available": GapCode(
         "The change [labels a namespace](../adopt.md#route-a-namespace) for a profile, and the cluster is too old for "
         "the admission policy that reads the label",

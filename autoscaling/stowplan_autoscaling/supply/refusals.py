@@ -14,6 +14,7 @@ class Stop(Flag):
     MIN_VALUES = auto()
     NO_TYPE = auto()
     BACKOFF = auto()
+    UNHEALTHY = auto()
 
 
 class Refusal(NamedTuple):

@@ -3,11 +3,13 @@
 import json
 
 import pytest
+from msgspec.structs import replace
 
 from stowplan_autoscaling.changes.effects import changes_between
 from stowplan_autoscaling.changes.exercised import is_exercised
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.footprints import Footprint
+from stowplan_autoscaling.experiment.judging.later_cost import cost_rulings
 from stowplan_autoscaling.experiment.rebuilt_check import may_crowd_out_jobs, rebuilt_findings
 from stowplan_autoscaling.experiment.rollout_check import Releases
 from stowplan_autoscaling.experiment.static_checks import static_findings
@@ -99,15 +101,36 @@ def test_a_full_pool_loses_only_the_nodes_beyond_its_limit(tmp_path, cpu, nodes,
     )
 
 
-def test_the_cost_of_another_weight_starts_from_the_nodes_of_today(tmp_path):
-    cluster = full_pool(6)
-    spare = put(cluster.of("NodePool")[0], ("metadata", "name"), "ample")
-    wanted = [{"key": "node.kubernetes.io/instance-type", "operator": "In", "values": ["r5.xlarge"]}]
+def another_pool(cluster, name, kind, **spec):
+    pool = put(cluster.of("NodePool")[0], ("metadata", "name"), name)
+    wanted = [{"key": "node.kubernetes.io/instance-type", "operator": "In", "values": [kind]}]
     wanted.append({"key": "karpenter.sh/capacity-type", "operator": "In", "values": ["on-demand"]})
-    cluster.add(put(spare, ("spec", "template", "spec", "requirements"), wanted))
+    pool = put(pool, ("spec", "template", "spec", "requirements"), wanted)
+    return cluster.add(pool | {"spec": pool["spec"] | spec})
+
+
+DEARER = (0.252 - 0.192) * 730
+"""An r5.xlarge costs this much more a month than an m5.xlarge."""
+
+
+@pytest.mark.parametrize(("own", "other"), [({}, {}), ({"cpu": 24}, {"cpu": 24}), ({"cpu": 24}, {})])
+def test_the_cost_of_another_weight_starts_from_the_nodes_of_today(tmp_path, own, other):
+    cluster = full_pool(6, limits=own)
+    another_pool(cluster, "ample", "r5.xlarge", limits=other)
+    cluster.of("NodePool")[0]["spec"]["weight"] = 5
     found = rebuilt(tmp_path, cluster, patches=[patch("NodePool", "ample", {"weight": 10})]).rebuilt
-    assert (found.before.nodes, found.after.nodes) == (6, 6)
-    assert found.rise == pytest.approx(6 * (0.252 - 0.192) * 730, rel=0.1)
+    assert (found.before.nodes, found.after.nodes, found.is_approximate) == (6, 6, False)
+    assert found.rise == pytest.approx(6 * DEARER, rel=0.1)
+
+
+def test_a_preferred_pool_is_priced_only_up_to_its_limit(tmp_path):
+    cluster = full_pool(6)
+    another_pool(cluster, "ample", "r5.xlarge", limits={"cpu": 20})
+    cluster.of("NodePool")[0]["spec"]["weight"] = 5
+    found = rebuilt(tmp_path, cluster, patches=[patch("NodePool", "ample", {"weight": 10})]).rebuilt
+    assert 4 * DEARER < found.rise < 5.5 * DEARER
+    (ruling,) = cost_rulings([replace(found, has_other_cost=True)])
+    assert ruling.text.startswith("costs about ")
 
 
 def test_the_emptiest_node_is_the_one_beyond_the_limit(tmp_path):
@@ -157,6 +180,41 @@ def test_a_workload_that_waits_at_a_cap_today_excuses_no_other(tmp_path, delay, 
     crunch["spec"]["template"]["spec"]["nodeSelector"] = {ZONE: "b"}
     found = rebuilt(tmp_path, cluster, spec={"groupEdits": {"flags": {"new-pod-scale-up-delay": delay}}})
     assert [finding.workload for finding in found.hanging] == [WEB] * harmed
+
+
+@pytest.mark.parametrize("most", [3, 5])
+@pytest.mark.parametrize(("timeout", "harmed"), [("10s", True), ("20m", False)])
+def test_no_maximum_excuses_nodes_that_never_register(tmp_path, most, timeout, harmed):
+    cluster = grouped([("main", 3, 1, most), ("batch", 1, 1, 1)]).deployment("web", 9, cpu="1200m")
+    cluster.of("Deployment")[-1]["spec"]["strategy"] = {"type": "Recreate"}
+    found = rebuilt(tmp_path, cluster, spec={"groupEdits": {"flags": {"max-node-provision-time": timeout}}})
+    assert [finding.workload for finding in found.hanging] == [WEB] * harmed
+    assert all(finding.cause != "pool-limit" for finding in found.hanging)
+
+
+@pytest.mark.parametrize(
+    ("timeout", "boot", "harmed", "gaps"),
+    [
+        ("1m", {}, False, ["boot-time-not-known"]),
+        ("5m", {}, False, []),
+        ("1m", {"median": "90s"}, True, []),
+        ("2m", {"median": "40s"}, False, []),
+    ],
+)
+def test_a_short_provision_time_is_held_against_the_boot_time(tmp_path, timeout, boot, harmed, gaps):
+    cluster = grouped([("main", 2, 1, 5)]).deployment("web", 6, cpu="1200m")
+    proposed = {"name": "proposed", "spec": {"groupEdits": {"flags": {"max-node-provision-time": timeout}}}}
+    source = cluster.write(tmp_path, recording={}, provider={"boot": boot}, candidates=[{"name": "current"}, proposed])
+    before, after = plan_of(source).loaded.values()
+    found = rebuilt_findings(Releases(before, {}), Releases(after, {}), changes_between(before, after))
+    assert (bool(found.hanging), [gap.code for gap in found.gaps]) == (harmed, gaps)
+
+
+def test_a_group_of_fixed_size_needs_no_autoscaler(tmp_path):
+    cluster = grouped([("main", 6, 6, 6)])
+    for name, cpu in (("big", "1700m"), ("mid", "1200m"), ("small", "800m")):
+        cluster.deployment(name, 6, cpu=cpu).of("Deployment")[-1]["spec"]["strategy"] = {"type": "Recreate"}
+    assert not rebuilt(tmp_path, cluster, spec={"groupEdits": {"flags": {"max-node-provision-time": "10s"}}}).hanging
 
 
 def test_a_successor_comes_from_the_new_template(tmp_path):
@@ -350,10 +408,7 @@ def test_a_pool_needs_its_new_node_class(tmp_path, dumped, added, name, is_harm,
 @pytest.mark.slow
 def test_a_cost_that_only_new_nodes_show_is_gated(tmp_path):
     cluster = pooled()
-    spare = put(cluster.of("NodePool")[0], ("metadata", "name"), "compact")
-    wanted = [{"key": "node.kubernetes.io/instance-type", "operator": "In", "values": ["m5.large"]}]
-    wanted.append({"key": "karpenter.sh/capacity-type", "operator": "In", "values": ["on-demand"]})
-    cluster.add(put(spare, ("spec", "template", "spec", "requirements"), wanted))
+    another_pool(cluster, "compact", "m5.large")
     options = "--set=nodepool/compact:spec.weight=10", "--fail-on=worse"
     text = plan(tmp_path, cluster, *options, "--max-cost-increase=30%", code=3)
     assert "No harm found, but it costs 219 USD a month (50%) more once pods and nodes are replaced" in text

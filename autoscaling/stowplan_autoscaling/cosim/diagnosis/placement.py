@@ -235,7 +235,9 @@ def refusal_of(assembly: Assembly, pod: ClusterPod) -> Constraint | None:
         return None
     if Stop.MIN_VALUES in refusal.stops:
         return Constraint("min-values")
-    if Stop.LIMIT in refusal.stops:
+    # Any pool at its limit is reported, even if the one that suits the pod has room and fails to launch nodes.
+    has_failing_pool = bool(refusal.stops & (Stop.BACKOFF | Stop.UNHEALTHY))
+    if Stop.LIMIT in refusal.stops and (not has_failing_pool or Launches(assembly).limit(pod, is_reached=False)):
         return Cap("pool-limit", said=refusal.message)
     sliced = {name for pool in world.simulation.pools for amounts in pool.assumed_amounts.values() for name in amounts}
     limited = {name for container in pod.spec.containers for name in container.resources.limits or ()}

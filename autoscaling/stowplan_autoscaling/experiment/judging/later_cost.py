@@ -46,6 +46,7 @@ def cost_rulings(comparisons: Iterable[RebuiltComparison]) -> Iterator[Ruling]:
             cost = f"needs {counted(rebuilt.after.nodes - rebuilt.before.nodes, 'more node')}"
         else:
             share = "" if rebuilt.share is None else f" ({share_of(rebuilt.share)})"
-            cost = f"costs {money(rebuilt.rise, rebuilt.currency)} a month{share} more"
+            about = "about " if rebuilt.is_approximate else ""
+            cost = f"costs {about}{money(rebuilt.rise, rebuilt.currency)} a month{share} more"
         text = f"{cost} once pods and nodes are replaced"
         yield Ruling(candidate=rebuilt.candidate, kind="price", text=text, check=REBUILT)

@@ -87,7 +87,8 @@ def rebuilt_sentences(report: ComparisonReport, name: str) -> str:
     if before.nodes != after.nodes and not rebuilt.is_replayed:
         lines.append(f"The usual replicas then need {_count(before.nodes, after.nodes, 'node')}.")
     if rebuilt.has_other_cost and rebuilt.rise is not None and rebuilt.rise < 0:
-        lines.append(f"The cluster then costs {money(-rebuilt.rise, report.currency)} a month less.")
+        about = "about " if rebuilt.is_approximate else ""
+        lines.append(f"The cluster then costs {about}{money(-rebuilt.rise, report.currency)} a month less.")
     placed_today = [workload for workload in after.spreads if before.spreads[workload].nodes]
     for workload in placed_today[:_MOST_SPREADS]:
         old, new = before.spreads[workload], after.spreads[workload]

@@ -323,7 +323,9 @@ def stop_of(skipped: Reasons) -> Stop:
     """Return the kind of the reasons for which a group was skipped. Those that name no state of it name a limit."""
     if skipped == BACKOFF:
         return Stop.BACKOFF
-    return Stop.OTHER if skipped in (NOT_READY, FILTERED_OUT, FAILED) else Stop.LIMIT
+    if skipped == NOT_READY:
+        return Stop.UNHEALTHY
+    return Stop.OTHER if skipped in (FILTERED_OUT, FAILED) else Stop.LIMIT
 
 
 def _exceeded(check: QuotaCheck) -> Reasons:
