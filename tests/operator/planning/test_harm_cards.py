@@ -27,6 +27,7 @@ def test_a_workload_of_negative_priority_is_told_who_preempted_it(tmp_path):
     text = plan(tmp_path, cluster, "--set", "deploy/shop/web:replicas=4")
     assert "The change harms Deployment shop/indexer." in text
     assert "preempted" in text
+    assert text.count("stowplan.io/placeholder") == 1
 
 
 @pytest.mark.parametrize(

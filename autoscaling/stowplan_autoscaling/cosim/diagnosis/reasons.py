@@ -140,7 +140,14 @@ class Reasons:
             objects = dict.fromkeys(name for name, _ in self._forced)
             by, said = (self._forced[0][1][key] for key in ("by", "said"))
             result.append(finding("pods-force-deleted", objects, pods=len(self._forced), by=by, said=said))
-        return [*result, *self._resets, *self._unbudgeted()]
+        return [*map(self._with_negative_priority, result), *self._resets, *self._unbudgeted()]
+
+    def _with_negative_priority(self, found: Finding) -> Finding:
+        """Return a finding with the priority of its workload, if that is negative and its pods were preempted."""
+        preemptions = self._clues.preempted.get(found.objects[0]) if found.objects else None
+        if not preemptions or preemptions[0].priority >= 0:
+            return found
+        return replace(found, evidence={**found.evidence, "preemptedPriority": preemptions[0].priority})
 
     def _explained(self, found: Finding, workloads: Mapping[str, WorkloadReport], until: float) -> Finding:
         objects, name = found.objects, found.objects[-1] if found.objects else ""

@@ -12,6 +12,7 @@ from stowplan_autoscaling.answers.sentences import as_sentences, first_and_rest
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding, Ruling
 from stowplan_autoscaling.experiment.judging.outcomes import NOT_RUNNING
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.placeholders import PLACEHOLDER
 from stowplan_autoscaling.results.coverage import GapReport
 from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.review import StaticFinding
@@ -36,6 +37,7 @@ def harm_cards(
     checks = [check for check in report.review.findings if check.candidate == name] if report.review else []
     harms = _measured_harms(report, name, {check.check for check in checks})
     cards = []
+    has_told_placeholder = False
     for found, *alike in _by_fix(causes):
         paths = {_path(owner) for cause in (found, *alike) for owner in cause.objects}
         own_checks = [check for check in checks if _path(check.workload) in paths or _has_fix(found, check.fix)]
@@ -47,6 +49,8 @@ def harm_cards(
         own_harms.sort(key=lambda harm: _path(harm.workload) not in map(_path, found.objects))
         unrelated = [check for check in own_checks if not _is_same_cause(found, check)]
         card = _with_why(finding_card(found, command_of(found)), [], [_in_full(check) for check in unrelated[:1]])
+        if "preemptedPriority" in found.evidence and not has_told_placeholder:
+            card, has_told_placeholder = _with_placeholder_hint(card), True
         harmed = [*(owner for cause in alike for owner in cause.objects), *(check.workload for check in own_checks)]
         cards.append(_led_by(own_harms, card, [name for name in harmed if name not in found.objects]))
         harms = [harm for harm in harms if harm not in own_harms]
@@ -137,6 +141,15 @@ def _with_why(card: FindingCard, before: Sequence[str], after: Sequence[str]) ->
     why = [line.text for line in card.lines if line.label == "Why"]
     others = [line for line in card.lines if line.label not in {"Where", "Why"}]
     return replace(card, lines=[*where, *_lines(Why=" ".join(filter(None, [*before, *why, *after]))), *others])
+
+
+def _with_placeholder_hint(card: FindingCard) -> FindingCard:
+    """Return a card that says how to mark a workload which is meant to be preempted."""
+    hint = f'If it only reserves room, annotate it with {PLACEHOLDER}: "true".'
+    if card.lines and card.lines[-1].label == "Next":
+        *lines, last = card.lines
+        return replace(card, lines=[*lines, LabelledLine("Next", f"{last.text} {hint}")])
+    return _with_why(card, [], [hint])
 
 
 def _by_cause(checks: Sequence[StaticFinding]) -> list[list[StaticFinding]]:
