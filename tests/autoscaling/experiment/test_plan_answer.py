@@ -14,6 +14,7 @@ from stowplan_autoscaling.experiment.executor import Silent
 from stowplan_autoscaling.experiment.judging.statistics import band, paired
 from stowplan_autoscaling.experiment.runner import InProcess, Runner
 from stowplan_autoscaling.experiment.wording.answer import answer_of
+from stowplan_autoscaling.experiment.wording.changes import change_lines
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.one_line import shortened_apart
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
@@ -263,3 +264,32 @@ def test_added_objects_that_do_not_affect_capacity_share_a_line(planned):
     diff = [ObjectChange(kind=kind, namespace="a", name="b", action="added", bearing=kinds[kind]) for kind in kinds]
     text = shown(replace(planned(11), review=Review(diff=tuple(diff))))
     assert "Deployment a/b added 2 more objects added, and do not affect capacity" in text
+
+
+@pytest.mark.parametrize(("metric", "is_told"), [("downtime.shop/api", True), ("notRunning.shop/api", False)])
+def test_a_harmful_change_states_its_saving_only_if_downtime_is_all_the_harm(planned, metric, is_told):
+    report = planned(11)
+    harm = Ruling(candidate="web-11", kind="harm", text="stops shop/api", workload=API, blocks=True, metric=metric)
+    (cost,) = (found for found in report.differences if found.metric == "costPerMonth")
+    saving = replace(cost, outcome="better", median=-300.0, share=-0.3)
+    text = shown(replace(report, rulings=(harm,), differences=(saving,)))
+    assert text.startswith(f"The change harms {API}. It would save ") == is_told, text
+
+
+def test_another_image_of_the_autoscaler_lists_its_flags_without_its_defaults(planned):
+    def changed(path, old, new):
+        return FieldChange(path=path, old=old, new=new, bearing="capacity")
+
+    image = changed("spec.template.spec.containers[autoscaler].image", "autoscaler:v1.33.0", "autoscaler:v1.35.0")
+    flags = (
+        changed("supply.clusterAutoscaler.flags.frequent-loops-enabled", "false", None),
+        changed("supply.clusterAutoscaler.flags.max-node-startup-time", None, "20m"),
+    )
+    diff = tuple(
+        ObjectChange(kind=kind, namespace="", name=name, action="changed", bearing="capacity", fields=fields)
+        for kind, name, fields in (("Deployment", "autoscaler", (image,)), ("Simulation", "", flags))
+    )
+    assert change_lines(replace(planned(11), review=Review(diff=diff)), "web-11") == [
+        "Deployment autoscaler: image v1.33.0 → v1.35.0",
+        "Autoscaler default: max-node-startup-time unset → 20m",
+    ]

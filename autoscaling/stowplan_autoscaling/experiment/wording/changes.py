@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Final
@@ -13,6 +14,7 @@ from stowplan_autoscaling.answers.blocks import Cell, Column, Table
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.results.review import FieldChange, ObjectChange
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.supply.cluster_autoscaler.earlier_defaults import EARLIER_DEFAULTS
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
 from . import counted
@@ -25,6 +27,7 @@ _OBJECTS: Final = 3
 """More objects of one kind, in which the same amounts change, share a line."""
 _ROWS: Final = 6
 _ROW_WORDS: Final = 16
+_AUTOSCALER: Final = re.compile(r"supply\.clusterAutoscaler\.(flags\.)?")
 _OBJECT: Final = Column("", "name", longest=40)
 
 _Row = tuple[str, str]
@@ -52,7 +55,9 @@ def change_lines(report: ComparisonReport, name: str) -> list[str]:
 
 
 def _diff_of(report: ComparisonReport, name: str) -> list[ObjectChange]:
-    return _harmful_first(report, name, _with_new_profiles(report.review.diff_of(name))) if report.review else []
+    if report.review is None:
+        return []
+    return _harmful_first(report, name, _with_autoscaler_settings(_with_new_profiles(report.review.diff_of(name))))
 
 
 def _table(title: str, rows: Mapping[str, Sequence[_Row]], labels: Mapping[str, str]) -> Table:
@@ -160,6 +165,28 @@ def _with_new_profiles(diff: Sequence[ObjectChange]) -> list[ObjectChange]:
         elif fields or not change.fields:
             changes.append(change)
     return changes
+
+
+def _with_autoscaler_settings(diff: Sequence[ObjectChange]) -> list[ObjectChange]:
+    """Give the Cluster Autoscaler's settings a row of their own, without the defaults that come with another image."""
+    has_other_image = any(field.path.endswith(".image") for change in diff for field in change.fields)
+    changes = []
+    for change in diff:
+        own = [field for field in change.fields if change.kind == "Simulation" and _AUTOSCALER.match(field.path)]
+        others = tuple(field for field in change.fields if field not in own)
+        if others or not own:
+            changes.append(replace(change, fields=others))
+        own = [field for field in own if not (has_other_image and _is_earlier_default(field))]
+        if settings := tuple(replace(field, path=_AUTOSCALER.sub("", field.path), subtree="") for field in own):
+            changes.append(replace(change, kind="Autoscaler", name="default", fields=settings))
+    return changes
+
+
+def _is_earlier_default(field: FieldChange) -> bool:
+    return any(
+        field.path.endswith(f".flags.{row.flag}") and {field.old, field.new} == {row.value, None}
+        for row in EARLIER_DEFAULTS
+    )
 
 
 def _is_unset_weight(field: FieldChange) -> bool:

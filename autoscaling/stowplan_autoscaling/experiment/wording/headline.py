@@ -116,6 +116,8 @@ def _safety(report: ComparisonReport, candidate: CandidateReport) -> Paragraph:
     if harms := report.rulings_of(name, "harm"):
         workloads = list(dict.fromkeys(harm.workload for harm in harms if harm.workload))
         text = f"The change harms {some_of(workloads, 2)}." if workloads else "The change does harm."
+        if (saving := _saving_despite_outages(report, candidate)) and fits_headline(text, saving):
+            text = f"{text} {saving}"
         badge = Cell("harm", "bad")
     elif not report.is_complete:
         text, badge = "No verdict yet.", Cell("no verdict", "doubtful")
@@ -131,6 +133,18 @@ def _safety(report: ComparisonReport, candidate: CandidateReport) -> Paragraph:
     elif report.seeds and (report.review is None or report.review.stage == "runs"):
         text = _harmless(report, candidate)
     return Paragraph(text, "headline", badge=badge)
+
+
+def _saving_despite_outages(report: ComparisonReport, candidate: CandidateReport) -> str:
+    """Return what a change would save if downtime is its only harm. Any other saving may come from missing pods."""
+    cost = _difference(report, candidate, parts.MONTHLY)
+    has_gaps = bool(report.coverage and report.coverage.gaps_of(candidate.name))
+    if cost is None or cost.outcome != "better" or parts.is_negligible(cost) or has_gaps or not report.is_complete:
+        return ""
+    blocking = (ruling for ruling in report.rulings_of(candidate.name) if ruling.blocks)
+    if any(family_of(ruling.metric) != "downtime" for ruling in blocking) or _is_small_saving(report, cost):
+        return ""
+    return f"It would save {_monthly(report, cost)}."
 
 
 def _harmless(report: ComparisonReport, candidate: CandidateReport) -> str:
