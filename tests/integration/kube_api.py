@@ -5,6 +5,7 @@ from __future__ import annotations
 import http.client
 import json
 import ssl
+import time
 from email.message import Message
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -12,6 +13,9 @@ from typing import Any, Final, NamedTuple
 JSON: Final = "application/json"
 ANYTHING: Final = "*/*"
 MERGE_PATCH: Final = "application/merge-patch+json"
+
+_LONGEST_IDLE: Final = 60.0
+"""Seconds after which an unused connection is opened again. The API server closes it after 90."""
 
 Manifest = dict[str, Any]
 
@@ -88,6 +92,7 @@ class KubeApi:
         context = context or ssl.create_default_context(cafile=authority)
         self._connection = http.client.HTTPSConnection(host, port, timeout=30, context=context)
         self._headers = {"Authorization": f"Bearer {token}"} if token else {}
+        self._last_used = time.monotonic()
 
     def close(self) -> None:
         """End the connection; the next request opens another one."""
@@ -97,6 +102,9 @@ class KubeApi:
         """One request; an answer that is no JSON has its text as message. Raises OSError, HTTPException."""
         data = None if body is None else json.dumps(body)
         headers = {**self._headers, "Accept": accept, **({} if data is None else {"Content-Type": content})}
+        if time.monotonic() - self._last_used > _LONGEST_IDLE:
+            self.close()
+        self._last_used = time.monotonic()
         try:
             self._connection.request(method, path, data, headers)
             response = self._connection.getresponse()

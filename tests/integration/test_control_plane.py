@@ -122,6 +122,15 @@ def test_kubectl_is_there_in_the_version_of_the_control_plane(control_plane: Con
     assert (absent.returncode, absent.stderr) == (1, 'Error from server (NotFound): pods "absent" not found\n')
 
 
+def test_a_client_opens_a_long_unused_connection_again(control_plane: ControlPlane) -> None:
+    """The API server closes such a connection, and the next request on it would get no answer."""
+    with closing(control_plane.api) as api:
+        assert api.request("GET", "/version").code == 200
+        api._connection.sock.shutdown(socket.SHUT_RDWR)
+        api._last_used -= 90
+        assert api.request("GET", "/version").code == 200
+
+
 def until(is_so: Callable[[], bool], seconds: float = 30) -> None:
     deadline = time.monotonic() + seconds
     while not is_so():
