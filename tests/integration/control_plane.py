@@ -27,6 +27,7 @@ from types import TracebackType
 from typing import Final, NamedTuple, Self
 
 from integration.kube_api import KubeApi
+from integration.polling import pause
 
 HOST: Final = "127.0.0.1"
 PATIENCE: Final = 60.0
@@ -285,7 +286,7 @@ class ControlPlane:
             )
 
     def _wait(self, name: str, is_ready: Callable[[], bool]) -> None:
-        deadline = time.monotonic() + PATIENCE
+        started = time.monotonic()
         while True:
             # Asked in this order: what answers on its port is this program, or it would have ended.
             answers, code = is_ready(), self._running[name].poll()
@@ -293,9 +294,9 @@ class ControlPlane:
                 raise ControlPlaneError(f"{name} ended with exit code {code}:\n{self.last_lines(name)}")
             if answers:
                 return
-            if time.monotonic() > deadline:
+            if time.monotonic() > started + PATIENCE:
                 raise ControlPlaneError(f"{name} is not ready after {PATIENCE:.0f} s:\n{self.last_lines(name)}")
-            time.sleep(0.05)
+            pause(started)
 
     def _is_ready(self) -> bool:
         if not self.certificate.is_file():

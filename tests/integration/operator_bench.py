@@ -16,6 +16,7 @@ from integration.crds import wait_until_served
 from integration.kube_api import KubeApi
 from integration.kubectl import Kubectl
 from integration.operator_process import NAMESPACE, PATIENCE, OperatorProcess, Profiles
+from integration.polling import pause
 from integration.scheduling_load import create_all, node, pod, pods_of, unbound
 from stowplan_operator.resources.definitions import KINDS
 
@@ -123,7 +124,7 @@ def operator_bench(rig: Path, repository: Path, folder: Path) -> Iterator[Operat
 
 def until(is_so: Callable[[], bool], what: str) -> None:
     """Wait for something that needs no operator. Raises AssertionError."""
-    deadline = time.monotonic() + PATIENCE
+    started = time.monotonic()
     while not is_so():
-        assert time.monotonic() < deadline, what
-        time.sleep(0.05)
+        assert time.monotonic() < started + PATIENCE, what
+        pause(started)

@@ -24,6 +24,7 @@ from integration.kube_api import KubeApi, Manifest, sure
 from integration.kubectl import Kubectl
 from integration.kubelet import Kubelet
 from integration.operator_process import NAMESPACE, PATIENCE, Profiles
+from integration.polling import pause
 from integration.scheduling_load import create_all, pod, pods_of, unbound
 from stowplan_operator.handlers.names import GROUP_LABEL
 from stowplan_operator.resources.definitions import KINDS
@@ -46,11 +47,11 @@ class PodCluster:
 
     def until(self, is_so: Callable[[], bool], what: str) -> None:
         """Wait for something. Fails with the logs of all pods."""
-        deadline = time.monotonic() + PATIENCE
+        started = time.monotonic()
         while not is_so():
-            if time.monotonic() > deadline:
+            if time.monotonic() > started + PATIENCE:
                 pytest.fail(f"{what}: not after {PATIENCE:.0f} s\n{self.kubelet.logs()}")
-            time.sleep(0.1)
+            pause(started)
 
     # ---- profiles ------------------------------------------------------------------------------
 

@@ -18,6 +18,7 @@ from types import TracebackType
 from typing import Any, ClassVar, NamedTuple, Self
 
 from integration.control_plane import HOST
+from integration.polling import pause
 
 
 class Page(NamedTuple):
@@ -134,7 +135,7 @@ class StowplanProcess(ABC):
         """Wait for something. Raises ProcessError if the process ends before, or it takes too long."""
         assert self.process is not None
         patience = self.patience if patience is None else patience
-        deadline = time.monotonic() + patience
+        started = time.monotonic()
         while True:
             with contextlib.suppress(OSError, http.client.HTTPException):
                 if is_so():
@@ -143,6 +144,6 @@ class StowplanProcess(ABC):
             if code is not None:
                 text = f"the {self.what} ended with exit code {code} before {what}"
                 raise ProcessError(f"{text}:\n{self.last_lines()}")
-            if time.monotonic() > deadline:
+            if time.monotonic() > started + patience:
                 raise ProcessError(f"{what}: not after {patience:.0f} s:\n{self.last_lines()}")
-            time.sleep(0.05)
+            pause(started)
