@@ -86,7 +86,7 @@ if TYPE_CHECKING:
 INTERRUPTED: Final = "interrupted"
 
 _NANO: Final = 10**9
-_CHECKPOINTS: Final = 48
+_CHECKPOINTS: Final = 12
 """So many checkpoints are written in a run."""
 
 _SPARSE_CHECKPOINTS: Final = 1800.0

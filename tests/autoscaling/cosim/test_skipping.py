@@ -200,7 +200,7 @@ def assert_same(on: Played, off: Played) -> None:
 def test_skipping_changes_no_pod_node_or_scale_decision(
     tmp_path: Path, seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # Loops catch up at each checkpoint. With 48 in so short a run, they would never fall far behind.
+    # Loops catch up at each checkpoint. With 12 in so short a run, they would never fall far behind.
     monkeypatch.setattr("stowplan_autoscaling.results.recorder._CHECKPOINTS", 3)
     simulation = random_simulation(seed)
     if seed % 3 == 2:

@@ -159,14 +159,14 @@ def test_a_node_that_has_gone_counts_while_it_was_there() -> None:
 
 
 def test_checkpoints_come_at_fixed_virtual_times() -> None:
-    """48 in a run, and one before it begins; none of them is complete."""
+    """12 in a run, and one before it begins; none of them is complete."""
     sink = MemorySink()
     records = Recorder(RunHeader(inputs=INPUTS, duration=96), sink)
     for seconds in range(1, 97):
         records.reached(seconds)
     records.finish(96)
-    assert [report.reached for report in sink.reports] == [0, *range(2, 97, 2), 96]
-    assert [report.complete for report in sink.reports] == [False] * 49 + [True]
+    assert [report.reached for report in sink.reports] == [0, *range(8, 97, 8), 96]
+    assert [report.complete for report in sink.reports] == [False] * 13 + [True]
 
 
 def test_counts_belong_to_a_workload_and_to_all() -> None:
