@@ -22,7 +22,8 @@ CLUSTER_ARGS ?=
 
 SHIPPED := scheduler autoscaling operator
 # The tests of one file stay in one process, because they share fixtures that are expensive to build.
-PYTEST := $(BIN)/python -m pytest --numprocesses auto --dist loadfile
+# tests/support/file_order.py puts the files in order.
+PYTEST := $(BIN)/python -m pytest --numprocesses auto --dist loadfile --no-loadscope-reorder
 
 .PHONY: help
 help: ## this list

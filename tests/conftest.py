@@ -21,6 +21,7 @@ from hypothesis import settings
 from stowplan_autoscaling.experiment import LocalExecutor
 from stowplan_autoscaling.experiment.runner import InProcess
 from stowplan_operator.garbage import relax_collector
+from support.file_order import in_working_order
 from support.shared_runs import sharing
 from support.sweeps import sampled
 
@@ -187,8 +188,11 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
         return (yield)
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """On an external cluster, only the tests marked any_cluster run."""
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Order the files of a parallel run. On an external cluster, only the tests marked any_cluster run."""
+    if hasattr(config, "workerinput"):
+        items[:] = in_working_order(items)
     if not os.environ.get("STOWPLAN_KUBECONFIG"):
         return
     reason = "needs a control plane of its own, and STOWPLAN_KUBECONFIG names an external cluster"
