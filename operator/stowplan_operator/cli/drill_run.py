@@ -110,7 +110,9 @@ def _simulation_file(options: Mapping[str, Any], of_cluster: Sequence[str]) -> s
             document = read_document(path, Files(path))
             if isinstance(document, dict) and document.get("kind") == KIND:
                 found, has_change = path, len(entries(at(document, "spec"), "candidates")) > 1
-    others = [*of_cluster, *["-f"] * (len(files) > 1)]
+    others = list(of_cluster)
+    if len(files) > 1:
+        others.append("-f")
     if found is not None and others:
         raise BadInput(
             f"{others[0]}: cannot be used with {'--example' if options['example'] else 'a Simulation in -f'}"

@@ -84,7 +84,7 @@ def survey_nodes(assembly: Assembly, node_map: NodeMap) -> list[SurveyedNode]:
 
 
 def _end_short_timers(loop: KarpenterLoop, machines: Mapping[str, Machine], now: int) -> None:
-    """Let Karpenter consider the nodes whose consolidateAfter is of the usual length. A run starts it anew."""
+    """Let Karpenter consider the nodes whose consolidateAfter is of the usual length. A run would start it again."""
     for name, machine in machines.items():
         after, state = loop.node_pools[machine.pool.name].disruption.consolidate_after, loop.state.claim(name)
         if after is not None and after <= USUAL_TIMER and state is not None and state.claim is not None:

@@ -178,7 +178,8 @@ def coverage_lines(coverage: Coverage | None, *, with_blocking: bool = True) -> 
         facts.insert(0, f"{load.frozen:.1%} of the requests are frozen")
     if load.cpu is not None and load.requests is not None and min(load.cpu, load.requests) < 1:
         facts.insert(0, f"replayed {load.cpu:.0%} of the recorded CPU usage and {load.requests:.0%} of the requests")
-    parts += [as_sentences(f"Load: {'; '.join(facts)}")] * bool(facts)
+    if facts:
+        parts.append(as_sentences(f"Load: {'; '.join(facts)}"))
     errors = [
         f"{figure.title} {'none recorded' if figure.error is None else percent(figure.error)}"
         for figure in coverage.fit

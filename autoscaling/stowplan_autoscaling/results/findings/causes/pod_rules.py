@@ -83,7 +83,7 @@ def _own_labels(problem: Problem, workload: Manifest) -> Values:
 
 
 def _per_revision(problem: Problem, workload: Manifest) -> Values:
-    """Count only the pods of one revision. The rollout that this starts also spreads the pods anew."""
+    """Count only the pods of one revision. The rollout that this starts also spreads the pods again."""
     label = traits_of(workload.kind).revision_label
     return {
         f"spec.template.spec.{path}.matchLabelKeys": as_value([label])
