@@ -162,9 +162,11 @@ def coverage_lines(coverage: Coverage | None, *, with_blocking: bool = True) -> 
     blocking, others = [], []
     for gap in coverage.gaps:
         if gap.candidates:
-            blocking.append(as_sentences(f"Gap{f' ({some_of(gap.candidates)})' * (not is_alone)}: {gap.text}"))
+            label = "Gap" if is_alone else f"Gap ({some_of(gap.candidates)})"
+            blocking.append(as_sentences(f"{label}: {gap.text}"))
         else:
-            others.append(as_sentences(f"Gap{' elsewhere' * bool(coverage.change)}: {gap.text}"))
+            label = "Gap elsewhere" if coverage.change else "Gap"
+            others.append(as_sentences(f"{label}: {gap.text}"))
     # With several candidates, the gaps say all that matters about the changes.
     parts = [_change_sentence(coverage.change[0])] if is_alone else []
     load = coverage.load
