@@ -12,6 +12,7 @@ from stowplan_autoscaling.loading.freezing import is_kept
 from stowplan_autoscaling.loading.owners import Owners, at, changed, entries, owner_of, template_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 
+from .caps import beyond_caps
 from .successors import Successor, successors_of
 
 if TYPE_CHECKING:
@@ -45,6 +46,11 @@ def stripped(simulation: LoadedSimulation, pools: Collection[str], today: Loaded
     due = {name for pool in simulation.pools for name in (pool.given if pool.name in pools else pool.drifted)}
     replaced = frozenset(due.difference(_nodes_with_local_volumes(simulation)))
     successors = {} if today is None else successors_of(simulation, today, replaced)
+    if today is not None:
+        # A node with a local volume is the last to go, but no cap makes an exception for it.
+        nodes = {node.name: node for node in simulation.of("Node") if node.name not in replaced}
+        nodes |= {name: successor.node for name, successor in successors.items()}
+        replaced = replaced.union(beyond_caps(simulation, nodes, sorted(due - replaced)))
     gone = replaced.difference(successors)
     owners = Owners(simulation.objects)
     homes: dict[str, list[Home]] = {}

@@ -16,7 +16,7 @@ from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.option_terms import gap_worded_for
 from stowplan_autoscaling.spec.recording import Gap, RecordingSpec
 
-from .misfits import Runs, could_change_verdict
+from .misfits import Runs, could_change_verdict, missed_peaks
 from .wait_backtest import wait_gap
 from .wording import percent
 
@@ -87,6 +87,7 @@ def coverage_of(
             poor = [figure for figure in poor if figure not in misfits]
         own += _poor_fit(poor, recording.max_error_percent)
         own += _poor_fit(nodes, max(recording.max_error_percent, _SAVING_ERROR))
+        own += missed_peaks(plan.first, loaded, before, after)
         copied: set[str] = set()
         for gap in copy_gaps(changes[name], plan.first):
             blocked.setdefault(gap, []).append(name)

@@ -7,12 +7,14 @@ each that they request, while they are on the node. On a node with GPUs, those t
 from __future__ import annotations
 
 from array import array
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from stowplan_autoscaling.inputs.keys import BATCH
+from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.prices.generic import PER_CPU, PER_GIB
 from stowplan_autoscaling.results.allocation import UNALLOCATED
@@ -58,6 +60,7 @@ class Footprint(ReportPart, frozen=True, kw_only=True):
     """The mean ready pods in each sixtieth of the run, if the workload has an autoscaler."""
     utilization: tuple[float, ...] = ()
     """The share of its requested CPU that such a workload used, in equal parts of the run."""
+    jobs_completed: int = 0
 
 
 def footprints(
@@ -69,6 +72,7 @@ def footprints(
     costs = _costs(folder, report, loaded, means)
     means = _bare_pods(folder, report.reached, loaded) | means
     reports = {each.workload: each for each in report.workloads}
+    completed = _completed_jobs(folder, loaded)
     gpus: dict[str, float] = defaultdict(float)
     for node in report.gpus:
         for name, seconds in node.requested_seconds.items():
@@ -82,6 +86,7 @@ def footprints(
             restart_seconds=reports[name].restart_seconds if name in reports else 0.0,
             peak_replicas=int(reports[name].replicas.maximum) if name in reports else 0,
             gpus_requested=rounded(gpus.get(name, 0.0)),
+            jobs_completed=completed.get(name, 0),
             ready=reports[name].curve if name in reports and name in scaled else (),
             utilization=_utilization(series[name], report.duration) if name in series and name in scaled else (),
         )
@@ -133,6 +138,20 @@ def _utilization(rows: Floats, duration: float) -> tuple[float, ...]:
     seconds, _, cpu_requested, _, cpu_used, _ = rows
     requested, used = (Held(seconds, cores).curve(duration) for cores in (cpu_requested, cpu_used))
     return tuple(rounded(part / whole) if whole else 0.0 for part, whole in zip(used, requested, strict=True))
+
+
+def _completed_jobs(folder: str, loaded: LoadedSimulation) -> dict[str, int]:
+    """Return how many Jobs each batch workload completed, going by its pods that succeeded."""
+    pods_per_job = {}
+    for workload in loaded.of(*BATCH):
+        spec = at(workload.value, "spec")
+        job = at(spec, "jobTemplate", "spec") or at(spec, "jobTargetRef") or spec
+        pods_per_job[workload.described] = job.get("completions") or job.get("parallelism") or 1
+    if not pods_per_job:
+        return {}
+    rows = read_rows(folder, "pods.csv", "workload", "end")
+    succeeded = Counter(workload for workload, end in rows if end == "Succeeded")
+    return {name: succeeded[name] // pods for name, pods in pods_per_job.items()}
 
 
 def _bare_pods(folder: str, end: float, loaded: LoadedSimulation) -> dict[str, Floats]:

@@ -30,6 +30,7 @@ from .pods import PARTS, Pods, read_pods
 from .pricing.pool_use import PoolUse, pool_uses
 from .run_maps import namespace_costs, nodes_of_run
 from .run_tables import Held, number, read_rows
+from .service_trends import lagging_workers, usual_latencies
 from .shortfalls import Grid, read_shortages
 from .workload_metrics import never_created, workload_metrics
 
@@ -86,6 +87,10 @@ class Measures(ReportPart, frozen=True, kw_only=True):
     nodes: tuple[MapNode, ...] = ()
     namespace_costs: dict[str, tuple[float, ...]] = {}
     """The monthly rates of each namespace and of the unallocated room, in equal parts of the run."""
+    usual_latencies: dict[str, float] = {}
+    """The median over time of the latency of each web demand."""
+    lagging_workers: tuple[str, ...] = ()
+    """The workers whose messages wait ever longer."""
 
 
 def measure(
@@ -134,6 +139,8 @@ def measure(
         explanations=report.explanations,
         nodes=nodes,
         namespace_costs=namespace_costs(folder, report, nodes),
+        usual_latencies=usual_latencies(folder, loaded, report.duration),
+        lagging_workers=lagging_workers(folder, loaded, report.duration),
     )
 
 

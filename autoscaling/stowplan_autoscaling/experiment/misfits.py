@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from statistics import fmean
 from typing import TYPE_CHECKING, Final
+
+from stowplan_autoscaling.loading.changed_fields import is_lower
+from stowplan_autoscaling.spec.gaps import new_gap
 
 from .footprints import Footprint
 from .static_references import replica_bounds
@@ -13,6 +16,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.changes.effects import Changes
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.results.backtest import BacktestFigure
+    from stowplan_autoscaling.spec.recording import Gap
 
 Runs = Sequence[Mapping[str, Footprint]]
 """The footprints of each seed's run, by workload."""
@@ -42,6 +46,23 @@ def could_change_verdict(
         missed_cores += abs(factor - 1) * max(old, new)
     old, new = (sum(_cores(runs, name) for name in change.workloads) for runs in (before, after))
     return missed_cores >= max(_SHARE_OF_EFFECT * abs(new - old), _SHARE_OF_SIZE * old)
+
+
+def missed_peaks(baseline: LoadedSimulation, candidate: LoadedSimulation, before: Runs, after: Runs) -> Iterator[Gap]:
+    """Yield a gap for each lower maximum that would cut a recorded peak which the replay does not reach."""
+    if baseline.recording is None or not before or not after:
+        return
+    today = replica_bounds(baseline)
+    for name, bounds in replica_bounds(candidate).items():
+        if name not in today or name not in baseline.recording.columns or bounds.most is None:
+            continue
+        if not is_lower(bounds.most, today[name].most):
+            continue
+        recorded = round(float(baseline.recording.columns[name].max()))
+        old, new = (max(run.get(name, Footprint()).peak_replicas for run in runs) for runs in (before, after))
+        if 0 < old <= bounds.most < new * recorded / old:
+            reason = f"{name} had up to {recorded:,} replicas, and the replay reaches only {old:,}"
+            yield new_gap("poor-backtest", reason, workloads=[name])
 
 
 def _cores(runs: Runs, workload: str) -> float:

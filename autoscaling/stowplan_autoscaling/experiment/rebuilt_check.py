@@ -32,13 +32,15 @@ from .expiry_check import more_frequent_expiry
 from .launch_timeouts import unknown_boot_time, with_slow_boots
 from .monthly.conditions import outdated_nodes
 from .rollout_check import Releases, RolloutFindings, rollout_findings
-from .static_checks import may_get_unknown_nodes
+from .static_checks import may_get_unknown_nodes, unknown_node_sources
 from .static_wording import failed_check
+from .unplaced import unplaced_gap
 from .wording import counted
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.changes.effects import Changes
     from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.spec.recording import Gap
 
 _MOST_EXPLAINED: Final = 20
 """The cause and the fix are looked for only for this many workloads, since each takes a trial."""
@@ -85,6 +87,11 @@ class _Side:
             if name not in placeholders and (shortfall.refused or not may_get_unknown_nodes(self.loaded, name))
         }
 
+    def unknown_shortfalls(self) -> dict[str, Shortfall]:
+        """Return the workloads that lack pods unless they get nodes that no simulated pool has."""
+        others = {*self.shortfalls(), *placeholders_of(self.loaded)}
+        return {name: shortfall for name, shortfall in self.cluster.shortfalls().items() if name not in others}
+
 
 def _woken_workloads(releases: Releases) -> Iterator[str]:
     """Yield the workloads that an autoscaler or the controller that owns them can start from zero."""
@@ -128,9 +135,10 @@ def rebuilt_findings(before: Releases, after: Releases, changes: Changes) -> Rol
         if not harms:
             new.cluster.grow()
         # The baseline's peak takes as long to run, and matters only if pods are missing at the candidate's.
-        if not harms and new.shortfalls():
+        if not harms and (new.shortfalls() or new.unknown_shortfalls()):
             old.cluster.grow()
             harms = list(_harms(old, new, "at the peak, once pods and nodes are replaced"))
+        unknown_nodes = list(_unknown_nodes(old, new))
         if not harms:
             comparison, harms = _from_nothing(comparison, old, new, changes)
     except CongestedError:
@@ -143,7 +151,9 @@ def rebuilt_findings(before: Releases, after: Releases, changes: Changes) -> Rol
     slowed = [*expiries, *rollouts.slowed]
     with suppress(CongestedError):
         slowed += _parked_without_room(old, new)
-    gaps = [*rollouts.gaps, *unknown_boot_time(before.loaded, after.loaded)]
+    unplaced = {name for gap in unknown_nodes for name in gap.workloads}
+    of_rollouts = [gap for gap in rollouts.gaps if unplaced.isdisjoint(gap.workloads)]
+    gaps = [*unknown_nodes, *of_rollouts, *unknown_boot_time(before.loaded, after.loaded)]
     return rollouts._replace(rebuilt=comparison, slowed=slowed, gaps=gaps)
 
 
@@ -200,6 +210,17 @@ def _harms(old: _Side, new: _Side, when: str) -> Iterator[StaticFinding]:
             today = f" ({was.pods:,}{of_wanted} without the change)"
         symptom = f"{name} lacks {short.pods:,} of {counted(short.wanted, 'pod')}{today} {when}"
         yield _finding(new, REBUILT, name, short, symptom, is_diagnosed=number < _MOST_EXPLAINED)
+
+
+def _unknown_nodes(old: _Side, new: _Side) -> Iterator[Gap]:
+    """Yield a gap for the workloads that fare worse with the change, unless they get nodes that are not simulated."""
+    before = old.cluster.shortfalls()
+    by_source: dict[Gap, list[str]] = {}
+    for name, short in sorted(new.unknown_shortfalls().items()):
+        if _lost_pods(before.get(name), short) > 0:
+            by_source.setdefault(unknown_node_sources(new.loaded, name)[0], []).append(name)
+    for source, names in by_source.items():
+        yield unplaced_gap(names, source)
 
 
 def _lost_pods(before: Shortfall | None, after: Shortfall) -> int:

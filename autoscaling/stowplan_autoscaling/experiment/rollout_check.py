@@ -33,7 +33,7 @@ from stowplan_autoscaling.spec.recording import Gap
 from stowplan_scheduler.objects import Affinity, claim_keys
 from stowplan_scheduler.resources import pod_requests
 
-from .static_checks import may_get_unknown_nodes
+from .static_checks import unknown_node_sources
 from .static_references import replica_bounds
 from .static_wording import failed_check
 from .wording import counted
@@ -48,6 +48,8 @@ _MOST_REHEARSED: Final = 20
 """Rollouts are rehearsed one after another, so this bounds the time that the check takes."""
 _MOST_COMPARED: Final = 3
 _WAITS_FOR_ROOM: Final = "a surge pod fits no node until an old pod has stopped"
+_DOUBTFUL_SOURCES: Final = ("node-missing", "scale-up-fails")
+"""With these gaps, a surge pod may or may not find a node. With the others, a provider creates one."""
 _STRATEGY: Final = ("strategy", "updateStrategy", "minReadySeconds")
 
 
@@ -127,9 +129,9 @@ class Releases:
                 rehearsal.settle(workload.ref)
             for workload in workloads:
                 holdup = rehearsal.restart(workload.ref, self.peaks.get(workload.described))
-                if holdup and not holdup.is_refused and may_get_unknown_nodes(self.loaded, workload.described):
-                    holdup = None
-                holdups[workload.described] = holdup
+                sources = _sources_of_room(self.loaded, workload.described, holdup)
+                is_provided = any(source.code not in _DOUBTFUL_SOURCES for source in sources)
+                holdups[workload.described] = None if is_provided else holdup
         return holdups
 
 
@@ -163,11 +165,17 @@ def rollout_findings(
     findings = RolloutFindings([], [], skipped=affected[_MOST_REHEARSED:], unfinished=unfinished, gaps=gaps)
     placeholders = placeholders_of(after.loaded)
     for name, holdup in holdups.items():
-        # On which node the new pod of an unchanged workload lands is chance.
-        if name in unfinished or (holdup.has_nodes and name not in changed):
+        # On which node the new pod of an unchanged workload lands is chance, unless it has only one today.
+        is_chance = holdup.has_nodes and name not in changed and not _has_one_node(before, name)
+        if name in unfinished or is_chance:
             continue
         was = earlier.get(name)
-        if holdup.hangs and not (was and was.hangs):
+        is_new_hang = holdup.hangs and not (was and was.hangs)
+        if sources := _sources_of_room(after.loaded, name, holdup):
+            if is_new_hang:
+                reason = f"the next rollout of {name} needs another node, and {sources[0].reason}"
+                findings.gaps.append(new_gap("node-not-simulated", reason, remedy=sources[0].remedy, workloads=[name]))
+        elif is_new_hang:
             findings.hanging.append(_finding(after, name, holdup))
         elif was is None and name in before.workloads and name not in placeholders:
             findings.slowed.append(_finding(after, name, holdup))
@@ -175,6 +183,19 @@ def rollout_findings(
         if before.usual.get(name) and after.stops_all_pods(name) and not before.stops_all_pods(name):
             findings.slowed.append(_downtime(after, "rollout", name, Constraint("stops-all-pods")))
     return findings._replace(compared=list(_compared(before, after, changed)))
+
+
+def _has_one_node(releases: Releases, name: str) -> bool:
+    """Return whether the pools that a workload may use have a single node."""
+    if name not in releases.workloads:
+        return False
+    pod = pod_of({}, template_of(releases.workloads[name])["spec"])
+    return sum(len(pool.given) for pool in releases.loaded.pools if not problem_of(pod, pool)) == 1
+
+
+def _sources_of_room(loaded: LoadedSimulation, workload: str, holdup: Holdup | None) -> list[Gap]:
+    """Return the gaps that may give a held-up rollout the node that it waits for."""
+    return unknown_node_sources(loaded, workload) if holdup and not holdup.is_refused else []
 
 
 def _compared(before: Releases, after: Releases, changed: Sequence[str]) -> Iterator[RehearsedRollout]:

@@ -65,6 +65,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.diagnosis.fix_trial import FixTrial
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.loading.manifests import Manifest
+    from stowplan_autoscaling.spec.recording import Gap
     from stowplan_autoscaling.supply.pools import Pool
     from stowplan_scheduler.objects import Node, NodeSelectorTerm, Pod, PodAffinity, PodAffinityTerm
 
@@ -158,9 +159,15 @@ def _premature_flags(loaded: LoadedSimulation) -> Iterator[tuple[str, str, str]]
 
 def may_get_unknown_nodes(loaded: LoadedSimulation, workload: str) -> bool:
     """Return whether the real cluster may launch nodes for a workload that no simulated pool has."""
-    gaps = (gap for gap in loaded.gaps if gap.code in _UNKNOWN_POOLS)
-    has_provider = any(not gap.workloads or workload in gap.workloads for gap in gaps)
-    return has_provider and may_get_new_node(loaded.objects, workload)
+    return bool(unknown_node_sources(loaded, workload))
+
+
+def unknown_node_sources(loaded: LoadedSimulation, workload: str) -> list[Gap]:
+    """Return the gaps that say where a workload may get such nodes."""
+    gaps = [
+        gap for gap in loaded.gaps if gap.code in _UNKNOWN_POOLS and (not gap.workloads or workload in gap.workloads)
+    ]
+    return gaps if gaps and may_get_new_node(loaded.objects, workload) else []
 
 
 def _by_namespace(objects: Iterable[Manifest]) -> defaultdict[str, list[Manifest]]:

@@ -15,6 +15,7 @@ from stowplan_autoscaling.spec.gaps import applies, new_gap
 from stowplan_autoscaling.spec.measures import BACKLOG, LOSS_RISKS, MESSAGE_WAIT, PER_WORKLOAD, family_of, measure_of
 from stowplan_autoscaling.spec.recording import Gap
 
+from .judging.case import longest_accepted_wait
 from .judging.outcomes import FOOTPRINT, HARMS
 from .unplaced import unplaced_gaps
 from .wording import seconds
@@ -34,6 +35,7 @@ _OF_PENDING: Final = ("notRunning", "downtime", "autoscalerFailing")
 """Pending pods cause these outcomes too, whose totals are sums."""
 _SAME_WAIT: Final = 5.0
 """Seconds."""
+_LONGER_WAIT: Final = 1.1
 
 
 class UnknownEffects:
@@ -55,6 +57,7 @@ class UnknownEffects:
             if workloads := workloads.union(self._replayed(without_unused_headroom(change, plan.first))):
                 self.workloads[name] = workloads
             self.gaps[name] += self._near_limits(name)
+            self.gaps[name] += self._growing_waits(name)
 
     def neutral_runs(self) -> dict[Cell, Measures]:
         """Return the runs with the baseline's value for each unknown figure, so that it is neither harm nor gain."""
@@ -133,6 +136,19 @@ class UnknownEffects:
                     f"which is within the replay's error of their limit of {seconds(limit)}"
                 )
                 yield new_gap("wait-near-limit", reason, workloads=[name])
+
+    def _growing_waits(self, candidate: str) -> Iterator[Gap]:
+        """Yield a gap for each worker whose longer wait is accepted only because the run ends."""
+        runs = [run for cell, run in self._found.items() if cell.candidate == candidate]
+        lagging = {name for run in runs for name in run.lagging_workers}
+        if not lagging:
+            return
+        limits = accepted_waits(self._plan.loaded[candidate])
+        for name in sorted(lagging.difference(self.workloads.get(candidate, ()))):
+            before, after = (self._wait(side, name) for side in (self._plan.baseline, candidate))
+            if _LONGER_WAIT * before + _SAME_WAIT < after <= longest_accepted_wait(before, limits.get(name)):
+                reason = f"{name} does not keep up: its messages wait {seconds(after)} (p95), and that still grows"
+                yield new_gap("wait-still-grows", reason, workloads=[name])
 
     def _wait(self, candidate: str, workload: str) -> float:
         metric = f"{MESSAGE_WAIT}.{self._members.get(workload)}"

@@ -185,6 +185,12 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         remedy="choose a window with a backlog (--end, --history), or make a smaller change",
         bears_on="Always",
     ),
+    "wait-still-grows": GapCode(
+        "With the change, a queue's wait is longer and [still grows](rules/queues.md#harm) when the run ends",
+        remedy="allow more workers, or choose a window in which they catch up",
+        part="fit",
+        bears_on="Always",
+    ),
     "wait-near-limit": GapCode(
         "The change brings the wait of a queue's messages [close to their limit](rules/queues.md#harm)",
         remedy="make a smaller change, or accept a longer wait",

@@ -70,7 +70,7 @@ class Compared:
         harms = [*self._harms_of(self.report.rulings), *self._missed_goals(), *self._new_throttling()]
         gaps = self.report.coverage.gaps_of(TUNED) if self.report.coverage else []
         for gap in gaps:
-            if gap.code == "wait-near-limit":
+            if gap.code in {"wait-near-limit", "wait-still-grows"}:
                 harms += [Harm(name, gap.reason) for name in gap.workloads]
         return harms
 

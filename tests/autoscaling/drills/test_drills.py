@@ -8,6 +8,7 @@ import pytest
 from stowplan_autoscaling.drills import Rehearsal, Settings, wording
 from stowplan_autoscaling.drills.fixes import fixes_of, with_equal_risks
 from stowplan_autoscaling.drills.judging import judged
+from stowplan_autoscaling.drills.result import worsened
 from stowplan_autoscaling.drills.runs import Runs, Trial
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results.report import Recovery, WorkloadHarm
@@ -381,6 +382,15 @@ def test_much_longer_downtime_of_the_same_workload_is_worse(rehearse, ready_afte
     candidates = [{"name": "current"}, {"name": "slower", "objects": [slower]}]
     (drill,) = rehearse(Cluster().deployment("login", 1), "upgrade", {"candidates": candidates}).drills
     assert (drill.before.status, drill.status, drill.before.is_worse) == ("degraded", "degraded", is_worse)
+
+
+@pytest.mark.parametrize(("down_before", "is_worse"), [(0, True), (100, False)])
+def test_only_an_outage_that_was_there_may_grow_by_a_restart(down_before, is_worse):
+    def drill(down_seconds):
+        harm = WorkloadHarm(workload="Deployment shop/web", replicas=3, down_seconds=down_seconds, lost_seconds=30)
+        return judged("upgrade", "", Recovery(end="recovered", harms=(harm,)), gaps=())
+
+    assert bool(worsened(drill(150), [drill(down_before)])) == is_worse
 
 
 def test_a_further_fix_of_an_upgrade_covers_the_workloads_at_the_same_risk(tmp_path):

@@ -8,6 +8,7 @@ from functools import cache
 from pathlib import Path
 
 import msgspec
+import numpy as np
 import pytest
 import yaml
 
@@ -226,6 +227,23 @@ def test_a_misfit_blocks_only_a_verdict_that_it_could_change(tmp_path, error, af
     sizes = {"current": today, "proposed": today | {"cpu_requested": 5} | after}
     footprints = {name: [{WEB: Footprint(**size)}] for name, size in sizes.items()}
     gaps = coverage_of(plan, changes_of(plan), backtest, footprints=footprints).gaps_of("proposed")
+    assert any(gap.code == "poor-backtest" for gap in gaps) == is_blocked
+
+
+@pytest.mark.parametrize(
+    ("most", "peak", "is_blocked"),
+    [
+        pytest.param(11, 10, True, id="below the recorded peak"),
+        pytest.param(16, 10, False, id="at the recorded peak"),
+        pytest.param(11, 5, False, id="with pods of twice the size"),
+    ],
+)
+def test_a_peak_that_the_replay_misses_does_not_clear_a_lower_maximum(tmp_path, most, peak, is_blocked):
+    plan = planned(tmp_path, [edited("HorizontalPodAutoscaler", "web-000", {"spec.maxReplicas": most})])
+    recorded = plan.first.recording.columns
+    recorded[WEB] = np.linspace(16, 10, len(recorded[WEB]))
+    footprints = {"current": [{WEB: Footprint(peak_replicas=10)}], "proposed": [{WEB: Footprint(peak_replicas=peak)}]}
+    gaps = coverage_of(plan, changes_of(plan), None, footprints=footprints).gaps_of("proposed")
     assert any(gap.code == "poor-backtest" for gap in gaps) == is_blocked
 
 

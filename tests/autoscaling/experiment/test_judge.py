@@ -102,9 +102,11 @@ def test_a_job_may_wait_for_a_new_node(name, seconds, launched, kind):
     assert kinds(run({metric: 0}), run({metric: seconds}, launched), CLUSTER) == [kind]
 
 
-@pytest.mark.parametrize(("is_rescheduled", "kind"), [(True, "price"), (False, "harm")])
-def test_jobs_that_are_no_longer_asked_for_are_no_harm(is_rescheduled, kind):
-    assert kinds(run({"jobsCompleted": 12}), run({"jobsCompleted": 2}), is_rescheduled=is_rescheduled) == [kind]
+@pytest.mark.parametrize(("rescheduled", "kind"), [({JOB}, "price"), ({"CronJob shop/other"}, "harm"), ((), "harm")])
+def test_jobs_that_are_no_longer_asked_for_are_no_harm(rescheduled, kind):
+    before, after = run({"jobsCompleted": 12}), run({"jobsCompleted": 2})
+    before.footprints[JOB], after.footprints[JOB] = Footprint(jobs_completed=12), Footprint(jobs_completed=2)
+    assert kinds(before, after, rescheduled=rescheduled) == [kind]
 
 
 @pytest.mark.parametrize(

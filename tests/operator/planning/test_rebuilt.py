@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.changes.effects import changes_between
 from stowplan_autoscaling.changes.exercised import is_exercised
+from stowplan_autoscaling.cosim.stripping import stripped
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.footprints import Footprint
 from stowplan_autoscaling.experiment.judging.later_cost import cost_rulings
@@ -293,8 +294,10 @@ def test_a_node_with_a_local_volume_stays(tmp_path):
     affinity = {"required": {"nodeSelectorTerms": [{"matchExpressions": [term]}]}}
     volume = {"capacity": {"storage": "1Gi"}, "local": {"path": "/data"}, "nodeAffinity": affinity}
     cluster.add(stored("Pod", "data", volume, namespace="") | {"kind": "PersistentVolume"})
-    found = rebuilt(tmp_path, cluster, patches=limit(0))
-    assert (found.rebuilt.after.nodes, found.rebuilt.after.missing_pods) == (1, 0)
+    before, after = sides(tmp_path, cluster, patches=limit(4))
+    start = stripped(after, {"default"}, before)
+    assert [node.name for node in start.simulation.of("Node")] == cluster.nodes[:1]
+    assert start.replaced_nodes == set(cluster.nodes[1:])
 
 
 @pytest.mark.parametrize(("is_suspended", "harmed"), [(False, ["CronJob shop/report"]), (True, [])])

@@ -11,13 +11,16 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.experiment.footprints import Footprint
 from stowplan_autoscaling.experiment.workload_metrics import member_names
-from stowplan_autoscaling.inputs.keys import BATCH, JOBS, LONG_RUNNING, Key
+from stowplan_autoscaling.inputs.keys import JOBS, LONG_RUNNING, Key
 from stowplan_autoscaling.loading.changed_fields import SIMULATION
+from stowplan_autoscaling.loading.checks.pool_use import pod_of
+from stowplan_autoscaling.loading.owners import template_of
 from stowplan_autoscaling.loading.queue_workers import accepted_waits
 from stowplan_autoscaling.results.outages import RESTART
 from stowplan_autoscaling.spec.measures import PER_WORKLOAD, family_of, split_metric
+from stowplan_scheduler.quantity import parse_quantity
 
-from .outcomes import RULES, Accepted
+from .outcomes import RULES, SLOWER, Accepted
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.changes.effects import Changes
@@ -58,7 +61,7 @@ class Case:
 
     `seconds` is the length of a run. `needs` has the ready replicas that a workload needs, if that is not one.
     `targets` has the workload of each metric about a demand or an SLO. `pinned` workloads have an autoscaler whose
-    minimum is its maximum, before and after the change. `is_rescheduled` says that Jobs are removed or rescheduled.
+    minimum is its maximum, before and after the change. `rescheduled` has the removed or rescheduled Jobs.
     `is_replay` says that the runs stand for a real cluster, and `cost_error` is the backtest's error, as a share.
     """
 
@@ -70,7 +73,7 @@ class Case:
     needs: Mapping[str, int] = field(default_factory=dict)
     targets: Mapping[str, str] = field(default_factory=dict)
     pinned: Collection[str] = ()
-    is_rescheduled: bool = False
+    rescheduled: Collection[str] = ()
     is_replay: bool = False
     has_snapshot: bool = False
     cost_error: float = 0.0
@@ -82,6 +85,8 @@ class Case:
     """Whether the change of requests accounts for the difference in nodes, so that no restart excuses it."""
     same_load: Collection[str] = ()
     """The workloads whose load the change leaves as it is, without the consumers of queues."""
+    container_growth: Mapping[str, float] = field(default_factory=dict)
+    """For each workload whose autoscaler changes, the least factor by which a container's CPU request changes."""
 
     @cached_property
     def members(self) -> dict[str, str]:
@@ -143,10 +148,14 @@ class Case:
 
     def longest_wait(self, metric: str, before: float) -> float:
         """Return up to which p95 wait of messages a worker is not harmed, given the baseline's."""
-        stated = self.max_waits.get(self.workload_of(metric))
-        if stated is None:
-            return max(_LONGER_WAIT * before, before + _ADDED_WAIT)
-        return stated if before <= stated else _SAME_WAIT * before
+        return longest_accepted_wait(before, self.max_waits.get(self.workload_of(metric)))
+
+    def is_usually_as_fast(self, demand: str) -> bool:
+        """Return whether a demand's latency rises only in a part of the run, as it does in an overload."""
+        before, after = (
+            fmean(run.usual_latencies.get(demand, 0.0) for run in runs) for runs in (self.before, self.after)
+        )
+        return not before or after <= (1 + SLOWER) * before
 
     def accepted(self, metric: str, run: Measures) -> float:
         """Return up to how much of a metric's value in a run is a price rather than harm."""
@@ -193,7 +202,12 @@ class Case:
         """Return the services whose autoscaler changes under the same load, and that never have less than today."""
         names = rescaled(self.changes).intersection(self.same_load)
         seeds = list(zip(self.before, self.after, strict=True))
-        return {name for name in names if all(_is_no_smaller(_of(old, name), _of(new, name)) for old, new in seeds)}
+        found = set()
+        for name in names:
+            growth = self.container_growth.get(name, 1.0)
+            if all(_is_no_smaller(_of(old, name), _of(new, name), growth) for old, new in seeds):
+                found.add(name)
+        return found
 
     def _wait(self, name: str, run: Measures) -> float:
         if name in self.pinned:
@@ -207,11 +221,15 @@ class Case:
 
     def _late_jobs(self, run: Measures) -> float:
         """Return how many Jobs may be missing because they were not asked for, or waited for a node at the end."""
-        if self.is_rescheduled:
-            return max(each.values["jobsCompleted"] for each in (*self.before, *self.after))
-        if not run.values.get("nodesStarted"):
-            return 0.0
-        return sum(Key.parse(name).kind in BATCH for name in self.members.values())
+        late = 0
+        for name in self.members.values():
+            most = max(_of(other, name).jobs_completed for other in (*self.before, *self.after))
+            missing = most - _of(run, name).jobs_completed
+            if name in self.rescheduled:
+                late += missing
+            elif run.values.get("nodesStarted"):
+                late += min(missing, 1)
+        return late
 
     @cached_property
     def only_repacks(self) -> bool:
@@ -276,7 +294,7 @@ def case_of(
         needs={name: need.ready for name, need in baseline.needs.items()},
         targets=_targets(baseline) | _targets(candidate),
         pinned=_pinned(baseline) & _pinned(candidate),
-        is_rescheduled=not _schedules(baseline).items() <= _schedules(candidate).items(),
+        rescheduled={name for name, _ in _schedules(baseline).items() - _schedules(candidate).items()},
         is_replay=baseline.spec.recording is not None,
         has_snapshot=any(node.dumped for node in baseline.of("Node")),
         cost_error=cost_error,
@@ -284,7 +302,15 @@ def case_of(
         is_priced=is_priced,
         explains_nodes=explains_nodes,
         same_load=_same_load(baseline, candidate),
+        container_growth=_container_growth(baseline, candidate, rescaled(changes)),
     )
+
+
+def longest_accepted_wait(before: float, stated: float | None) -> float:
+    """Return up to which p95 wait a worker is not harmed, given today's wait and the limit that it states, if any."""
+    if stated is None:
+        return max(_LONGER_WAIT * before, before + _ADDED_WAIT)
+    return stated if before <= stated else _SAME_WAIT * before
 
 
 def rescaled(changes: Changes) -> set[str]:
@@ -299,12 +325,40 @@ def _same_load(baseline: LoadedSimulation, candidate: LoadedSimulation) -> set[s
     return {str(entry.target) for entry in entries} - {str(entry.target) for entry in others}
 
 
-def _is_no_smaller(old: Footprint, new: Footprint) -> bool:
+def _container_growth(
+    baseline: LoadedSimulation, candidate: LoadedSimulation, names: Collection[str]
+) -> dict[str, float]:
+    before, after = _cpu_requests(baseline, names), _cpu_requests(candidate, names)
+    growth = {}
+    for name in before.keys() & after.keys():
+        factors = [
+            cpu / before[name][container] for container, cpu in after[name].items() if before[name].get(container)
+        ]
+        growth[name] = min(factors, default=1.0)
+    return growth
+
+
+def _cpu_requests(loaded: LoadedSimulation, names: Collection[str]) -> dict[str, dict[str, int]]:
+    """Return the CPU requests of these workloads, by workload and container."""
+    found = {}
+    for workload in loaded.of(*LONG_RUNNING):
+        if workload.described in names:
+            containers = pod_of({}, template_of(workload)["spec"]).spec.containers
+            found[workload.described] = {
+                container.name: parse_quantity((container.resources.requests or {}).get("cpu", 0))
+                for container in containers
+            }
+    return found
+
+
+def _is_no_smaller(old: Footprint, new: Footprint, container_growth: float) -> bool:
     """Return whether a workload's ready pods request at least as much as before: at the peak, and throughout."""
     if not (old.ready and old.pods and new.pods) or len(old.ready) != len(new.ready):
         return False
     sizes = (old.cpu_requested, new.cpu_requested), (old.memory_requested, new.memory_requested)
     size = min((after / new.pods / (before / old.pods) for before, after in sizes if before), default=1.0)
+    # A pod that grows by a sidecar does no more work.
+    size = min(size, max(container_growth, 1.0))
     # The mean of a part hides a short peak, and the allowance for evictions would hide a slower scale-up.
     if new.peak_replicas * size < old.peak_replicas * (1 - _SAME_REQUESTS) or fmean(new.ready) * size < fmean(
         old.ready

@@ -13,7 +13,7 @@ from stowplan_autoscaling.experiment.wording import amount, money
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.outages import RESTART
 from stowplan_autoscaling.results.review import REBUILT
-from stowplan_autoscaling.spec.measures import LOSS_RISKS, MESSAGE_WAIT, family_of
+from stowplan_autoscaling.spec.measures import LOSS_RISKS, MESSAGE_WAIT, family_of, split_metric
 
 from .outcomes import BILLS, COSTS, FOOTPRINT, HARMS, NOT_RUNNING, RULES, Accepted, is_repair
 from .redundancy import loss_clause, weigh_risks
@@ -89,7 +89,8 @@ def judge(
     found = [_as_goal(weighed) if weighed.metric in goals else weighed for weighed in _weighed(case, samples, goals)]
     decision = Decision(repairs={each.metric for each in found if _repairs(case, each)})
     # Requests that used to be dropped take time to answer.
-    slower = {name.replace("unserved.", "latency.", 1) for name in decision.repairs}
+    rescued = [demand for family, demand in map(split_metric, decision.repairs) if family == "unserved"]
+    slower = {f"latency.{demand}" for demand in rescued if case.is_usually_as_fast(demand)}
     bill = "costPerMonth" if "costPerMonth" in given else "nodeHours"
     rulings = [each for each in checked if each.candidate == case.candidate]
     for weighed in found:
@@ -139,8 +140,8 @@ def static_rulings(findings: Iterable[StaticFinding]) -> list[Ruling]:
 
 
 def is_longer_down(before: float, after: float) -> bool:
-    """Return whether an outage that a fault causes anyway has grown by more seconds than one restart takes."""
-    return after > before + RESTART
+    """Return whether a fault causes a new outage, or one that has grown by more seconds than one restart takes."""
+    return after > before + RESTART if before else after > 0
 
 
 # ---- weighing --------------------------------------------------------------------------------------------------------
@@ -251,7 +252,9 @@ def _harms(case: Case, family: str, samples: Mapping[str, Sample]) -> Iterator[_
         else:
             weight = weigh(whole, [samples[each] for each in peers])
             is_own = (
-                case.workload_of(name) in case.changes.exposed or case.is_rescheduled or (is_changed and whole.rise > 0)
+                case.workload_of(name) in case.changes.exposed
+                or bool(case.rescheduled)
+                or (is_changed and whole.rise > 0)
             )
             if weight in _COUNTS and case.only_repacks and not is_own:
                 weight = Weight.NOISE

@@ -27,6 +27,8 @@ COSTS: Final = (*BILLS, "nodeHours")
 FOOTPRINT: Final = "replicaHours"
 """Fewer replicas free room even where the bill stays. It decides only between candidates that are otherwise equal."""
 NOT_RUNNING: Final = "notRunning"
+SLOWER: Final = 0.5
+"""Without an SLO, the latency may rise by this share."""
 
 _SOME: Final = "10%"
 """Of the baseline, so any amount counts where the baseline has none."""
@@ -79,7 +81,7 @@ RULES: Final = {
     "throttleDelay": Rule(f"{1000 * HARMFUL_DELAY:.0f}ms", repair=0.5),
     "sloMisses": Rule("1%", repair=0.0),
     "slo": Rule(_BACKLOG, repair=0.5),
-    "latency": Rule("50%", repair=0.8),
+    "latency": Rule(f"{SLOWER:.0%}", repair=0.8),
     "capacityWait": Rule(f"{_SHORT_WAIT}s", Accepted.NODE_START, repair=0.5, least=GRACE),
     MESSAGE_WAIT: Rule("5s", Accepted.QUEUE_WAIT, repair=0.5, least=GRACE),
     "jobsFailed": Rule("1%", repair=0.5),
