@@ -10,13 +10,14 @@ import pytest
 
 import stowplan_scheduler
 from deploy.linter import ESCALATIONS, lint
-from deploy.manifests import OWN_NAMESPACE, Grant, Manifest, documents, grants, listed, name_of, pod_templates, read
+from deploy.manifests import OWN_NAMESPACE, Manifest, documents, grants, listed, name_of, pod_templates, read
 from stowplan_operator.api.pool_rights import POOLS
-from stowplan_operator.api.rights import OPERATOR, WORKER, Right, Scope
+from stowplan_operator.api.rights import OPERATOR, WORKER
 from stowplan_operator.handlers.deployments import DeploymentSettings, objects_of
 from stowplan_operator.handlers.groups import GroupPlan
 from stowplan_operator.handlers.simulations.rights import SIMULATION_TTL
 from stowplan_scheduler import __version__
+from support.expected_grants import expected
 
 OPERATOR_ACCOUNT, WORKER_ACCOUNT = "stowplan-operator", "stowplan-worker"
 
@@ -62,20 +63,6 @@ def test_the_linter_finds_nothing_in_what_the_operator_writes_for_workers() -> N
     assert {each["kind"] for each in manifests} == {"ConfigMap", "Deployment", "PodDisruptionBudget"}
     pod = WORKER_OBJECTS["Deployment"]["spec"]["template"]["spec"]
     assert (pod["serviceAccountName"], pod["automountServiceAccountToken"]) == (WORKER_ACCOUNT, True)
-
-
-def expected(rights: tuple[Right, ...]) -> set[Grant]:
-    namespaces = {Scope.CLUSTER: "", Scope.OWN: OWN_NAMESPACE, Scope.DEFAULT: "default"}
-    return {
-        (
-            namespaces[right.scope],
-            right.group,
-            f"{right.resource}/{right.subresource}" if right.subresource else right.resource,
-            right.verb,
-            right.name,
-        )
-        for right in rights
-    }
 
 
 def test_the_roles_grant_what_the_table_of_rights_says_and_nothing_else(base: list[Manifest]) -> None:

@@ -10,11 +10,11 @@ import yaml
 
 from deploy.linter import lint
 from deploy.manifests import grants
-from deploy.test_manifests import expected
 from gitops.helm import DEPLOY, REPOSITORY, HelmError, kustomized, rendered
 from stowplan_operator.api.pool_rights import KWOK_POOLS, POOL_DRAINS, scale_rights
 from stowplan_operator.cli.operator import operator
 from stowplan_operator.handlers.simulations.rights import SIMULATION_JOBS, SIMULATION_LIVE, SNAPSHOT
+from support.expected_grants import expected
 
 pytestmark = pytest.mark.slow
 

@@ -7,19 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from autoscaling.cosim.scenes import daemon_set, deployment, hpa, play, scene, steps, visits
+from autoscaling.cosim.scenes import daemon_set, deployment, hpa, play, scene, stateful_set, steps, visits
 from integration.control_plane import CONTROLLER_MANAGER, SCHEDULER, ControlPlane
 from integration.scheduling_load import create_all, node
 from live.peers import Peers
 from stowplan_autoscaling.results import PodRecord
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
-
-
-def stateful_set(name, replicas):
-    """Kubernetes 1.32 requires the serviceName."""
-    made = deployment(name, replicas)
-    return {**made, "kind": "StatefulSet", "spec": {**made["spec"], "serviceName": name}}
 
 
 def test_nothing_of_a_dump_starts_again_and_its_autoscaler_goes_on(rig: Path, kwok: Path, tmp_path: Path) -> None:

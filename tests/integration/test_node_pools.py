@@ -7,15 +7,14 @@ from pathlib import Path
 
 import pytest
 
-from integration.cluster_api import API_VERSION, DELETE_MACHINE, FLEET, MachineDeployment, install_cluster_api
+from integration.cluster_api import DELETE_MACHINE, FLEET, MachineDeployment, install_cluster_api
 from integration.kube_api import sure
 from integration.operator_process import NAMESPACE, OperatorProcess
 from integration.pool_bench import PoolBench, grant, pool_bench, pool_manifest
+from integration.scaled_pools import SCALE, cordoned, pods, run, target, wait_for_scans
 from stowplan_operator.api.pool_rights import scale_rights
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
-
-SCALE = "machinedeployments.cluster.x-k8s.io"
 
 
 @pytest.fixture(scope="module")
@@ -36,35 +35,6 @@ def operator(bench: PoolBench, tmp_path_factory: pytest.TempPathFactory) -> Iter
         made.wait_acting()
         yield made
         assert "Traceback" not in made.log.read_text(encoding="utf-8")
-
-
-def run(bench, name, replicas, cpu="1500m"):
-    """A Deployment whose pods need nodes labelled team=NAME; two of them fill a node."""
-    labels = {"app": name}
-    container = {"name": "app", "image": "app", "resources": {"requests": {"cpu": cpu}}}
-    template = {"metadata": {"labels": labels}, "spec": {"nodeSelector": {"team": name}, "containers": [container]}}
-    manifest = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"namespace": "default", "name": name}}
-    spec = {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template}
-    if not bench.api.create({**manifest, "spec": spec}).is_success:
-        sure(bench.api.patch(manifest, {"spec": spec}))
-
-
-def pods(bench, name):
-    return sure(bench.api.request("GET", f"/api/v1/namespaces/default/pods?labelSelector=app={name}"))["items"]
-
-
-def cordoned(bench, name):
-    found = sure(bench.api.request("GET", f"/api/v1/nodes?labelSelector=team={name}"))["items"]
-    return [each["metadata"]["name"] for each in found if each["spec"].get("unschedulable")]
-
-
-def target(name):
-    return {"apiVersion": API_VERSION, "kind": "MachineDeployment", "namespace": FLEET, "name": name}
-
-
-def wait_for_scans(operator, count=2):
-    goal = operator.metric("stowplan_pool_scan_duration_seconds_count") + count
-    operator.until(lambda: operator.metric("stowplan_pool_scan_duration_seconds_count") >= goal, "it has scanned")
 
 
 def test_a_kwok_pool_grows_to_its_maximum_and_shrinks_to_its_minimum(bench, operator):

@@ -8,7 +8,7 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from autoscaling.cosim.scenes import daemon_set, deployment, hpa, play
+from autoscaling.cosim.scenes import daemon_set, deployment, hpa, play, stateful_set
 from autoscaling.pools.objects import node_class, node_pool
 from gitops.definitions import wait_established
 from integration.accounts import kubeconfig_of
@@ -17,7 +17,6 @@ from integration.crds import schemaless
 from integration.kubectl import Kubectl
 from integration.operator_bench import until
 from integration.scheduling_load import create_all, node
-from integration.test_dump import stateful_set
 from live.peers import Peers
 from stowplan_operator.cli import cli
 from stowplan_operator.snapshot import listing

@@ -7,7 +7,7 @@ import pytest
 from integration.cluster_api import DELETE_MACHINE, FLEET
 from integration.kube_api import sure
 from integration.pool_bench import grant, pool_bench
-from integration.test_node_pools import SCALE, cordoned, pods, run, target, wait_for_scans
+from integration.scaled_pools import SCALE, cordoned, pods, run, target, wait_for_scans
 from live.cluster_api import Fleet
 from live.peers import make_certificates
 from stowplan_operator.api.pool_rights import scale_rights

@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from scheduler.test_gangs import Cluster, gang, group, node, pod
+from scheduler.gang_world import Cluster, gang, group, node, pod
 from stowplan_scheduler.devices.claims import reserved
 from stowplan_scheduler.effects import PreBind
 from stowplan_scheduler.events import EffectDone, ObjectUpdated

@@ -6,7 +6,7 @@ import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
-from scheduler.test_scheduler import CONFIG
+from scheduler.stepped_world import CONFIG
 from stowplan_scheduler.config import load_configuration
 from stowplan_scheduler.events import ObjectAdded
 from stowplan_scheduler.framework.selection import LazyRng, pass_over

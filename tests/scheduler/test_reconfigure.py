@@ -9,38 +9,17 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from scheduler.test_scheduler import BIG, CONFIG, FAILED, SECOND, World, only
+from scheduler.running_world import Document, Running, packing, profile
+from scheduler.stepped_world import BIG, CONFIG, FAILED, SECOND, only
 from stowplan_scheduler.config import ConfigurationError, PluginTraits, load_configuration
-from stowplan_scheduler.effects import AttemptFailed, Bind, DeleteVictim, Effect, RecordEvent
+from stowplan_scheduler.effects import AttemptFailed, Bind, DeleteVictim, RecordEvent
 from stowplan_scheduler.queue import Place
 from support.builders import PodBuilder, node, pod
 from support.sweeps import sampled
 
-Document = dict[str, Any]
-
-
-def profile(name: str = "default-scheduler", **rest: Any) -> Document:
-    return {"schedulerName": name, **rest}
-
-
-def packing(name: str = "default-scheduler") -> Document:
-    """Prefers the fullest node."""
-    strategy = {"type": "MostAllocated", "resources": [{"name": "cpu", "weight": 1}]}
-    fit = {"name": "NodeResourcesFit", "args": {"scoringStrategy": strategy}}
-    balanced = {"disabled": [{"name": "NodeResourcesBalancedAllocation"}]}
-    return profile(name, plugins={"score": balanced}, pluginConfig=[fit])
-
 
 def without(plugin: str, name: str = "default-scheduler") -> Document:
     return profile(name, plugins={"multiPoint": {"disabled": [{"name": plugin}]}})
-
-
-class Running(World):
-    """A world whose scheduler may be told to decide by other profiles."""
-
-    def by(self, *profiles: Document, **rest: Any) -> list[Effect]:
-        config = load_configuration(CONFIG | {"profiles": list(profiles)} | rest)
-        return self.scheduler.reconfigure(config, self.now)
 
 
 def nodes() -> tuple[Any, ...]:

@@ -7,8 +7,8 @@ from typing import Any
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from scheduler.test_reconfigure import Running, packing, profile
-from scheduler.test_scheduler import FAILED, SECOND
+from scheduler.running_world import Running, packing, profile
+from scheduler.stepped_world import FAILED, SECOND
 from stowplan_scheduler.effects import Bind, Effect, SetTimer
 from support.builders import node, pod
 from support.sweeps import sampled

@@ -10,30 +10,9 @@ from stowplan_autoscaling.cluster.controllers.disruption import DisruptionContro
 from stowplan_autoscaling.cluster.drain import Drain
 from stowplan_autoscaling.cluster.errors import ApiError, ForbiddenError, NotFoundError
 from stowplan_autoscaling.cluster.eviction import EvictionRefusedError, evict
-from stowplan_autoscaling.cluster.objects.policy import (
-    PodDisruptionBudget,
-    PodDisruptionBudgetSpec,
-    PodDisruptionBudgetStatus,
-)
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_scheduler.objects import LabelSelector, ObjectMeta, OwnerReference
-
-WEB = LabelSelector(match_labels={"app": "web"})
-
-
-def add_budget(world: World, name: str = "guard", policy: str | None = None, **status: int) -> None:
-    """A budget over app=web with a status, as its controller would have left it."""
-    spec = PodDisruptionBudgetSpec(selector=WEB, max_unavailable=1, unhealthy_pod_eviction_policy=policy)
-    stored = world.server.create(
-        "PodDisruptionBudget", PodDisruptionBudget(metadata=ObjectMeta(name=name, namespace="default"), spec=spec)
-    )
-    new = PodDisruptionBudgetStatus(**{"observed_generation": 1, "expected_pods": 4, **status})  # type: ignore[arg-type]
-    world.server.update_status("PodDisruptionBudget", replace(stored, status=new))
-
-
-def guard(world: World) -> PodDisruptionBudget:
-    found: PodDisruptionBudget = world.server.get("PodDisruptionBudget", "default/guard")
-    return found
+from stowplan_scheduler.objects import OwnerReference
+from support.budgets import add_budget, guard
 
 
 def four_pods(ready: int = 3) -> World:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from autoscaling.cluster.scheduled_world import Scheduled, node, pod
 from autoscaling.cluster.small_world import World, make_pod
-from autoscaling.cluster.test_scheduling import Scheduled, node, pod
 from stowplan_autoscaling.cluster.feed import Change
 from stowplan_autoscaling.cluster.pods import SUCCEEDED
 from stowplan_autoscaling.kernel import MILLISECOND

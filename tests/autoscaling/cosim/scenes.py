@@ -151,3 +151,14 @@ def visits(series: dict[str, Any], target: str = "web", name: str = "visits", **
         "series": series,
         "web": {"cpuPerRequest": "10m", **web},
     }
+
+
+def rollout(name="web", **spec):
+    found = {"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "metadata": {"name": name, "namespace": "shop"}}
+    return {**found, "spec": {"replicas": 2, "strategy": {"canary": {"steps": [{"setWeight": 20}]}}, **spec}}
+
+
+def stateful_set(name, replicas):
+    """Kubernetes 1.32 requires the serviceName."""
+    made = deployment(name, replicas)
+    return {**made, "kind": "StatefulSet", "spec": {**made["spec"], "serviceName": name}}

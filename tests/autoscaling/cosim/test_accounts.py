@@ -8,18 +8,9 @@ from typing import Any
 import pytest
 
 from autoscaling.cosim.scenes import daemon_set, deployment, hpa, node, play, scene, steps, visits
-from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.results import ClusterSample, NodeRecord, PodRecord, WorkloadSample
 from stowplan_autoscaling.results.tallies import WorkloadTally
-
-TYPE = "node.kubernetes.io/instance-type"
-
-
-def job(cpu: str, memory: str = "1Mi", **pod: Any) -> dict[str, Any]:
-    """One pod, which runs for a minute."""
-    container = {"name": "main", "image": "job:1", "resources": {"requests": {"cpu": cpu, "memory": memory}}}
-    spec = {"template": {"spec": {"restartPolicy": "Never", "containers": [container], **pod}}}
-    return {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "job", "namespace": "shop"}, "spec": spec}
+from support.pooled_scenes import TYPE, job, pooled
 
 
 def test_nodes_that_are_given_as_objects_cost_what_their_type_does(tmp_path: Path) -> None:

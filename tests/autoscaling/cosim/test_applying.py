@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from autoscaling.cosim.scenes import daemon_set, deployment, hpa, play, scene
+from autoscaling.cosim.scenes import daemon_set, deployment, hpa, play, rollout, scene
 from stowplan_autoscaling.experiment.plan import plan_of
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.loading.load import load_simulation
@@ -86,11 +86,6 @@ def test_what_kubectl_would_refuse_is_an_error(tmp_path):
 
 
 # ---- Argo Rollouts
-
-
-def rollout(name="web", **spec):
-    found = {"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "metadata": {"name": name, "namespace": "shop"}}
-    return {**found, "spec": {"replicas": 2, "strategy": {"canary": {"steps": [{"setWeight": 20}]}}, **spec}}
 
 
 def test_a_rollout_is_scaled_by_its_hpa_under_its_demand(tmp_path):

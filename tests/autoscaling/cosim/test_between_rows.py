@@ -10,10 +10,9 @@ from typing import Any
 import pytest
 
 from autoscaling.cosim.scenes import deployment, play, scene, steps, visits
-from autoscaling.cosim.test_accounts import job
-from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.results import NodeRecord, RunReport
 from stowplan_autoscaling.results.report import ClusterReport, PoolReport
+from support.pooled_scenes import job, pooled
 
 Document = dict[str, Any]
 Reported = Callable[[Document], RunReport]

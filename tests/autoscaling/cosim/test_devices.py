@@ -6,7 +6,6 @@ from collections import Counter
 import pytest
 
 from autoscaling.cosim.scenes import deployment, node, play, scene
-from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.inputs import InputError, load_cluster
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.placement import Placement, PlacementOptions
@@ -14,6 +13,7 @@ from stowplan_scheduler.config import default_configuration
 from stowplan_scheduler.devices import cel
 from support import devices
 from support.devices import RESOURCE, device_class, gpus
+from support.pooled_scenes import pooled
 from support.simulations import write
 
 TYPE = "node.kubernetes.io/instance-type"

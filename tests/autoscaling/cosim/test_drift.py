@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 
 from autoscaling.cosim.scenes import Played, deployment, play
-from autoscaling.cosim.test_supply import BUDGET, WEB, pooled, supply
 from stowplan_autoscaling.cosim import Run
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import LoopReport, MemorySink, NodeRecord
 from support.drill_clusters import Cluster
+from support.pooled_scenes import BUDGET, WEB, pooled, supply
 from support.simulations import write
 
 

@@ -10,10 +10,10 @@ import yaml
 from click.testing import CliRunner
 
 from autoscaling.cosim.scenes import play, scene
-from autoscaling.cosim.test_supply import ENGINES, pooled
 from stowplan_autoscaling.results import AttemptRecord
 from stowplan_operator.cli import cli
 from stowplan_scheduler.gangs import LABEL
+from support.pooled_scenes import ENGINES, pooled
 from support.simulations import write
 
 ON = {"enabled": [{"name": "Coscheduling"}]}

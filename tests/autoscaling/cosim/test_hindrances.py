@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from autoscaling.cosim.scenes import Played, deployment, play
-from autoscaling.cosim.test_supply import BUDGET, pooled
 from stowplan_autoscaling.results import NodeRecord, SupplyRecord
+from support.pooled_scenes import BUDGET, pooled
 
 
 def reasons(played: Played) -> list[tuple[str, str, str]]:

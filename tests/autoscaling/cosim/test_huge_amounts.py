@@ -3,8 +3,8 @@
 import pytest
 
 from autoscaling.cosim.scenes import deployment, play
-from autoscaling.cosim.test_supply import ENGINES, TYPES, pooled
 from stowplan_autoscaling.results import NodeRecord
+from support.pooled_scenes import ENGINES, TYPES, pooled
 
 VIRTUAL = {
     "apiVersion": "v1",

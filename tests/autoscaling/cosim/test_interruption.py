@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from autoscaling.cosim.scenes import Played, deployment, play, steps, visits
-from autoscaling.cosim.test_supply import BUDGET, ENGINES, WEB, pooled, supply
 from stowplan_autoscaling.results import NodeRecord, NodeSample, PodRecord, SupplyRecord
+from support.pooled_scenes import BUDGET, ENGINES, WEB, pooled, supply
 
 TAKEN = {"spot": {"interruptionsPerHour": 12}}
 SPOT = {"capacityTypes": ["spot"], "initial": 1}

@@ -5,26 +5,13 @@ from __future__ import annotations
 import pytest
 
 from autoscaling.cosim.scenes import deployment, hpa, play, scene, steps, visits
-from autoscaling.cosim.test_supply import ENGINES, pooled
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results import NodeRecord, PodRecord, WorkloadSample
 from support.eks_dump import Dump, stored, template
+from support.keda_scenes import keda, queued
+from support.pooled_scenes import ENGINES, pooled
 from support.simulations import write
-
-
-def keda(kind, trigger, **spec):
-    metadata = {"name": "web", "namespace": "shop"}
-    own = {"scaleTargetRef": {"name": "web"}} if kind == "ScaledObject" else {}
-    spec = {**own, "triggers": [{"name": "queue", **trigger}], **spec}
-    return {"apiVersion": "keda.sh/v1alpha1", "kind": kind, "metadata": metadata, "spec": spec}
-
-
-def queued(*objects, rate, kind="Deployment", worker=None, **spec):
-    target = {"kind": kind, "namespace": "shop", "name": "web"}
-    demand = {"name": "work", "target": target, "series": rate, "worker": {"waitPerMessage": "1s", **(worker or {})}}
-    source = {"name": "queue", "type": "External", "demand": "work", "value": "QueueLength"}
-    return scene(*objects, demand=[demand], metrics={"sources": [source]}, cpu="64", **spec)
 
 
 def test_a_cron_trigger_needs_no_source(tmp_path):

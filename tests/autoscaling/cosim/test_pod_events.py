@@ -5,8 +5,8 @@ import json
 import pytest
 
 from autoscaling.cosim.scenes import deployment, play
-from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.results import NodeRecord
+from support.pooled_scenes import pooled
 
 
 @pytest.mark.parametrize(("grace", "steps", "kept"), [(30, [0], 4), (0, [3, 2, 1, 0], 4), (0, [0], 1)])

@@ -8,12 +8,11 @@ from typing import Any
 import pytest
 
 from autoscaling.cosim.scenes import daemon_set, deployment, hpa, node, play, scene, steps, visits
-from autoscaling.cosim.test_accounts import TYPE, job
-from autoscaling.cosim.test_sources import scaled_object
-from autoscaling.cosim.test_supply import BUDGET, ENGINES, pooled
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import NodeRecord, PodRecord
+from support.keda_scenes import scaled_object
+from support.pooled_scenes import BUDGET, ENGINES, TYPE, job, pooled
 from support.simulations import write
 
 OLD, NEW = "2025-12-01T00:00:00Z", "2026-12-01T00:00:00Z"

@@ -13,6 +13,7 @@ from stowplan_autoscaling.demand import Fleet
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import AutoscalerSample
+from support.keda_scenes import scaled_object
 from support.simulations import write
 
 
@@ -139,17 +140,6 @@ def test_workloads_share_the_name_of_a_metric_of_pods(tmp_path: Path) -> None:
 def test_a_metric_of_pods_has_one_rule_and_a_source_per_workload(tmp_path: Path, more: list[Any], message: str) -> None:
     with pytest.raises(InputError, match=message):
         play(tmp_path, two_services(*more))
-
-
-def scaled_object(name: str = "web", query: str = "rps") -> dict[str, Any]:
-    """Its trigger has no name: the metric is called s0-prometheus."""
-    trigger = {"type": "prometheus", "metadata": {"serverAddress": "prometheus", "query": query, "threshold": "25"}}
-    return {
-        "apiVersion": "keda.sh/v1alpha1",
-        "kind": "ScaledObject",
-        "metadata": {"name": name, "namespace": "shop"},
-        "spec": {"scaleTargetRef": {"name": name}, "minReplicaCount": 1, "triggers": [trigger]},
-    }
 
 
 def quiet(*objects: dict[str, Any]) -> dict[str, Any]:

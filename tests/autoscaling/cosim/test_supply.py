@@ -7,52 +7,11 @@ from typing import Any
 
 import pytest
 
-from autoscaling.cosim.scenes import Played, deployment, play, scene, steps, visits
+from autoscaling.cosim.scenes import deployment, play, steps, visits
 from stowplan_autoscaling.cosim.load.applications import _is_local
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.results import ClusterSample, NodeRecord, PodRecord, PoolSample, SupplyRecord
-
-WEB = "Deployment shop/web"
-ENGINES = ("clusterAutoscaler", "karpenter")
-TYPES = [
-    {"name": "m4", "capacity": {"cpu": "4", "memory": "16Gi"}, "price": "0.2", "spotPrice": "0.1"},
-    {"name": "m8", "capacity": {"cpu": "8", "memory": "32Gi"}, "price": "0.36"},
-]
-
-
-BUDGET = {
-    "apiVersion": "policy/v1",
-    "kind": "PodDisruptionBudget",
-    "metadata": {"name": "web", "namespace": "shop"},
-    "spec": {"minAvailable": 1, "selector": {"matchLabels": {"app": "web"}}},
-}
-"""Of its only pod, none may be evicted."""
-
-
-def pooled(
-    *objects: dict[str, Any],
-    engine: str = "karpenter",
-    settings: dict[str, Any] | None = None,
-    pool: dict[str, Any] | None = None,
-    **spec: Any,
-) -> dict[str, Any]:
-    """A scene on one pool of m4 machines that take 30 s from the request until they are ready, give or take a pass."""
-    found = scene(*objects, **spec)
-    found["spec"].update(
-        cluster={},
-        instanceTypes=TYPES,
-        nodePools=[{"name": "general", "instanceTypes": ["m4"], **(pool or {})}],
-        supply={engine: settings or {}},
-        provider={"boot": {"median": "24s", "sigma": 0}, **spec.get("provider", {})},
-    )
-    return found
-
-
-def supply(played: Played, *, stopped: bool = False) -> list[tuple[str, int, str]]:
-    """(loop, nodes, reason) of the decisions, or of what stopped them."""
-    rows = [row for row in played.rows(SupplyRecord) if row.is_stopped == stopped]
-    return [(row.loop, row.nodes, row.reason) for row in rows]
-
+from support.pooled_scenes import BUDGET, ENGINES, WEB, pooled, supply
 
 # ---- growing -------------------------------------------------------------------------------------------------------
 

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from autoscaling.cosim.scenes import daemon_set, deployment, node, play, scene
-from autoscaling.cosim.test_supply import ENGINES, TYPES, WEB, pooled
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.results import NodeRecord
+from support.pooled_scenes import ENGINES, TYPES, WEB, pooled
 
 ZONE = "topology.kubernetes.io/zone"
 

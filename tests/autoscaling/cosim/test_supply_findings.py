@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from autoscaling.cosim.scenes import deployment, play
-from autoscaling.cosim.test_supply import ENGINES, pooled
+from support.pooled_scenes import ENGINES, pooled
 
 
 @pytest.mark.parametrize("engine", ENGINES)

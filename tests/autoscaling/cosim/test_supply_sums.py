@@ -9,8 +9,8 @@ import numpy as np
 import pytest
 
 from autoscaling.cosim.scenes import Played, deployment, hpa, play, steps, visits
-from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.results import ClusterSample, NodeRecord, NodeSample, PodRecord, PoolSample
+from support.pooled_scenes import pooled
 
 SEEDS = range(10)
 

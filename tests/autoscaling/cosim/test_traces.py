@@ -8,9 +8,8 @@ from typing import Any
 import msgspec
 
 from autoscaling.cosim.scenes import deployment, hpa, play, scene
-from autoscaling.cosim.test_accounts import job
-from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.results import PodRecord
+from support.pooled_scenes import job, pooled
 
 
 def recorded(folder: Path, *minutes: list[dict[str, Any]], lives: Any = None) -> list[dict[str, Any]]:

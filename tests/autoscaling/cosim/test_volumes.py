@@ -7,7 +7,6 @@ from pathlib import Path
 import pytest
 
 from autoscaling.cosim.scenes import play, scene
-from autoscaling.cosim.test_supply import ENGINES, WEB, pooled
 from autoscaling.cosim.volume_scenes import (
     EBS,
     EBS_ZONE,
@@ -30,6 +29,7 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results import MemorySink, NodeRecord
+from support.pooled_scenes import ENGINES, WEB, pooled
 from support.simulations import write
 
 DB = "StatefulSet shop/db"

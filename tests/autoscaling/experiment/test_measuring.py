@@ -13,7 +13,6 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from autoscaling.cosim.scenes import deployment, hpa, scene, steps, visits
-from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.experiment.cell import COMPLETE, finished, run_cell
 from stowplan_autoscaling.experiment.elasticity import NodeLife, elasticity, node_flapping, node_lives, turns
 from stowplan_autoscaling.experiment.measuring import (
@@ -33,6 +32,7 @@ from stowplan_autoscaling.results.records import MEASURES_FILE
 from stowplan_autoscaling.results.report import CostReport, InputsReport, Level
 from stowplan_autoscaling.spec.measures import measure_of
 from support.optional import some
+from support.pooled_scenes import pooled
 from support.simulations import small, write
 
 

@@ -9,12 +9,11 @@ from typing import Any
 import pytest
 
 from autoscaling.cosim.scenes import daemon_set, deployment, hpa, scene, steps, visits
-from autoscaling.cosim.test_accounts import job
-from autoscaling.cosim.test_supply import BUDGET, pooled
-from autoscaling.experiment.test_running import InProcess
+from autoscaling.experiment.executors import InProcess
 from stowplan_autoscaling.experiment import compare, plan_of
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.inputs import InputError
+from support.pooled_scenes import BUDGET, job, pooled
 from support.simulations import write
 
 pytestmark = pytest.mark.slow

@@ -6,9 +6,9 @@ from random import Random
 import pytest
 
 from autoscaling.cosim.scenes import deployment, hpa, scene, steps, visits
-from autoscaling.cosim.test_supply import BUDGET, TYPES, pooled
-from autoscaling.experiment.test_running import InProcess
+from autoscaling.experiment.executors import InProcess
 from stowplan_autoscaling.experiment import compare, plan_of
+from support.pooled_scenes import BUDGET, TYPES, pooled
 from support.simulations import write
 from support.sweeps import sampled
 

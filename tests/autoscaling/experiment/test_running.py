@@ -4,17 +4,16 @@ from __future__ import annotations
 
 import os
 import signal
-from collections.abc import Callable, Generator, Sequence
 from pathlib import Path
 from typing import Any
 
 import msgspec
 import pytest
 
+from autoscaling.experiment.executors import InProcess
 from stowplan_autoscaling.experiment import (
     Cell,
     CellResult,
-    Done,
     Failures,
     LocalExecutor,
     Plan,
@@ -23,34 +22,13 @@ from stowplan_autoscaling.experiment import (
     plan_of,
     read_comparison,
 )
-from stowplan_autoscaling.experiment.cell import run_cell
 from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, TABLE_FILE
-from stowplan_autoscaling.experiment.executor import Listener, Load
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.results import read_summary
 from support.experiments import WEB, Heard, contents, endless, written
 from support.simulations import write
 
 pytestmark = pytest.mark.slow
-
-
-class InProcess:
-    """An executor without processes; counts what it runs. `before` is called with each cell before it runs."""
-
-    def __init__(self, before: Callable[[Cell], None] | None = None) -> None:
-        self.ran: list[str] = []
-        self._before = before
-
-    def run(
-        self, cells: Sequence[Cell], load: Load, root: str, *, stop: Callable[[], bool], listener: Listener
-    ) -> Generator[Done, None, None]:
-        for cell in cells:
-            if stop():
-                return
-            self.ran.append(str(cell))
-            if self._before is not None:
-                self._before(cell)
-            yield Done(cell, run_cell(load(cell), str(Path(root, cell.folder)), stop=stop))
 
 
 @pytest.fixture(scope="module")

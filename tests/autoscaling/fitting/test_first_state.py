@@ -3,24 +3,18 @@
 import json
 from copy import deepcopy
 
-import numpy as np
 import pytest
 import yaml
 
+from autoscaling.fitting.node_series import CATALOG, series
 from stowplan_autoscaling.cosim import run
-from stowplan_autoscaling.fitting import Change, History, Series, Settings, Signal, fit, write_directory
+from stowplan_autoscaling.fitting import Change, History, Settings, Signal, fit, write_directory
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results import NullSink
 from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster, container
 
 OWNER = {"namespace": NAMESPACE, "owner_kind": "ReplicaSet", "owner_name": "web-abc"}
 ZONE = "topology.kubernetes.io/zone"
-CATALOG = b"name,vcpus,memory_mib,price\nsize-4,4,16384,0.2\nsize-16,16,65536,0.7\n"
-
-
-def series(value, since=0, until=900, **labels):
-    times = START + np.arange(since, until + 1, 30.0)
-    return Series(labels, times, np.full(len(times), float(value)))
 
 
 def fitted(placement=(), gone=None, taints=(), pod=None, node_labels=None, revision="web-abc", **settings):

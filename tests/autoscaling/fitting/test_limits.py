@@ -8,8 +8,7 @@ from stowplan_autoscaling.experiment.run_tables import read_rows
 from stowplan_autoscaling.loading.limits import limit_gaps, why_not_cleared
 from stowplan_autoscaling.loading.owners import changed
 
-from .test_recorded_usage import WEB, simulation
-from .test_worst_pod import MI, run
+from .usage_runs import MI, WEB, run, simulation
 
 NAME = "Deployment default/web"
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from autoscaling.fitting.test_first_state import CATALOG, series
+from autoscaling.fitting.node_series import CATALOG, series
 from stowplan_autoscaling.fitting import History, Settings, Signal, fit, write_directory
 from stowplan_autoscaling.loading.load import load_simulation
 from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster

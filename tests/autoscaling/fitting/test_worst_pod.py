@@ -7,23 +7,9 @@ from stowplan_autoscaling.experiment.run_tables import read_rows
 from stowplan_autoscaling.fitting.incidents import incidents
 from stowplan_autoscaling.fitting.memory import dependence
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.results import read_summary
 from support.recorded_cluster import hpa
 
-from .test_recorded_usage import WEB, ran, simulation
-
-MI = 2**20
-
-
-def run(tmp_path, usage, limits=None, proxy=None, objects=(), replicas=4, **more):
-    """Four pods share one core."""
-    app = {"name": "app", "image": "app", "resources": {"requests": {"cpu": "100m", "memory": "100Mi"}}}
-    app["resources"]["limits"] = limits or {}
-    containers = [app, *([{"name": "proxy", "image": "p", "resources": {"limits": proxy}}] if proxy else [])]
-    template = {**WEB["spec"]["template"], "spec": {"containers": containers}}
-    web = {**WEB, "spec": {**WEB["spec"], "replicas": replicas, "template": template}}
-    folder = ran(simulation(tmp_path, usage=usage, workloads={"objects": [web, *objects]}, **more), tmp_path)
-    return folder, read_summary(folder)
+from .usage_runs import MI, run, simulation
 
 
 @pytest.mark.parametrize(("limit", "lost"), [("400m", 0.1), ("500m", 0.0)])

@@ -5,8 +5,7 @@ from __future__ import annotations
 import pytest
 import yaml
 
-from autoscaling.cosim.scenes import deployment, hpa, node, scene
-from autoscaling.cosim.test_applying import rollout
+from autoscaling.cosim.scenes import deployment, hpa, node, rollout, scene
 from stowplan_autoscaling.inputs import InputError, load_cluster
 from stowplan_autoscaling.loading.load import load_simulation
 from support.simulations import write

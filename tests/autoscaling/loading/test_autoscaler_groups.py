@@ -1,42 +1,13 @@
 """A dump of a Cluster Autoscaler cluster brings its node groups, their limits and the autoscaler's flags."""
 
-import json
-
 import pytest
-import yaml
 
+from autoscaling.loading.group_dumps import EKS, GKE, MIG, UUID, config_map, load, node, sizes, status
 from stowplan_autoscaling.cosim import run
 from stowplan_autoscaling.cosim.autoscalers.node_autoscaler_settings import autoscaling_options
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.kernel import MINUTE
-from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import MemorySink
-from support.simulations import write
-
-EKS, GKE = "eks.amazonaws.com/nodegroup", "cloud.google.com/gke-nodepool"
-UUID = "a2c5f3d1-7b1e-4c55-9d0e-3f6a1b2c4d5e"
-MIG = "https://www.googleapis.com/compute/v1/projects/p/zones/{0}/instanceGroups/gke-prod-web-{1}-grp"
-AMOUNTS = {"cpu": "4", "memory": "16Gi", "pods": "58"}
-
-
-def node(name, labels, zone="a", taints=(), annotations=None):
-    labels = {**labels, "node.kubernetes.io/instance-type": "m5.xlarge", "topology.kubernetes.io/zone": zone}
-    return {
-        "apiVersion": "v1",
-        "kind": "Node",
-        "metadata": {"name": name, "uid": name, "labels": labels, "annotations": annotations or {}},
-        "spec": {"taints": list(taints)},
-        "status": {"capacity": AMOUNTS, "allocatable": AMOUNTS, "conditions": [{"type": "Ready", "status": "True"}]},
-    }
-
-
-def config_map(name, **data):
-    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "uid": name}, "data": data}
-
-
-def status(groups):
-    entries = [{"name": name, "health": {"minSize": low, "maxSize": high}} for name, (low, high) in groups.items()]
-    return config_map("cluster-autoscaler-status", status=yaml.safe_dump({"nodeGroups": entries}))
 
 
 def autoscaler(*command):
@@ -50,18 +21,6 @@ def autoscaler(*command):
             "template": {"metadata": {"labels": {"app": "ca"}}, "spec": {"containers": [container]}},
         },
     }
-
-
-def load(folder, items, **spec):
-    (folder / "dump.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
-    types = [{"name": "m5.xlarge", "capacity": AMOUNTS, "price": "0.2", "spotPrice": "0.1"}]
-    spec = {"duration": "30m", "cluster": {"snapshot": "dump.json"}, "instanceTypes": types, **spec}
-    head = {"apiVersion": "stowplan.io/v1alpha1", "kind": "Simulation", "metadata": {"name": "dump"}}
-    return load_simulation(write(folder, {**head, "spec": spec}))
-
-
-def sizes(loaded):
-    return {pool.name: (pool.spec.min, pool.spec.max, len(pool.given)) for pool in loaded.pools}
 
 
 OLD_STATUS = """Cluster-autoscaler status at 2024-03-01 10:00:00 +0000 UTC:

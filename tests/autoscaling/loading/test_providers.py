@@ -3,7 +3,7 @@
 import pytest
 
 from autoscaling.cosim.scenes import daemon_set, deployment, play, scene
-from autoscaling.loading.test_autoscaler_groups import EKS, GKE, MIG, UUID, config_map, load, node, sizes, status
+from autoscaling.loading.group_dumps import EKS, GKE, MIG, UUID, config_map, load, node, sizes, status
 from autoscaling.pools import objects as karpenter
 from stowplan_autoscaling.cosim import Run
 from stowplan_autoscaling.results import MemorySink, NodeRecord, PodRecord

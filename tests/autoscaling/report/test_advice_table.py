@@ -12,7 +12,7 @@ from stowplan_autoscaling.tuning.result import SCHEMA, ContainerAdvice, Edit, Po
 from stowplan_autoscaling.tuning.usage import Curve, cpu_use
 
 from .conftest import HOSTILE, Written
-from .test_browser import NARROW, WIDE, opened
+from .opened_pages import NARROW, WIDE, opened
 
 MIB = 2**20
 

@@ -9,12 +9,11 @@ from typing import Any
 import pytest
 
 from autoscaling.cosim.scenes import deployment, hpa, scene, steps, visits
-from autoscaling.cosim.test_accounts import job
-from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.experiment import LocalExecutor, compare, plan_of, read_comparison
 from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, ComparisonReport
 from stowplan_autoscaling.report import write_report
 from stowplan_autoscaling.report.markup import text
+from support.pooled_scenes import job, pooled
 from support.simulations import write
 
 

@@ -17,7 +17,7 @@ from support.drill_clusters import Cluster
 from support.priced_clusters import plan
 
 from .conftest import HOSTILE, Written
-from .test_browser import NARROW, WIDE, opened
+from .opened_pages import NARROW, WIDE, opened
 
 pytestmark = pytest.mark.slow
 

@@ -3,8 +3,8 @@
 import pytest
 
 from autoscaling.cosim.scenes import deployment, node
-from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.loading.load import load_simulation
+from support.pooled_scenes import pooled
 from support.simulations import write
 
 KEEP = "karpenter.sh/do-not-disrupt"

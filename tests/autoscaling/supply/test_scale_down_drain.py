@@ -8,11 +8,11 @@ from typing import Any
 from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import START, World
-from autoscaling.cluster.test_eviction import add_budget, guard
 from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import DeleteNode
 from stowplan_autoscaling.supply.loops.scale_down_drain import ScaleDownDrain
 from stowplan_scheduler.framework.pod_info import PodInterner
+from support.budgets import add_budget, guard
 
 
 class Draining:

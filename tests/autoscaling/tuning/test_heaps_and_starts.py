@@ -5,7 +5,6 @@ from copy import deepcopy
 
 import pytest
 
-from stowplan_autoscaling.fitting.output import timestamp
 from stowplan_autoscaling.loading.heaps import Heap, heaps_of
 from stowplan_autoscaling.tuning import Rules
 from stowplan_autoscaling.tuning.floors import limit_floors, request_floors
@@ -13,11 +12,10 @@ from stowplan_autoscaling.tuning.unpatched import operator_notes
 from stowplan_autoscaling.tuning.usage import DAY, ContainerUse, Lookback, ResourceUse, WorkloadUse
 from stowplan_operator.snapshot.anonymizer import Anonymizer
 from stowplan_operator.snapshot.redaction import redact
-from support.recorded_cluster import START, Life, RecordedCluster, container
-from support.tuning import deployment, prepared, simulation, usage
+from support.tuning import deployment, usage
 
-MI, GI = 2**20, 2**30
-WEB = "Deployment shop/web"
+from .inventories import GI, MI, WEB, cluster_of, inventory_of
+
 PROBE = {"tcpSocket": {"port": 80}}
 
 
@@ -55,23 +53,6 @@ def test_a_snapshot_keeps_the_heap_size_and_no_text(fields, heap):
     assert not any(text in json.dumps(stored) for text in ("hunter2", "-X", "--", '"value"'))
     renamed = Anonymizer().object(stored)
     assert all(each.name == renamed["spec"]["template"]["spec"]["containers"][0]["name"] for each in heaps_of(renamed))
-
-
-def cluster_of(fields):
-    """One pod, Guaranteed unless `fields` has resources, which took 40 s to become ready."""
-    cluster, size = RecordedCluster(1800), {"cpu": "1500m", "memory": "6Gi"}
-    cluster.node("node-0")
-    app = {**container(), "resources": {"requests": size, "limits": size}, **fields}
-    cluster.workload("web", [Life(-3600, -3560)], 0.1, containers=[app])
-    running = {"running": {"startedAt": timestamp(START - 3600)}}
-    cluster.objects[-1]["status"]["containerStatuses"] = [{"name": "app", "state": running}]
-    return cluster
-
-
-def inventory_of(folder, cluster, demand=(), **rules):
-    cluster.objects = [redact(deepcopy(each)) for each in cluster.objects]
-    cluster.write(folder)
-    return prepared(folder, simulation([], list(demand), cluster={"snapshot": "cluster.json"}), **rules).inventory
 
 
 @pytest.mark.parametrize(

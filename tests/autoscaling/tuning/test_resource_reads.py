@@ -15,7 +15,7 @@ from stowplan_operator.snapshot.redaction import redact
 from support.recorded_cluster import hpa
 from support.tuning import deployment, searched, simulation, usage
 
-from .test_heaps_and_starts import GI, MI, WEB, cluster_of, inventory_of
+from .inventories import GI, MI, WEB, cluster_of, inventory_of
 
 
 def reading(resource, divisor="0", variable="WORKERS", cpu="4"):

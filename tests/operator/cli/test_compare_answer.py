@@ -18,7 +18,7 @@ from stowplan_operator.cli.output.answer import print_answer
 from stowplan_operator.cli.output.compare_tables import print_comparison
 from support.comparisons import BACKTEST
 
-from .test_compare_tables import band, candidate, comparison, difference, metric
+from .made_comparisons import band, candidate, comparison, difference, metric
 
 HOSTILE = "\x1b[31m\x1b]0;x\r\n# a | b <img src=x> [c](http://e.test) **d** `e` ~~f~~ $g$ &amp; \\ \u202e"
 

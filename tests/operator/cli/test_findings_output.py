@@ -7,13 +7,13 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from autoscaling.cosim.diagnosis.test_kept_nodes import pdb, web
 from autoscaling.cosim.scenes import deployment, node, play, scene
-from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.report import FindingCost
 from stowplan_operator.cli import cli
 from stowplan_operator.cli.output.run_tables import print_run
+from support.kept_nodes import pdb, web
+from support.pooled_scenes import pooled
 from support.simulations import write
 
 NASTY = "a\x1b[31mRED\x1b]0;T\x07\x9b"

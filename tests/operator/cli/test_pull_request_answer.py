@@ -14,7 +14,7 @@ from stowplan_autoscaling.results.review import FieldChange, ObjectChange, Revie
 from stowplan_autoscaling.spec.gaps import new_gap
 from support.comparisons import BACKTEST
 
-from .test_compare_tables import band, candidate, comparison, difference, metric
+from .made_comparisons import band, candidate, comparison, difference, metric
 
 WEB = "Deployment shop/web"
 CONTAINER = "spec.template.spec.containers[web]"

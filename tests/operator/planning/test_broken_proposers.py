@@ -11,7 +11,6 @@ import pytest
 from autoscaling.cosim import test_gpus
 from autoscaling.cosim.diagnosis import test_binding_rules as rules
 from autoscaling.cosim.scenes import deployment, scene, steps, visits
-from autoscaling.cosim.test_supply import pooled
 from autoscaling.cosim.volume_scenes import claim, storage_class, volume
 from autoscaling.drills import test_drills, test_needs
 from stowplan_autoscaling.drills import Rehearsal, Settings
@@ -27,12 +26,13 @@ from stowplan_autoscaling.results.findings.edits import Fixes
 from support import job_pods, priced_clusters
 from support.commands import invoke
 from support.drill_clusters import ZONE, Cluster
+from support.pooled_scenes import pooled
 from support.prometheus import serving
 from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, hpa
 from support.simulations import write
 
 from . import test_one_fix, test_printed_commands, test_remedies
-from .test_remedies import with_web
+from .web_dumps import with_web
 
 WEB = "Deployment shop/web"
 WRONG = "wait a second"

@@ -1,6 +1,5 @@
 """The written patch of each remedy removes its finding, whatever the kind of the workload."""
 
-from copy import deepcopy
 from random import Random
 
 import pytest
@@ -16,9 +15,11 @@ from stowplan_autoscaling.results.findings.edits import set_argument
 from stowplan_operator.planning import Inputs, Proposal, drill, plan
 from support.drill_clusters import ZONE, Cluster
 from support.edits import proposed
-from support.eks_dump import autoscaler, stored, workload
+from support.eks_dump import stored, workload
 from support.priced_clusters import EKS, grouped
 from support.sweeps import EXHAUSTIVE
+
+from .web_dumps import with_web
 
 pytestmark = pytest.mark.slow
 
@@ -60,26 +61,6 @@ def groups(*flags):
 
 def spread(when):
     return {"topologySpreadConstraints": [{**HOST, "maxSkew": 1, "whenUnsatisfiable": when}]}
-
-
-def with_web(cluster, kind, nodes=(0, 1, 2), annotations=None, hpa=None, used="350m", **pod):
-    """Return a copy of the cluster with a workload that has one pod for each entry of `nodes`."""
-    cluster, web = deepcopy(cluster), workload(kind, "web", len(nodes), **pod)
-    template = web["spec"]["template"]
-    template["metadata"]["annotations"] = annotations or {}
-    resources = template["spec"]["containers"][0]["resources"]
-    resources["limits"] = {"cpu": resources["requests"]["cpu"]}
-    if kind == "StatefulSet":
-        cluster.add(web)
-        pods = [cluster.pod(f"web-{number}", template, web) for number in range(len(nodes))]
-    else:
-        pods = cluster.running(web)
-    for running, node in zip(pods, nodes, strict=True):
-        running["spec"]["nodeName"] = cluster.nodes[node]
-        running["metadata"]["annotations"] = annotations or {}
-    if hpa is not None:
-        cluster.add(autoscaler("web", len(nodes), used, kind))["spec"] |= hpa
-    return cluster
 
 
 def inputs_of(cluster, folder):

@@ -9,8 +9,7 @@ from stowplan_operator.prometheus import Client, Credentials, PrometheusError, d
 from support.prometheus import PROMETHEUS, VICTORIA, serving
 from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster
 
-from .test_history import HOUR, MI
-from .test_pods import SECONDS, workload
+from .read_histories import HOUR, MI, SECONDS, workload
 
 COST = 0.005
 

@@ -1,8 +1,5 @@
 """From a real store to a Simulation: one store holds several made-up clusters, each with its own label."""
 
-import csv
-from io import StringIO
-
 import numpy as np
 import pytest
 import yaml
@@ -16,8 +13,8 @@ from stowplan_operator.prometheus import Client, Credentials, PrometheusError, d
 from support.prometheus import PROMETHEUS, VICTORIA, serving
 from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster, container, hpa
 
-HOUR = 3600
-MI = 2**20
+from .read_histories import HOUR, MI, history_of, values_of
+
 QUOTED = 'a "quoted" \\ name'
 
 
@@ -103,19 +100,9 @@ def url(request, tmp_path_factory):
         yield found
 
 
-def history_of(url, cluster, start=START, end=START + HOUR):
-    with Client(direct_endpoint(url, Credentials())) as client:
-        return read_history(client, start, end, {"cluster": cluster} if cluster else {})
-
-
 def fitted(url, cluster, **window):
     files = fit(CLUSTERS[cluster].objects, history_of(url, cluster, **window), None, Settings())
     return yaml.safe_load(files["simulation.yaml"])["spec"], files
-
-
-def values_of(series, files):
-    rows = csv.DictReader(StringIO(files[series["csv"]["file"]].decode()))
-    return {int(row["time"]): float(row["value"]) for row in rows}
 
 
 @pytest.fixture(scope="module")

@@ -8,27 +8,13 @@ from stowplan_autoscaling.fitting import Settings, fit
 from support.prometheus import PROMETHEUS, VICTORIA, serving
 from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, container, hpa
 
-from .test_history import HOUR, MI, history_of, values_of
+from .read_histories import HOUR, MI, SECONDS, history_of, values_of, workload
 
-SECONDS = np.arange(-300, HOUR + 1)
 PROBED = container(readinessProbe={"tcpSocket": {"port": 80}})
 LIMITED = {**container(), "resources": {"limits": {"cpu": "1", "memory": "500M"}}}
 ON_MEMORY = [
     {"type": "Resource", "resource": {"name": "memory", "target": {"type": "Utilization", "averageUtilization": 70}}}
 ]
-
-
-def workload(cluster, name, lives, use, containers=None):
-    """`use(number, is_ready, ready_pods)` returns the cores and bytes of a pod for each second."""
-    before = len(cluster.lines)
-    cluster.workload(name, lives, 0, containers=containers)
-    cluster.lines[before:] = [each for each in cluster.lines[before:] if not each.startswith("container_")]
-    ready = [(life.ready <= SECONDS) & (life.deleted > SECONDS) for life in lives]
-    for number, life in enumerate(lives):
-        cores, size = (each * (life.created < SECONDS) for each in use(number, ready[number], sum(ready)))
-        pod = {"since": life.created, "namespace": NAMESPACE, "pod": f"{name}-abc-{number}", "container": "app"}
-        cluster.series("container_cpu_usage_seconds_total", np.cumsum(cores)[cluster.times + 300].round(3), **pod)
-        cluster.series("container_memory_working_set_bytes", size[cluster.times + 300].round(), **pod)
 
 
 def uneven():

@@ -5,8 +5,8 @@ import copy
 import pytest
 
 from autoscaling.cosim.scenes import deployment, hpa, node, play, scene, steps, visits
-from autoscaling.cosim.test_supply import pooled
 from stowplan_autoscaling.edits.setters import set_key
+from support.pooled_scenes import pooled
 
 HOST = "kubernetes.io/hostname"
 ARCH = "kubernetes.io/arch"

@@ -3,7 +3,7 @@
 import pytest
 
 from autoscaling.cosim.scenes import deployment, hpa, play, scene, steps, visits
-from autoscaling.cosim.test_keda_runs import keda, queued
+from support.keda_scenes import keda, queued
 
 
 def resource(name, **target):

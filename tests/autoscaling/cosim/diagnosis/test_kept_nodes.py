@@ -3,12 +3,12 @@
 import pytest
 
 from autoscaling.cosim.scenes import deployment, play
-from autoscaling.cosim.test_supply import pooled
+from support.kept_nodes import SELECTOR, pdb, web
+from support.pooled_scenes import pooled
 
 CA = "clusterAutoscaler"
 WEB, POOL, PDB = "Deployment shop/web", "NodePool general", "PodDisruptionBudget shop/web"
 NODE_A_MONTH = 0.2 * 730
-SELECTOR = {"matchLabels": {"app": "web"}}
 HOST = {"topologyKey": "kubernetes.io/hostname", "labelSelector": SELECTOR}
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 APART = {"podAntiAffinity": {PREFERRED: [{"weight": 100, "podAffinityTerm": HOST}]}}
@@ -18,24 +18,6 @@ TYPES = [
     {"name": "m4", "capacity": {"cpu": "4", "memory": "16Gi"}, "price": "0.2"},
     {"name": "m16", "capacity": {"cpu": "16", "memory": "64Gi"}, "price": "0.8"},
 ]
-
-
-def web(annotations=None, *, replicas=3, cpu="100m", namespace="shop", **spec):
-    found = deployment(replicas=replicas, resources={"requests": {"cpu": cpu, "memory": "256Mi"}})
-    found["metadata"]["namespace"] = namespace
-    found["spec"]["template"]["spec"].update(spec)
-    found["spec"]["template"]["metadata"]["annotations"] = annotations or {}
-    return found
-
-
-def pdb(name="web", **spec):
-    metadata = {"name": name, "namespace": "shop"}
-    return {
-        "apiVersion": "policy/v1",
-        "kind": "PodDisruptionBudget",
-        "metadata": metadata,
-        "spec": {"selector": SELECTOR, **spec},
-    }
 
 
 def spread(when, **more):

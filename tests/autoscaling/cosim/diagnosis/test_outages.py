@@ -3,7 +3,7 @@
 import pytest
 
 from autoscaling.cosim.scenes import deployment, hpa, play, scene, steps, visits
-from autoscaling.cosim.test_supply import BUDGET, pooled
+from support.pooled_scenes import BUDGET, pooled
 
 PROBE = {"httpGet": {"path": "/", "port": 80}, "periodSeconds": 5}
 TARGET = {"kind": "Deployment", "namespace": "shop", "name": "web"}

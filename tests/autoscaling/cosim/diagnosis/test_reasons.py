@@ -5,8 +5,8 @@ import json
 import pytest
 
 from autoscaling.cosim.scenes import deployment, hpa, play, scene, steps, visits
-from autoscaling.cosim.test_supply import pooled
 from autoscaling.pools.objects import ON_DEMAND, TERMS, TYPE, ZONE, dumped, dumped_node, needs, node_pool
+from support.pooled_scenes import pooled
 
 STEP = steps(("0s", 20), ("2m", 300))
 ONE_CORE = {"requests": {"cpu": "1"}, "limits": {"cpu": "1"}}

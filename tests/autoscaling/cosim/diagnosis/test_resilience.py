@@ -3,7 +3,7 @@
 import pytest
 
 from autoscaling.cosim.scenes import deployment, node, play, scene
-from autoscaling.cosim.test_supply import pooled
+from support.pooled_scenes import pooled
 
 ZONE = "topology.kubernetes.io/zone"
 

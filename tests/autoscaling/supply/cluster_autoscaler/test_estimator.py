@@ -23,7 +23,7 @@ from stowplan_scheduler.framework.pod_info import PodInterner
 from stowplan_scheduler.objects import Pod
 
 from .builders import HOST, ZONE, make_group, make_node, make_pod
-from .test_snapshot import new_snapshot, node_info
+from .snapshots import new_snapshot, node_info
 
 INTERNER = PodInterner()
 MILLI = 1000

@@ -17,7 +17,7 @@ from support.builders import node, pod, selector, service
 from support.sweeps import sampled
 
 from .builders import ZONE
-from .test_snapshot import INTERNER, new_snapshot, node_info
+from .snapshots import INTERNER, new_snapshot, node_info
 
 WEB = INTERNER.info(pod("web").labels(app="web").req(cpu="1").build())
 GUARD = INTERNER.info(pod("guard").anti_affinity("zone", selector(app="web")).build())

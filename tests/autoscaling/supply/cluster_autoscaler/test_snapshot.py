@@ -2,38 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 import numpy as np
 import pytest
 
 from stowplan_autoscaling.supply.cluster_autoscaler.filters import ProfileCountError, filter_profile
 from stowplan_autoscaling.supply.cluster_autoscaler.snapshot import ClusterSnapshot, NodeFilter
-from stowplan_scheduler.cache.node_info import NodeInfo
 from stowplan_scheduler.config import load_configuration
 from stowplan_scheduler.framework.cluster import Stores
-from stowplan_scheduler.framework.pod_info import PodInfo, PodInterner
-from stowplan_scheduler.objects import Node
+from stowplan_scheduler.framework.pod_info import PodInfo
 
 from .builders import HOST, ZONE, make_node, make_pod
-
-INTERNER = PodInterner()
-
-
-def new_snapshot(nodes: Iterable[Node] = ()) -> ClusterSnapshot:
-    stores = Stores()
-    snapshot = ClusterSnapshot(filter_profile(None, stores), stores)
-    for node in nodes:
-        snapshot.add(node_info(node))
-    return snapshot
-
-
-def node_info(node: Node, pods: Iterable[PodInfo] = ()) -> NodeInfo:
-    info = NodeInfo()
-    info.set_node(node)
-    for pod in pods:
-        info.add_pod(pod)
-    return info
+from .snapshots import INTERNER, new_snapshot, node_info
 
 
 def contents(snapshot: ClusterSnapshot) -> list[tuple[str, list[str], int]]:

@@ -11,7 +11,6 @@ import pytest
 
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.supply.karpenter import Disruption, one_of
-from stowplan_autoscaling.supply.karpenter.disruption import DisruptionController, DisruptionQueue
 from stowplan_autoscaling.supply.karpenter.disruption.candidates import Candidate
 from stowplan_autoscaling.supply.karpenter.disruption.consolidation import consolidate
 from stowplan_autoscaling.supply.karpenter.disruption.simulation import Scene
@@ -28,24 +27,12 @@ from stowplan_autoscaling.supply.karpenter.labels import (
 from stowplan_scheduler.objects import Taint
 from support.builders import PodBuilder, node_term, selector
 
+from .two_sizes import LARGE, SMALL, TYPES, candidates_of, small_world
 from .worlds import NOW, A, B, C, World, instance_type, pool
-
-SMALL, LARGE = "small", "large"
-TYPES = (instance_type(SMALL, "2", "8Gi", 0.1), instance_type(LARGE, "4", "16Gi", 0.2))
-
-
-def small_world(**fields: Any) -> World:
-    """Machines with 2 and 4 cores at 0.1 and 0.2 an hour."""
-    return World(pool("default", disruption=Disruption(), **fields), types=TYPES)
 
 
 def pods(name: str, count: int, cpu: str) -> list[PodBuilder]:
     return [PodBuilder(f"{name}{at}").req(cpu=cpu).owner("ReplicaSet", name) for at in range(count)]
-
-
-def candidates_of(world: World) -> list[Candidate]:
-    single = DisruptionController(DisruptionQueue(world.state)).methods[3]
-    return single.candidates(world.scene, NOW)[0]
 
 
 def works(world: World, candidate: Candidate) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from stowplan_autoscaling.supply.karpenter.census import ByShape
 from support.builders import PodBuilder, selector
 
-from .test_bounds import SMALL, candidates_of, small_world
+from .two_sizes import SMALL, candidates_of, small_world
 from .worlds import NOW, moves_of
 
 
