@@ -56,4 +56,5 @@ def test_the_site_is_refused_for_a_broken_link(tmp_path, text, fault):
     (pages / "page.md").write_text("# Page\n\n## Two\n")
     build = [sys.executable, "-m", "zensical", "build", "--strict"]
     done = subprocess.run(build, cwd=tmp_path, capture_output=True, text=True, check=False)
-    assert (done.returncode, (fault or "") in done.stderr) == (int(fault is not None), True), done.stderr
+    assert done.returncode == int(fault is not None), done.stderr
+    assert (fault or "") in done.stderr, done.stderr

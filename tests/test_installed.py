@@ -98,7 +98,8 @@ def test_crds_prints_what_the_repository_publishes(repository):
 def test_init_overwrites_nothing(tmp_path):
     (tmp_path / "workloads.yaml").write_text("mine")
     result = CliRunner().invoke(cli, ["init", str(tmp_path)])
-    assert (result.exit_code, "workloads.yaml: already exists" in result.stderr) == (2, True)
+    assert result.exit_code == 2
+    assert "workloads.yaml: already exists" in result.stderr
     assert [(path.name, path.read_text()) for path in tmp_path.iterdir()] == [("workloads.yaml", "mine")]
 
 

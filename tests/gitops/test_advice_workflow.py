@@ -174,8 +174,11 @@ def test_the_advice_edits_the_users_own_file_and_only_the_check_states_a_saving(
     assert remote.git("diff", "--numstat", "main", BRANCH, "--", "*.yaml").split() == ["1", "1", f"{overlay}/apps.yaml"]
     (pull,) = json.loads((tmp_path / "pulls.json").read_text())
     old, _, new = pull["body"].partition("becomes")
-    assert ("name: web" in old, "cpu: 200m" in old, "cpu: 200m" in new) == (True, False, True)
-    assert (f"-> 200m ({overlay}/apps.yaml:" in new, "Saves" in pull["body"]) == (True, False)
+    assert "name: web" in old
+    assert "cpu: 200m" not in old
+    assert "cpu: 200m" in new
+    assert f"-> 200m ({overlay}/apps.yaml:" in new
+    assert "Saves" not in pull["body"]
     assert "\ufeff" not in pull["body"]
 
 
@@ -193,7 +196,9 @@ def test_the_real_advice_passes_its_check_and_is_proposed(tmp_path):
     done, pulls = remote.night(environment, args=f"--snapshot={recording}\n--jobs=1\n--seeds=1", **more)
     assert done.returncode == 0, done.stdout + done.stderr
     (pull,) = pulls
-    assert ("No harm found" in pull["body"], "256Mi" in pull["body"], "To adopt" in pull["body"]) == (True, True, False)
+    assert "No harm found" in pull["body"]
+    assert "256Mi" in pull["body"]
+    assert "To adopt" not in pull["body"]
     changed = remote.git("diff", "--name-only", "main", BRANCH).split()
     assert "prod/advice/deployment_bookshop_checkout.yaml" in changed
     assert all(name.startswith("prod/advice/") for name in changed)

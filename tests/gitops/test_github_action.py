@@ -86,18 +86,24 @@ def action(repository, tmp_path):
 @pytest.mark.slow
 def test_one_comment_follows_the_pull_request_and_the_exit_code_is_the_plan_s(action, tmp_path):
     done, (comment,) = action(files="new one.yaml", base="old one.yaml")
-    assert (done.returncode, "Not evaluated" in comment, "fails the check" in comment) == (3, True, True), done.stderr
+    assert done.returncode == 3, done.stderr
+    assert "Not evaluated" in comment, done.stderr
+    assert "fails the check" in comment, done.stderr
     assert (tmp_path / "STEP_SUMMARY").read_text() == comment
     assert Path((tmp_path / "OUTPUT").read_text().strip().removeprefix("results="), "comparison.json").exists()
     done, comments = action(files="old one.yaml", base="old one.yaml", token="read-only", results="kept here")
     assert (tmp_path / "kept here/comparison.json").exists()
-    assert (done.returncode, comments, "::warning::" in done.stdout) == (0, [comment], True), done.stderr
+    assert done.returncode == 0, done.stderr
+    assert comments == [comment], done.stderr
+    assert "::warning::" in done.stdout, done.stderr
     assert "Nothing changes" in (tmp_path / "STEP_SUMMARY").read_text()
     done, (comment,) = action(files="absent.yaml")
-    assert (done.returncode, "There is no answer" in comment) == (2, True)
+    assert done.returncode == 2
+    assert "There is no answer" in comment
     (tmp_path / "broken.yaml").write_text("kind: A\nkind: B\n")
     done, (comment,) = action(files="broken.yaml")
-    assert (done.returncode, "occurs twice" in comment) == (2, True)
+    assert done.returncode == 2
+    assert "occurs twice" in comment
 
 
 @pytest.mark.parametrize(

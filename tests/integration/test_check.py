@@ -75,7 +75,9 @@ def test_changes_are_made_and_only_what_the_test_created_is_deleted(cluster, che
 
 def test_a_failed_expectation_is_exit_code_1_and_keep_leaves_the_objects(cluster, check, tmp_path):
     code, output = ended(check([{"apply": [config_map("kept")], "expect": [TRUE, FALSE]}], "--keep"))
-    assert (code, "expected exactly 2, got 1" in output, "1 passed, 1 failed" in output) == (1, True, True), output
+    assert code == 1, output
+    assert "expected exactly 2, got 1" in output, output
+    assert "1 passed, 1 failed" in output, output
     assert [case.get("name") for case in parse(tmp_path / "junit.xml").iterfind(".//testcase[failure]")] == ["two"]
     assert cluster[1].read(config_map("kept")).code == 200
 
@@ -91,7 +93,8 @@ def test_a_failed_expectation_is_exit_code_1_and_keep_leaves_the_objects(cluster
 def test_a_refused_change_is_named(cluster, check, change, message):
     cluster[1].create(config_map("managed", rate="1"))
     code, output = ended(check([{**change, "expect": [TRUE]}]))
-    assert (code, message in output) == (1, True), output
+    assert code == 1, output
+    assert message in output, output
     assert sure(cluster[1].read(config_map("managed")))["data"] == {"rate": "1"}
 
 
@@ -109,7 +112,9 @@ def test_nothing_is_changed_unless_every_query_works(cluster, check, query, argu
     arguments = [f"http://127.0.0.1:{free_port()}" if each == "DOWN" else each for each in arguments]
     steps = [{"apply": [config_map("early")]}, {"expect": [{"query": query}]}]
     found, output = ended(check(steps, "--keep", *arguments))
-    assert (found, message in output, "--no-prometheus" in output) == (code, True, False), output
+    assert found == code, output
+    assert message in output, output
+    assert "--no-prometheus" not in output, output
     assert cluster[1].read(config_map("early")).code == 404
 
 

@@ -128,7 +128,8 @@ def test_the_advice_is_merged_into_a_repository(site):
     folder = site.folder / "repository/advice"
     for said in ("is a new component", "merged: nothing"):
         done = fetch_report(site.bench.plane.kubeconfig, "nightly", f"--merge-into={folder}")
-        assert (done.exit_code, said in done.stderr) == (0, True), done.stderr
+        assert done.exit_code == 0, done.stderr
+        assert said in done.stderr, done.stderr
     assert {file.name for file in folder.glob("*_*.yaml")} == {
         Path(name).name for name in fetch(site, "nightly") if "_" in name
     }

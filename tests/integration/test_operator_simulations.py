@@ -122,7 +122,8 @@ def test_a_simulation_on_dask_has_a_verdict_and_a_report(site, repository):
     status = run(site, "on-dask", {**spec, "run": {"executor": "Dask", "daskAddress": site.dask.address}})
     assert (conditions(status), status["result"]["verdict"]) == (RAN, "Failed")
     page = get(site, status["result"]["report"])
-    assert (page.status_code, "on-dask" in page.text) == (200, True)
+    assert page.status_code == 200
+    assert "on-dask" in page.text
     assert page.headers["Content-Security-Policy"].startswith("sandbox")
     assert get(site, "/reports/" + "0" * 32).status_code == 404
     assert "Completed" in site.bench.kubectl("get", "sim", "on-dask")
@@ -203,7 +204,8 @@ def test_a_failed_drill_is_shown_and_stays_with_its_report_when_the_next_run_fai
         (["pod/drills"], 2, "must be NAME or sim/NAME"),
     ):
         refused = fetch_report(admin, *arguments)
-        assert (refused.exit_code, text in refused.output) == (code, True)
+        assert refused.exit_code == code
+        assert text in refused.output
 
 
 def test_a_report_of_several_parts_is_replaced_at_the_same_path(site):

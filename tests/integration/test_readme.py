@@ -99,7 +99,8 @@ def test_the_file_of_the_readme_is_planned_applied_seen_and_undone(rig, reposito
             cluster.api.patch(node, {"status": {"nodeInfo": {"kubeletVersion": f"v1.{minor}.0"}}}, subresource="status")
 
         answer = reader.run(f"{PLAN} -f pack.yaml")
-        assert ("namespaceProfiles.enabled" in answer, "route-not-available" in answer) == (has_policy, not has_policy)
+        assert ("namespaceProfiles.enabled" in answer) == has_policy, answer
+        assert ("route-not-available" in answer) == (not has_policy), answer
         if not has_policy:
             assert "route-not-available" not in reader.run(f"{PLAN} -f pack.yaml --patch {PATCHES}")
             commands = [command.replace(" --set namespaceProfiles.enabled=true", "") for command in commands]
@@ -116,7 +117,8 @@ def test_the_file_of_the_readme_is_planned_applied_seen_and_undone(rig, reposito
             assert "PodsNotRouted" in reader.run("kubectl describe sprof pack")
             reader.apply(PATCHES)
         cluster.until(reader.has_current_status, "the status counts the pods and their nodes")
-        assert (reader.work()["namespaces"], "unroutedNamespaces" in reader.work()) == (["images"], False)
+        assert reader.work()["namespaces"] == ["images"]
+        assert "unroutedNamespaces" not in reader.work()
         table = reader.run("kubectl get sprof")
         row = dict(zip(*map(str.split, table.splitlines()), strict=True))
         assert (row["PLACED"], row["PENDING"], row["NODES"]) == ("3", "0", str(reader.work()["nodes"]))

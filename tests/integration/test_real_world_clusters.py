@@ -237,7 +237,8 @@ class TestBehindARelay:
         )
         status = bench.profiles.read("trial")["status"]
         assert status["shadowSummary"] == "Same or equally good node for 1 of 1 pod (100%)."
-        assert (status["shadow"]["different"], "fullness" in status["shadow"]) == (0, False)
+        assert status["shadow"]["different"] == 0
+        assert "fullness" not in status["shadow"]
         header, row = bench.kubectl("get", "sprof", "trial", "--output=wide").splitlines()
         assert row[header.index("AGREE%") :].startswith("100 ")
         bench.profiles.delete("trial")

@@ -98,7 +98,8 @@ def test_a_forbidden_kind_is_a_warning_of_the_snapshot_and_of_its_runs(plane, tm
     kubectl("create", "serviceaccount", "viewer")
     kubeconfig = kubeconfig_of(plane, "viewer", "default", tmp_path)
     refused = snapshot(kubeconfig, path := tmp_path / "cluster.json")
-    assert (refused.exit_code, "RBAC forbids listing pods and nodes" in refused.stderr) == (1, True)
+    assert refused.exit_code == 1
+    assert "RBAC forbids listing pods and nodes" in refused.stderr
     assert list(tmp_path.glob("cluster.*")) == []
 
     resources = "pods,nodes,deployments,replicasets,statefulsets,daemonsets"
@@ -109,7 +110,8 @@ def test_a_forbidden_kind_is_a_warning_of_the_snapshot_and_of_its_runs(plane, tm
     result = snapshot(kubeconfig, path)
     assert result.exit_code == 0, result.output
     (forbidden,) = (line for line in result.stderr.splitlines() if "RBAC forbids" in line and "events" not in line)
-    assert ("nodepools.karpenter.sh" in forbidden, "keda" in forbidden) == (True, False)
+    assert "nodepools.karpenter.sh" in forbidden
+    assert "keda" not in forbidden
     assert any("poddisruptionbudgets.policy" in each for each in run_of(path).warnings)
 
 

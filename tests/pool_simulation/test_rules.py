@@ -338,7 +338,8 @@ def test_a_pool_that_may_not_read_its_target_runs_and_is_degraded_by_a_node_that
     world.target, world.is_cluster_api_running, world.demand = None, False, 0
     world.pods.clear()
     world.run(300)
-    assert ("ScaledDown" in reasons(world), world.report().trouble) == (True, None)
+    assert "ScaledDown" in reasons(world)
+    assert world.report().trouble is None
     assert "a pause would go unnoticed" in world.report().note
     world.run(400)
     assert (world.report().trouble.reason, len(world.cordoned())) == ("NodeNotRemoved", 1)

@@ -95,7 +95,8 @@ def test_pods_that_were_pending_before_the_fault_are_no_harm(rehearse):
     cluster = Cluster().deployment("web", 2)
     cluster.deployment("huge", 0, "100").items[-2]["spec"]["replicas"] = 1
     report = rehearse(cluster, "node")
-    assert ({each.status for each in report.drills}, "shop/huge" in report.notes[0]) == ({"passed"}, True)
+    assert {each.status for each in report.drills} == {"passed"}
+    assert "shop/huge" in report.notes[0]
 
 
 @pytest.mark.parametrize(("least", "advice"), [(2, "add a PodDisruptionBudget"), (1, "run at least 2 replicas")])
@@ -282,7 +283,8 @@ def test_a_workload_that_crashes_by_itself_is_no_harm_of_the_fault(rehearse):
     usage = {"memory": "1020Mi", "memoryGrowthPerHour": "300Mi"}
     demand = [{"name": "web", "target": WEB, "series": {"constant": {"value": 0}}, "usage": usage}]
     report = rehearse(cluster, "zone", {"demand": demand}, tries_fixes=False)
-    assert (report.drills[0].status, "shop/web" in report.notes[0]) == ("passed", True)
+    assert report.drills[0].status == "passed"
+    assert "shop/web" in report.notes[0]
 
 
 def test_spot_nodes_outside_the_pools_are_drained_and_no_longer_paid(rehearse):
@@ -322,7 +324,8 @@ def labelled(cluster, label="", provider=""):
 def test_a_stateful_set_comes_back_where_a_cloud_deletes_the_node(rehearse, kind, cluster, spec, status):
     report = rehearse(deepcopy(cluster).stateful_set("db"), kind, spec, tries_fixes=False)
     (drill,) = (each for each in report.drills if each.harms)
-    assert (drill.status, "the cloud deletes" in str(report.notes)) == (status, status == "degraded")
+    assert drill.status == status
+    assert ("the cloud deletes" in str(report.notes)) == (status == "degraded")
     # The node is NotReady after 50 s, and the pod garbage collector takes another 40 to 80 s.
     assert status == "failed" or 80 < drill.harms[0].down_seconds < 180
 
@@ -352,7 +355,8 @@ def test_managed_node_groups_limit_the_time_of_a_drain(rehearse, label, ready_af
     """A drain waits for one or two replacements."""
     cluster = labelled(Cluster(), label).deployment("web", 6, "1500m", ready_after).budget("web", maxUnavailable=1)
     (drill,) = rehearse(cluster, "upgrade").drills
-    assert (drill.status, ("upgrade-timed-out", "pdb-waits") in causes(drill)) == (status, status == "failed")
+    assert drill.status == status
+    assert (("upgrade-timed-out", "pdb-waits") in causes(drill)) == (status == "failed")
     assert drill.workloads == ("Deployment shop/web",) * (status == "failed")
 
 

@@ -43,7 +43,8 @@ def test_harm_that_a_change_does_to_others_shows_and_their_old_harm_does_not(rep
         item["spec"]["tolerations"] = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 400}]
     candidates = [{"name": "current"}, {"name": "new", "objects": [workload("Deployment", "web", 2, cpu=cpu)]}]
     found = report(cluster, "zone", "shop/web", candidates=candidates)
-    assert (harmed(found), "harm" in found.statuses()) == (victims, bool(victims))
+    assert harmed(found) == victims
+    assert ("harm" in found.statuses()) == bool(victims)
 
 
 @pytest.mark.slow

@@ -183,7 +183,8 @@ def test_a_finished_job_under_a_budget_may_block_an_upgrade(drills, app, budget,
 @pytest.mark.parametrize(("selected", "status"), [("other", "not evaluated"), ("db", "passed")])
 def test_a_drain_takes_a_majority_for_a_moment_unless_a_budget_prevents_it(drills, selected, status):
     (found,) = drills(Cluster().stateful_set("db", [0, 0, 1]).budget(selected, maxUnavailable=1), "upgrade")
-    assert (found.status, "without downtime" in found.summary) == (status, status == "passed")
+    assert found.status == status
+    assert ("without downtime" in found.summary) == (status == "passed"), found.summary
 
 
 def test_a_budget_that_cannot_count_its_pods_is_not_loosened(drills):

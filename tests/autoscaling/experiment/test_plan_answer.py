@@ -160,7 +160,8 @@ def test_a_cost_that_depends_on_the_seed_says_so(planned, costs, sentence):
     cost = paired("web-11", "today", metric, [(value, 730) for value in costs], better="lower", tolerance=7)
     text = shown(replace(report, candidates=candidates, differences=(cost,)))
     assert sentence in text
-    assert (" between " in text, MORE_SEEDS in text) == (bool(sentence), MORE_SEEDS in sentence)
+    assert (" between " in text) == bool(sentence), text
+    assert (MORE_SEEDS in text) == (MORE_SEEDS in sentence), text
 
 
 @pytest.mark.parametrize(

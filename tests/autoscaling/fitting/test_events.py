@@ -258,7 +258,8 @@ def test_the_cause_in_a_chain_of_errors_is_not_masked():
 def test_a_container_that_cannot_be_created_has_no_log_to_read():
     dump = workload(failing("CreateContainerConfigError", "Pending", restarts=0))
     (symptom,) = symptoms_of([node(), *dump])
-    assert (symptom.cause, "logs" in symptom.action.command) == ("container-not-created", False)
+    assert symptom.cause == "container-not-created"
+    assert "logs" not in symptom.action.command
 
 
 def test_a_closed_readiness_gate_is_named():

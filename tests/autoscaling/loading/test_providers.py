@@ -193,7 +193,8 @@ def test_ciliums_taint_costs_extra_nodes_until_it_is_a_startup_taint(tmp_path, i
     pool = karpenter.node_pool(karpenter.ON_DEMAND, template={"startupTaints": taints})
     played = karpenter.run(tmp_path, pool, agent, config, deployment(), duration="3m")
     is_harmed = is_on and not is_declared
-    assert (len(played.rows(NodeRecord)) > 1, CILIUM_TAINT in str(played.report.warnings)) == (is_harmed, is_harmed)
+    assert (len(played.rows(NodeRecord)) > 1) == is_harmed
+    assert (CILIUM_TAINT in str(played.report.warnings)) == is_harmed
     first = min(row.registered for row in played.rows(NodeRecord))
     assert (played.pods("Deployment shop/web")[0].scheduled > first + 30) == is_on
     assert "secret" not in str(config)

@@ -242,4 +242,6 @@ def test_results_without_the_data_of_a_picture_open_without_it(changed, tmp_path
         del candidate["allocation"]["overTime"]
     (folder / "comparison.json").write_text(json.dumps(comparison))
     page = written(folder).page.read_text()
-    assert ('id="nodes"' in page, "Cost over time" in page, "By namespace" in page) == (False, False, True)
+    assert 'id="nodes"' not in page
+    assert "Cost over time" not in page
+    assert "By namespace" in page

@@ -48,5 +48,7 @@ def test_of_many_goals_those_with_a_difference_are_in_sight(shop: Written) -> No
     goals[-1] = replace(goals[-1], outcomes=(replace(same, against="worse"),))
     comparison = replace(shop.comparison, goals=tuple(goals))
     found = build(comparison)
-    assert ("unserved.s22" in found, "unserved.s23" in found, ">worse<" in found) == (True, False, True)
+    assert "unserved.s22" in found
+    assert "unserved.s23" not in found
+    assert ">worse<" in found
     assert "comparison.json has 7 more goals." in found

@@ -138,7 +138,8 @@ def test_a_cut_never_replaces_an_edit(team, own):
     team.edit(WEB, "memory: 300Mi", f"memory: {own}")
     team.cluster["web"] = today
     (warning,) = adopt(team.advice("web", memory="320Mi"), team.folder).warnings
-    assert (requests_of(team.built()["web"])["memory"], f"your {own} stays" in warning) == (own, True)
+    assert requests_of(team.built()["web"])["memory"] == own
+    assert f"your {own} stays" in warning
 
 
 @pytest.mark.parametrize(("name", "file"), [("web", WEB), ("cart", "rollout_shop_cart.yaml")])

@@ -246,11 +246,9 @@ def test_a_commit_that_is_not_synced_stays_and_holds_back_the_hpa_that_was_check
     expected = advised(built(), ("web", MEMORY, "300Mi"))[1]
     advice, _ = advised(cluster, ("web", CPU, "250m"), ("web", MEMORY, "300Mi"), ("scaler", TARGET, 65))
     ahead, tied = merge_into(advice, Path("prod")).left
-    assert (built(), "gives 2, which the cluster does not have" in ahead, "only together" in tied) == (
-        expected,
-        True,
-        True,
-    )
+    assert built() == expected
+    assert "gives 2, which the cluster does not have" in ahead
+    assert "only together" in tied
 
 
 def test_a_value_that_a_replacement_sets_from_elsewhere_is_named_and_not_written():
@@ -260,7 +258,8 @@ def test_a_value_that_a_replacement_sets_from_elsewhere_is_named_and_not_written
     overlay(f"configMapGenerator: [{{name: sizes, literals: [size=700m]}}]\n{replacements}")
     before = tree()
     (left,) = merge_into(advised(built(), ("web", CPU, "250m"))[0], Path("prod")).left
-    assert (tree(), "700m -> 250m. No patch of prod sets this field alone" in left) == (before, True)
+    assert tree() == before
+    assert "700m -> 250m. No patch of prod sets this field alone" in left
 
 
 @pytest.mark.parametrize(("new", "kept"), [("240m", "500m"), ("800m", "800m")])
@@ -281,7 +280,8 @@ def test_the_advice_for_a_container_that_is_gone_is_removed(folder):
     renamed = WEB.replace("name: app", "name: server")
     write({"base/web.yaml": renamed})
     (line,) = merge_into(Components({}, {}), Path(folder)).merged
-    assert (built(), "containers[app] is gone" in line) == (in_cluster(renamed), True)
+    assert built() == in_cluster(renamed)
+    assert "containers[app] is gone" in line
 
 
 @pytest.mark.parametrize(("line_end", "mark"), [("\n", ""), ("\r\n", "\ufeff")])
@@ -305,7 +305,8 @@ def test_plain_manifests_with_several_documents_need_no_program_and_keep_their_t
 def test_no_request_passes_a_limit_that_is_not_synced_yet():
     write({"plain/web.yaml": f"{WEB}          limits: {{memory: 1Gi}}\n"})
     merge = merge_into(advised(in_cluster(WEB), ("web", MEMORY, "2Gi"))[0], Path("plain"))
-    assert (merge.changed, "lower limit than this request" in merge.left[0]) == ([], True)
+    assert merge.changed == []
+    assert "lower limit than this request" in merge.left[0]
 
 
 @pytest.mark.parametrize("step", [2, "\t"])
@@ -343,7 +344,8 @@ def test_a_manifest_without_a_namespace_gets_no_advice_that_may_be_for_a_namesak
     write({"plain/web.yaml": WEB})
     advice, _ = advised(in_cluster(WEB), ("web", CPU, "250m"), others=[Key("Deployment", "staging", "web")])
     merge = merge_into(advice, Path("plain"))
-    assert (merge.changed, "several namespaces" in merge.left[0]) == ([], True)
+    assert merge.changed == []
+    assert "several namespaces" in merge.left[0]
 
 
 def test_no_workload_is_pointed_at_a_profile_that_is_not_merged():
@@ -373,7 +375,9 @@ def test_a_component_gets_no_hpa_target_without_the_cpu_request_that_it_was_chec
     cluster = built()
     overlay("patches: [{path: size.yaml}]\ncomponents: [advice]\n")
     merge = merge_into(advised(cluster, ("web", CPU, "250m"), ("scaler", TARGET, 65))[0], Path("prod/advice"))
-    assert (built(), merge.merged, "only together" in merge.left[1]) == (cluster, [], True)
+    assert built() == cluster
+    assert merge.merged == []
+    assert "only together" in merge.left[1]
 
 
 @pytest.mark.parametrize("written", ["0.5", "'0.5'", ".5", "!!str 500m"])
@@ -391,7 +395,8 @@ def test_without_the_program_an_overlay_is_refused_and_a_component_is_not_checke
     with pytest.raises(InputError, match=r"^prod: cannot be rendered: neither kustomize nor kubectl is on PATH$"):
         check_destination(Path("prod"))
     merge = merge_into(advice, Path("prod/advice"))
-    assert (len(merge.changed), "was not checked" in merge.warnings[0]) == (2, True)
+    assert len(merge.changed) == 2
+    assert "was not checked" in merge.warnings[0]
 
 
 def test_a_generated_copy_of_a_patch_stays_and_a_merge_that_fails_changes_nothing():

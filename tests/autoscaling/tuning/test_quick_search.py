@@ -204,7 +204,8 @@ def test_the_cost_is_not_said_to_stay_where_the_provider_creates_the_nodes(tmp_p
     document = simulation([deployment("web")], [usage("web", 0.1)], recording={"gaps": [gap]})
     whole, _ = reported(searched(tmp_path / "whole", document, trials=0), tmp_path / "whole")
     for report in (quick(tmp_path, document), whole):
-        assert ("The cost stays" in report.summary, "CAST AI" in report.summary) == (False, True)
+        assert "The cost stays" not in report.summary
+        assert "CAST AI" in report.summary
 
 
 @pytest.mark.parametrize(("used", "is_advised"), [("200Mi", True), ("1800Mi", False)])

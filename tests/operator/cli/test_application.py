@@ -116,7 +116,8 @@ def test_a_command_whose_module_is_not_there_is_not_offered() -> None:
     runner = CliRunner()
     assert "gone" not in runner.invoke(group, ["--help"]).output
     result = runner.invoke(group, ["gone"])
-    assert (result.exit_code, "No such command 'gone'" in result.stderr) == (2, True)
+    assert result.exit_code == 2
+    assert "No such command 'gone'" in result.stderr
 
 
 FAILURES: dict[str, tuple[BaseException, int, str]] = {

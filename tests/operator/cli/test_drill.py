@@ -104,7 +104,8 @@ def test_a_migration_keeps_what_the_node_groups_have_and_retires_their_nodes(tmp
     result = invoke("plan", "--migrate", "karpenter", *SNAPSHOT, "--seeds", "1", "--no-report", "-o", "json")
     batch, web = (each["spec"]["template"] for each in yaml.safe_load_all(Path("out/data/nodepools.yaml").read_text()))
     assert batch["metadata"]["labels"] == {"eks.amazonaws.com/nodegroup": "batch", "team": "batch"}
-    assert (batch["spec"]["taints"], "taints" in web["spec"]) == ([taint], False)
+    assert batch["spec"]["taints"] == [taint]
+    assert "taints" not in web["spec"]
     wanted = [{each["key"]: each["values"] for each in one["spec"]["requirements"]} for one in (batch, web)]
     assert [(each[ZONE], each["karpenter.sh/capacity-type"]) for each in wanted] == [
         (["c"], ["spot"]),

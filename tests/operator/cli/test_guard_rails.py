@@ -38,7 +38,8 @@ def test_a_directory_that_only_looks_like_ours_is_left_alone(tmp_path, name):
     (path := tmp_path / "mine" / name).parent.mkdir(parents=True)
     path.write_text('{"schema": "mine"}')
     result = compare(simulation(tmp_path), tmp_path / "mine")
-    assert (result.exit_code, "and no earlier comparison" in result.stderr) == (2, True)
+    assert result.exit_code == 2
+    assert "and no earlier comparison" in result.stderr
     assert [each for each in (tmp_path / "mine").rglob("*") if each.is_file()] == [path]
 
 
@@ -57,7 +58,8 @@ def test_a_directory_in_use_is_refused_until_the_other_run_ends(tmp_path, comman
     arguments = command, "-f", simulation(tmp_path), "--results", tmp_path / "out", "-q"
     with locked(tmp_path / "out"), ThreadPoolExecutor(1) as other:
         result = other.submit(stowplan, *arguments).result()
-    assert (result.exit_code, "is in use by another run" in result.stderr) == (2, True)
+    assert result.exit_code == 2
+    assert "is in use by another run" in result.stderr
     assert list((tmp_path / "out").iterdir()) == []
     assert stowplan(*arguments, *(["--no-report", "-j1"] if command == "compare" else [])).exit_code == 0
 
@@ -107,7 +109,8 @@ def workloads(objects):
 )
 def test_counts_are_limited_in_sum(tmp_path, spec, message):
     result = compare(simulation(tmp_path, **spec), tmp_path / "out")
-    assert (result.exit_code, message in result.stderr) == (2, True), result.stderr
+    assert result.exit_code == 2, result.stderr
+    assert message in result.stderr, result.stderr
 
 
 def test_demand_is_limited_in_sum(tmp_path, monkeypatch):
@@ -116,14 +119,16 @@ def test_demand_is_limited_in_sum(tmp_path, monkeypatch):
     jobs = {"arrivals": "Even", "runTime": {"median": "1s"}, "template": template}
     demand = [{"name": name, "series": {"constant": {"value": 10}}, "jobs": jobs} for name in "ab"]
     result = compare(simulation(tmp_path, demand=demand), tmp_path / "out")
-    assert (result.exit_code, "spec.demand[1]: with this entry" in result.stderr) == (2, True), result.stderr
+    assert result.exit_code == 2, result.stderr
+    assert "spec.demand[1]: with this entry" in result.stderr, result.stderr
 
 
 def test_a_static_run_counts_its_pods_before_it_makes_them(tmp_path):
     items = [node("one"), deployment("a", 1_000_000), deployment("b", 1_000_001)]
     (path := tmp_path / "cluster.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
     result = stowplan("simulate", path)
-    assert (result.exit_code, "too many pods: at most 2,000,000" in result.stderr) == (2, True), result.stderr
+    assert result.exit_code == 2, result.stderr
+    assert "too many pods: at most 2,000,000" in result.stderr, result.stderr
 
 
 @pytest.mark.slow
@@ -131,9 +136,7 @@ def test_a_static_run_counts_its_pods_before_it_makes_them(tmp_path):
 def test_max_input_works_where_the_message_recommends_it(tmp_path, command):
     arguments = command, "-f", simulation(tmp_path), "--results", tmp_path / "out", "-q"
     result = stowplan(*arguments, "--max-input", "100")
-    assert (result.exit_code, "larger than 100 bytes" in result.stderr, "--max-input" in result.stderr) == (
-        2,
-        True,
-        True,
-    )
+    assert result.exit_code == 2
+    assert "larger than 100 bytes" in result.stderr
+    assert "--max-input" in result.stderr
     assert stowplan(*arguments, "--max-input", "1M", *(["--no-report"] if command == "compare" else [])).exit_code == 0

@@ -60,5 +60,6 @@ def test_a_second_plan_cannot_replace_the_simulation_that_the_first_is_about_to_
 @pytest.mark.parametrize("arguments", [("--executor", "nonsense"), ("--executor", "dask://127.0.0.1:1", "--jobs", "1")])
 def test_an_unusable_executor_is_refused_before_anything_is_read(plan, tmp_path, arguments):
     done = plan(*arguments)
-    assert (done.exit_code, "--executor" in done.stderr) == (2, True)
+    assert done.exit_code == 2
+    assert "--executor" in done.stderr
     assert not (tmp_path / "out").exists()

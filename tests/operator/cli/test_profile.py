@@ -108,7 +108,8 @@ def test_several_profiles_become_several_documents_and_in_json_a_list(tmp_path: 
     as_list = json.loads(run("convert", path, "-o", "json").stdout)
     assert (as_list["kind"], as_list["items"]) == ("List", documents)
     result = run("convert", path, "--name", "one")
-    assert (result.exit_code, "there are 2 profiles: one name is not enough" in result.stderr) == (2, True)
+    assert result.exit_code == 2
+    assert "there are 2 profiles: one name is not enough" in result.stderr
 
 
 def test_profiles_become_one_configuration_and_the_way_back_is_the_same(tmp_path: Path) -> None:
@@ -274,7 +275,8 @@ def test_a_directory_stands_for_its_manifests(tmp_path: Path) -> None:
     assert run("lint", tmp_path).stdout == "2 objects: nothing is wrong\n"
     (tmp_path / "empty").mkdir()
     result = run("lint", tmp_path / "empty")
-    assert (result.exit_code, "holds no" in result.stderr) == (2, True)
+    assert result.exit_code == 2
+    assert "holds no" in result.stderr
 
 
 def urls_said(path: Path, *options: str) -> list[str]:

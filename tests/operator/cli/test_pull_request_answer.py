@@ -137,7 +137,9 @@ def test_a_pass_states_what_it_assumes_about_the_change():
         simulated([changed()]), premises=("No interruptions.",), assumptions=("No interruptions.", "Prices.")
     )
     shown, folded = comment(report)
-    assert ("No interruptions." in shown, "Prices." in shown, "Prices." in folded) == (True, False, True)
+    assert "No interruptions." in shown
+    assert "Prices." not in shown
+    assert "Prices." in folded
 
 
 def test_the_edit_that_does_harm_is_listed_first():

@@ -75,7 +75,8 @@ def test_the_results_are_an_ordinary_comparison_and_too_small_a_budget_leaves_no
     assert " run" not in resumed.stderr
     assert files_of(out / "patches") == patches
     how_to_adopt, _, answer = patches["README.md"].partition(b"\n\n")
-    assert (b"--merge-into" in how_to_adopt, answer) == (True, resumed.stdout.encode())
+    assert b"--merge-into" in how_to_adopt
+    assert answer == resumed.stdout.encode()
 
 
 @pytest.mark.slow

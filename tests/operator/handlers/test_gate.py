@@ -298,7 +298,8 @@ def test_a_refused_promotion_shows_the_shadow_that_runs_and_counts_the_pods_that
     cluster.finish(FAIL)
     cluster.settle()
     assert "in mode Shadow, which schedules no pod" in cluster.condition("dense", "Degraded")["message"]
-    assert (cluster.desired().unserved, "Unserved" in cluster.shown("dense")) == ({"dense"}, False)
+    assert cluster.desired().unserved == {"dense"}
+    assert "Unserved" not in cluster.shown("dense")
     cluster.unserved["dense"] = 2
     assert events(cluster) == [("Warning", "PodsNotScheduled")]
     cluster.restart()
@@ -324,7 +325,8 @@ def test_the_columns_follow_the_leading_worker_and_not_the_spec():
     cluster.settle()
     assert cluster.status("dense")["running"]["strategy"] == "LeastAllocated"
     cluster.step(cluster.reports(is_leading=False))
-    assert (cluster.status("dense")["running"]["mode"], "Unserved=True" in cluster.shown("dense")) == ("Stopped", True)
+    assert cluster.status("dense")["running"]["mode"] == "Stopped"
+    assert "Unserved=True" in cluster.shown("dense")
 
 
 def test_a_shadow_does_not_claim_the_pending_pods_of_kube_scheduler():
@@ -408,7 +410,8 @@ def test_every_scheduled_run_is_an_event_and_a_failed_drill_fails_the_verdict(st
         cluster.finish(drilled(status))
         assert (events(cluster), events(cluster)) == ([event], [])
         found = cluster.status("scenario")
-        assert (found["result"]["verdict"], "progress" in found["result"]) == (verdict, False)
+        assert found["result"]["verdict"] == verdict
+        assert "progress" not in found["result"]
         assert found["lastResult"]["drillSummary"] == f"1 {status}, 1 not applicable"
         cluster.later(3600)
 

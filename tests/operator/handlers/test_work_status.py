@@ -128,7 +128,8 @@ def test_removing_the_label_ends_the_report():
 def test_a_pod_that_the_policy_leaves_alone_or_that_came_before_the_profile_is_not_reported(pod):
     site = Site(small(), *map(namespace, ("images", "kube-system", "stowplan-system")))
     site.create("a", **{"scheduler": DEFAULT, **pod})
-    assert (site.report(), "unroutedNamespaces" in site.work) == ([], False)
+    assert site.report() == []
+    assert "unroutedNamespaces" not in site.work
 
 
 def test_a_pod_that_came_before_the_label_is_not_reported():

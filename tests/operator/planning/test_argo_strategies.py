@@ -154,7 +154,9 @@ def test_an_answer_without_runs_names_the_real_kind(write):
     write([old], [old], [rollout(BLUE_GREEN, "100")])
     options = "--snapshot cluster.yaml --no-prometheus --base base.yaml -f new.yaml --fail-on harm --results out"
     text = invoke("plan", *options.split(), code=3).output
-    assert ("harms Rollout default/web" in text, "Deployment" in text, "Simulated" in text) == (True, False, False)
+    assert "harms Rollout default/web" in text
+    assert "Deployment" not in text
+    assert "Simulated" not in text
 
 
 @pytest.mark.slow

@@ -196,7 +196,8 @@ def test_the_script_does_not_shrink_a_group_that_has_grown(tmp_path, label, sett
         node.setdefault("spec", {})["providerID"] = "aws:///a/i-0"
     written(tmp_path, cluster, f"nodepool/work:{setting}")
     result = run_script(tmp_path, desired_size)
-    assert (result.returncode, "update" in result.stdout) == (code, code == 0)
+    assert result.returncode == code
+    assert ("update" in result.stdout) == (code == 0), result.stdout
 
 
 @pytest.mark.parametrize(
@@ -218,7 +219,8 @@ def test_a_higher_minimum_on_eks_follows_the_size_that_the_group_has_then(tmp_pa
 def test_an_undo_frees_a_drained_group_before_it_takes_room_from_another(tmp_path):
     written(tmp_path, grouped([("old", 1, 1, 6), *WORK], AKS, None), "nodepool/old:max=0", "nodepool/work:max=9")
     result = run_script(tmp_path, desired_size=7, side="undo", KUBE_CONTEXT="live")
-    assert (result.returncode, "uncordon" in result.stdout) == (1, True)
+    assert result.returncode == 1
+    assert "uncordon" in result.stdout
 
 
 def test_the_total_limits_of_a_removed_gke_pool_are_not_lost(tmp_path):
@@ -273,14 +275,17 @@ def test_an_empty_eks_group_keeps_the_smallest_maximum_that_eks_takes(tmp_path):
 def test_nothing_is_drained_while_a_manual_step_is_open(tmp_path, label, flags, sets):
     assert written(tmp_path, grouped([("old", 1, 1, 6), *WORK], label, flags), *sets).warnings
     result = run_script(tmp_path, KUBE_CONTEXT="live")
-    assert (result.returncode, result.stdout, "not complete" in result.stderr) == (1, "", True)
+    assert result.returncode == 1
+    assert result.stdout == ""
+    assert "not complete" in result.stderr
 
 
 @pytest.mark.parametrize(("total", "code"), [("", 0), ("9", 1)])
 def test_bounds_per_zone_are_not_mixed_with_a_gke_pool_s_total_limits(tmp_path, total, code):
     written(tmp_path, regional(1, 3), "nodepool/users:max=8")
     result = run_script(tmp_path, total=total)
-    assert (result.returncode, "--max-nodes 8" in result.stdout) == (code, not code)
+    assert result.returncode == code
+    assert ("--max-nodes 8" in result.stdout) == (not code), result.stdout
     assert ("--total-max-nodes" in result.stderr) == bool(code)
 
 
@@ -291,7 +296,8 @@ def test_every_zone_of_a_regional_pool_counts_for_its_new_maximum(tmp_path):
 def test_a_script_that_only_describes_the_change_fails(tmp_path):
     written(tmp_path, grouped(WORK, EKS, None), "nodepool/work:instanceTypes=m6a.xlarge")
     result = run_script(tmp_path)
-    assert (result.returncode, "not complete" in result.stderr) == (1, True)
+    assert result.returncode == 1
+    assert "not complete" in result.stderr
 
 
 @pytest.mark.parametrize("label", [EKS, GKE, AKS])
@@ -317,7 +323,8 @@ def test_names_stay_text_in_the_shell():
     with_name = subprocess.run(["/bin/sh"], input=script, env={"CLUSTER": "x y"}, capture_output=True, check=True)
     without = subprocess.run(["/bin/sh"], input=script, env={}, capture_output=True, check=False)
     assert with_name.stdout.decode() == f"{name}/x y"
-    assert (without.stdout, b"CLUSTER" in without.stderr) == (b"", True)
+    assert without.stdout == b""
+    assert b"CLUSTER" in without.stderr
 
 
 def without_autoscaler():

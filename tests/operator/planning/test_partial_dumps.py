@@ -40,7 +40,9 @@ def test_the_flags_of_the_controller_manager_reach_the_run(write, tmp_path):
 
 def test_flags_that_differ_or_cannot_be_simulated_are_named():
     settings, warnings = manager_settings([manager(f"{SYNC}=0s"), manager(f"{SYNC}=5s")])
-    assert (settings, "different flags" in warnings[0], f"{SYNC}=0s" in warnings[1]) == ({}, True, True)
+    assert settings == {}
+    assert "different flags" in warnings[0]
+    assert f"{SYNC}=0s" in warnings[1]
 
 
 def test_an_autoscaler_that_is_left_out_gets_a_remedy_that_can_work(write):

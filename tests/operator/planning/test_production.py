@@ -264,7 +264,10 @@ def test_a_patch_that_would_be_undone_names_the_owner_in_place_of_a_command(meta
     dump.running(web)
     verdict, text = plan(dump, "--set", "deploy/web:memory=2Gi")
     patch = Path("out/patches/proposed/deployment_shop_web.yaml").read_text()
-    assert (verdict, owner in text, owner in patch, "kubectl" in patch) == ("pass", True, True, not owner), text
+    assert verdict == "pass", text
+    assert owner in text, text
+    assert owner in patch, text
+    assert ("kubectl" in patch) == (not owner), text
     assert "ownerReferences" not in patch
 
 
@@ -292,7 +295,9 @@ def test_a_change_of_a_template_that_runs_as_a_copy_points_to_the_copy(replicas,
     dump = flagger(replicas, name, custom("acme.io/v1", "Release", "web"))
     dump.add(autoscaler("web", replicas))
     verdict, text = plan(dump, "--set", edit)
-    assert (verdict, f"Deployment shop/{name}" in text, "usage" in text) == ("not-evaluated", True, False), text
+    assert verdict == "not-evaluated", text
+    assert f"Deployment shop/{name}" in text, text
+    assert "usage" not in text, text
 
 
 @pytest.mark.parametrize(
@@ -413,7 +418,9 @@ def test_serverless_nodes_count_in_no_share_and_get_no_advice(labels, said):
     dump.running(workload("Deployment", "web", 4))
     with_serverless_pods(dump, labels)
     for _, text in (plan(dump), plan(dump, "--no-replay")):
-        assert ("request 25% of the cluster's CPU" in text, said in text, "Try" in text) == (True, True, False), text
+        assert "request 25% of the cluster's CPU" in text, text
+        assert said in text, text
+        assert "Try" not in text, text
 
 
 @pytest.mark.parametrize(
@@ -431,11 +438,13 @@ def test_a_cluster_without_machines_gets_answers_without_advice_about_nodes():
     dump = with_serverless_pods(cluster(), FARGATE, schedulerName="fargate-scheduler")
     del dump.items[:2]
     _, text = plan(dump)
-    assert ("43 USD a month" in text, "% of the cluster's CPU" in text) == (True, False), text
+    assert "43 USD a month" in text, text
+    assert "% of the cluster's CPU" not in text, text
     assert "shop/burst 43 " in plan(dump, "--no-replay", "--by", "namespace")[1]
     assert snapshot_cost(dump.items, None, Settings()).startswith("43 USD a month")
     verdict, text = plan(dump, "-f", file_of("new.json", workload("Deployment", "new", 2)))
-    assert (verdict, "Try" in text) == ("not-evaluated", False), text
+    assert verdict == "not-evaluated", text
+    assert "Try" not in text, text
 
 
 @pytest.mark.parametrize(
@@ -450,7 +459,8 @@ def test_a_cost_names_the_surcharge_that_it_leaves_out_and_that_blocks_no_change
     dump.running(workload("Deployment", "web", 2))
     assert said in plan(dump)[1]
     verdict, text = plan(dump, "--set", "deploy/web:replicas=3")
-    assert (verdict, said in text) == ("pass", True), text
+    assert verdict == "pass", text
+    assert said in text, text
 
 
 @pytest.mark.parametrize(
@@ -528,7 +538,8 @@ def test_a_cron_job_that_fits_no_pool_is_such_a_gap_whether_it_is_due_or_not(sch
     job = {"spec": {"template": template("report", "6", restartPolicy="Never")}}
     new = stored("CronJob", "report", {"schedule": schedule, "jobTemplate": job})
     verdict, text = plan(cluster(AUTO_PROVISIONED), "-f", file_of("new.json", new))
-    assert (verdict, "auto-provisioning" in text) == ("not-evaluated", True), text
+    assert verdict == "not-evaluated", text
+    assert "auto-provisioning" in text, text
 
 
 @pytest.mark.parametrize(
@@ -547,7 +558,8 @@ def test_nodes_are_no_limit_of_growth_where_the_provider_creates_them(labels, ve
     dump.running(workload("Deployment", "web", 4, cpu="1500m"))
     dump.add(autoscaler("web", 4, "900m"))
     found, text = plan(dump, "--set", "deploy/web:load=3x")
-    assert (found, "the nearest node" in text) == (verdict, not labels), text
+    assert found == verdict, text
+    assert ("the nearest node" in text) == (not labels), text
 
 
 def test_that_gap_excuses_no_other_harm():

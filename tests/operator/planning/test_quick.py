@@ -72,7 +72,8 @@ def test_a_small_run_names_its_workloads_and_leaves_out_what_did_not_run(plan, t
     recorded = 14 * 0.384
     assert comparison["candidates"][0]["metrics"]["costPerMonth"]["median"] == pytest.approx(730 * recorded, rel=0.01)
     page = (tmp_path / "out/report.html").read_text()
-    assert ('id="time"' in page, 'id="packing"' in page) == (True, False)
+    assert 'id="time"' in page
+    assert 'id="packing"' not in page
     assert not (tmp_path / "out/runs").exists()
     assert "demand" not in (tmp_path / "out/simulation.yaml").read_text()
 

@@ -94,7 +94,8 @@ def test_a_deleted_release_takes_what_it_installed_but_not_what_is_kept():
 )
 def test_a_deletion_that_may_not_cascade_or_that_others_depend_on_is_not_evaluated(cluster, deleted, remedy):
     inferred, said = outcome(cluster, [deleted])
-    assert (inferred, remedy in said) == ([], True)
+    assert inferred == []
+    assert remedy in said
 
 
 def test_a_deleted_application_leaves_others_of_its_name():
@@ -126,7 +127,8 @@ def test_a_removed_application_passes_with_a_word_on_its_claims(write, with_name
     after = [workload(image="app:2"), *([] if with_namespace else [namespace])]
     write([workload(), namespace, store, claim], [workload(), namespace, store], after)
     code, text = comment()
-    assert (code, word in text) == (0, True), text
+    assert code == 0, text
+    assert word in text, text
 
 
 @pytest.mark.slow
@@ -142,5 +144,6 @@ def test_a_workload_whose_size_stays_gets_no_row(write):
 def test_a_mistake_in_a_manifest_is_named_in_the_comment_and_other_errors_are_not(write):
     write([], [workload()], [workload(replica=3)])
     code, text = comment()
-    assert (code, "Deployment default/web: spec.replica: unknown field" in text) == (2, True), text
+    assert code == 2, text
+    assert "Deployment default/web: spec.replica: unknown field" in text, text
     assert comment("-f", "absent.yaml") == (2, "")

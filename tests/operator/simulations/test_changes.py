@@ -209,12 +209,14 @@ def compare(spec, folder):
 @pytest.mark.slow
 def test_compare_runs_the_drills_of_a_change(tmp_path):
     done = compare(one_replica_with_drills(), tmp_path)
-    assert (done.exit_code, "1 drill worse" in done.stdout.splitlines()[0]) == (3, True)
+    assert done.exit_code == 3
+    assert "1 drill worse" in done.stdout.splitlines()[0]
 
 
 def test_compare_refuses_a_change_of_the_live_cluster(tmp_path):
     done = compare(example(run={"live": {}}), tmp_path)
-    assert (done.exit_code, "spec.run.live: only the operator" in done.stderr) == (2, True)
+    assert done.exit_code == 2
+    assert "spec.run.live: only the operator" in done.stderr
 
 
 @pytest.mark.slow
@@ -254,7 +256,8 @@ def test_a_candidate_keeps_its_null_on_a_live_cluster(run, tmp_path):
 )
 def test_a_candidate_that_no_run_can_judge_is_not_evaluated(run, edit):
     outcome = run(example(change=None, candidates=[{"name": "today"}, {"name": "other", **edit}]))
-    assert (outcome.summary["outcome"], "failedOn" in outcome.summary) == ("NotEvaluated", False)
+    assert outcome.summary["outcome"] == "NotEvaluated"
+    assert "failedOn" not in outcome.summary
 
 
 @pytest.mark.parametrize(
@@ -262,7 +265,8 @@ def test_a_candidate_that_no_run_can_judge_is_not_evaluated(run, edit):
 )
 def test_compare_asks_the_change_of_a_file(tmp_path, setting, code, headline):
     done = compare(example(change={"set": [setting]}), tmp_path)
-    assert (done.exit_code, headline in done.stdout.splitlines()[0]) == (code, True)
+    assert done.exit_code == code
+    assert headline in done.stdout.splitlines()[0]
 
 
 @pytest.mark.parametrize("function", [load_simulation, plan_of])

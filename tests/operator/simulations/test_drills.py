@@ -65,7 +65,8 @@ def test_a_gate_refuses_a_profile_that_packs_all_replicas_onto_one_node(run, rep
     spec["workloads"]["objects"][0]["spec"]["replicas"] = 2
     trial = Trial(current=None, proposed=PACK, require="NoWorse", max_backtest_error_percent=25, drills=drills)
     outcome = run(spec, trial)
-    assert (outcome.verdict, "gets worse" in outcome.message) == (verdict, bool(drills))
+    assert outcome.verdict == verdict
+    assert ("gets worse" in outcome.message) == bool(drills), outcome.message
 
 
 def test_a_scheduled_simulation_runs_again_and_keeps_its_result_meanwhile():

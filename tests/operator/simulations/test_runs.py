@@ -112,7 +112,8 @@ def test_a_loss_within_the_backtest_error_fails(scenario, tmp_path, monkeypatch,
     spec = {**scenario, "goals": goals, "recording": {"warnings": ["some history is missing"]}}
     trial = Trial(current=current, proposed=proposed, require="NoWorse", max_backtest_error_percent=95)
     outcome = running.run_request(Request(name="x", spec=spec, seconds=60, memory=0, trial=trial), tmp_path)
-    assert (outcome.verdict, "inconclusive" in outcome.message.lower()) == (verdict, True)
+    assert outcome.verdict == verdict
+    assert "inconclusive" in outcome.message.lower()
     assert [each for each in outcome.warnings if "history is missing" in each] == ["Some history is missing."]
 
 
@@ -133,7 +134,8 @@ def test_a_live_gate_needs_a_backtest_unless_the_profile_opts_out(scenario, tmp_
     outcome = running.run_request(
         Request(name="x", spec=scenario, seconds=60, memory=0, live=Live(), trial=trial), tmp_path
     )
-    assert (outcome.verdict, "allowWithoutBacktest" in outcome.message) == (verdict, not allowed)
+    assert outcome.verdict == verdict
+    assert ("allowWithoutBacktest" in outcome.message) == (not allowed), outcome.message
 
 
 def test_a_live_run_that_schedules_no_pod_passes_nothing(scenario, tmp_path, monkeypatch):

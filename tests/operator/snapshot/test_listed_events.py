@@ -57,12 +57,16 @@ def snapshot(monkeypatch, tmp_path):
 def test_a_quote_is_in_the_terminal_json_and_report_but_not_in_markdown_or_a_status(snapshot):
     snapshot()
     shown = invoke(*PLAN).stdout
-    assert ("zebrafish" in shown, "\x1b" in shown) == (True, False)
+    assert "zebrafish" in shown
+    assert "\x1b" not in shown
     page = Path("out/report.html").read_text()
-    assert ("zebrafish" in page, "<b>zebrafish" in page) == (True, False)
+    assert "zebrafish" in page
+    assert "<b>zebrafish" not in page
     findings = json.loads(Path("out/comparison.json").read_text())["candidates"][0]["findings"]
     (quote,) = filter(None, [found.pop("quote") for found in findings])
-    assert (quote["reason"], quote["count"], "zebrafish" in quote["text"]) == ("Unhealthy", 190, True)
+    assert quote["reason"] == "Unhealthy"
+    assert quote["count"] == 190
+    assert "zebrafish" in quote["text"]
     assert "zebrafish" not in json.dumps(findings)
     report = read_comparison(Path("out/comparison.json").read_bytes())
     status = json.dumps(summary_of(SimpleNamespace(report=report), has_change=False))
@@ -74,7 +78,9 @@ def test_an_anonymized_snapshot_has_the_reason_and_no_text(snapshot):
     snapshot(anonymize=True)
     items = json.loads(Path("cluster.json").read_text())["items"]
     (pod,), (kept,) = ([value for value in items if value["kind"] == kind] for kind in ("Pod", "Event"))
-    assert (kept["reason"], kept["count"], "message" in kept) == ("Unhealthy", 190, False)
+    assert kept["reason"] == "Unhealthy"
+    assert kept["count"] == 190
+    assert "message" not in kept
     assert kept["involvedObject"]["name"] == pod["metadata"]["name"] != POD["metadata"]["name"]
     assert "zebrafish" not in json.dumps(items)
 
@@ -83,7 +89,9 @@ def test_an_anonymized_snapshot_has_the_reason_and_no_text(snapshot):
 def test_missing_events_cost_one_line_and_are_no_missing_kind(snapshot, status, said):
     result = snapshot(status)
     (line,) = result.warnings
-    assert (said in line, result.forbidden, result.unlisted) == (True, [], {})
+    assert said in line
+    assert result.forbidden == []
+    assert result.unlisted == {}
 
 
 @pytest.mark.slow
@@ -100,7 +108,8 @@ def test_a_plan_of_a_snapshot_without_events_says_so_once_and_has_no_further_gap
 def test_an_endless_list_stops_in_time_and_keeps_what_it_has(snapshot):
     result = snapshot(token="more")
     (line,) = result.warnings
-    assert ("stopped early, after 8 of them" in line, result.counts["Event"]) == (True, 1)
+    assert "stopped early, after 8 of them" in line
+    assert result.counts["Event"] == 1
 
 
 def test_the_listing_stops_when_no_more_is_kept(snapshot, monkeypatch):

@@ -56,4 +56,5 @@ def test_without_pods_or_nodes_there_is_no_snapshot(snapshot, resource):
 
 def test_an_anonymized_snapshot_has_the_gap_without_the_names_in_the_message(snapshot):
     _, (gap,) = snapshot("/machinepools?", anonymize=True)
-    assert ("machinepools" in gap.reason, "acme" in gap.reason) == (True, False)
+    assert "machinepools" in gap.reason
+    assert "acme" not in gap.reason

@@ -402,7 +402,8 @@ def test_a_command_waits_for_its_replacements_and_then_deletes() -> None:
     running = world.queue.start(under_way(world), ["r-1"], NOW)
     state = world.state.node("a")
     assert state is not None
-    assert (state.is_deleting, "id-a" in world.queue.held) == (True, True)
+    assert state.is_deleting
+    assert "id-a" in world.queue.held
     assert world.queue.check(running, lambda _: False, NOW + MINUTE) == WAITING
     assert world.queue.check(running, lambda _: True, NOW + MINUTE) == READY
     world.queue.finish(running, succeeded=True)
