@@ -32,7 +32,7 @@ def site(rig, repository, tmp_path_factory):
         yield made
 
 
-def planned(site, change, folder):
+def planned(site, change, folder, *more):
     """Return the exit code and the headline of the command."""
     options = [f"--set={setting}" for setting in change.get("set", ())]
     for field, option in (("manifests", "-f"), ("patches", "--patch")):
@@ -41,7 +41,7 @@ def planned(site, change, folder):
             options += [option, str(folder / "change.yaml")]
     source = [f"--kubeconfig={site.bench.plane.kubeconfig}", f"--prometheus-url={site.url}", "--history=20m"]
     common = ["--fail-on=harm,not-evaluated", "-j1", "-q", "--no-report", f"--results={folder}/plan"]
-    done = CliRunner().invoke(cli, ["plan", *source, *options, *common])
+    done = CliRunner().invoke(cli, ["plan", *source, *options, *common, *more])
     assert done.exit_code in {0, 3}, done.output
     return done.exit_code, words_of(done.stdout)
 
@@ -87,6 +87,16 @@ def test_a_change_gets_the_answer_of_plan(site, tmp_path, name, change, outcome,
         if name == "memory":
             assert last["findings"][0]["trial"] == "fixed"
         site.operator.until(lambda: outcome in warnings_about(site.api, name), "there is a Warning")
+
+
+def test_by_default_a_change_gets_the_answer_of_a_quick_plan(site, tmp_path):
+    change = {"set": ["deploy/checkout:memoryLimit=256Mi"]}
+    sure(site.api.create(simulation("default-run", {"duration": "20m", "run": {"live": {}}, "change": change})))
+    last = settled(site.api, site.operator, "default-run")["lastResult"]
+    code, printed = planned(site, change, tmp_path, "--quick")
+    assert printed.startswith(words_of(last["message"]))
+    assert last["outcome"] == "Harm"
+    assert code == 3
 
 
 def shown_below(command, page):
