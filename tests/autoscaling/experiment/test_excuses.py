@@ -3,9 +3,9 @@
 import pytest
 
 from autoscaling.cosim.scenes import deployment, hpa, scene, steps, visits
-from autoscaling.cosim.test_supply import pooled
-from autoscaling.experiment.test_running import InProcess
+from autoscaling.experiment.executors import InProcess
 from stowplan_autoscaling.experiment import compare, plan_of
+from support.pooled_scenes import pooled
 from support.simulations import write
 
 
