@@ -1,6 +1,7 @@
 """A setting that acts only on new pods or nodes is judged on the cluster once those have been replaced."""
 
 import json
+from copy import deepcopy
 
 import pytest
 from msgspec.structs import replace
@@ -132,6 +133,25 @@ def test_a_preferred_pool_is_priced_only_up_to_its_limit(tmp_path):
     assert 4 * DEARER < found.rise < 5.5 * DEARER
     (ruling,) = cost_rulings([replace(found, has_other_cost=True)])
     assert ruling.text.startswith("costs about ")
+
+
+def test_a_loose_pool_that_a_weight_leaves_alone_adds_nothing_to_its_cost(tmp_path):
+    cluster = full_pool(6, limits={"cpu": 24})
+    another_pool(cluster, "ample", "r5.xlarge")
+    taints = [{"key": "idle", "effect": "NoSchedule"}]
+    another_pool(cluster, "idle", "m5.xlarge", limits={})["spec"]["template"]["spec"]["taints"] = taints
+    cluster.of("NodePool")[0]["spec"]["weight"] = 5
+    for name in ("idle-a", "idle-b", "idle-c"):
+        node = deepcopy(cluster.of("Node")[0])
+        node["metadata"] |= {"name": name, "uid": name}
+        node["metadata"]["labels"] |= {"kubernetes.io/hostname": name, "karpenter.sh/nodepool": "idle"}
+        cluster.add(node | {"spec": {"taints": taints}})
+        cluster.nodes.append(name)
+    pinned = {"nodeSelector": {"karpenter.sh/nodepool": "idle"}, "tolerations": [{"operator": "Exists"}]}
+    cluster.stateful_set("db", (6, 7, 8), **pinned)
+    found = rebuilt(tmp_path, cluster, patches=[patch("NodePool", "ample", {"weight": 10})]).rebuilt
+    assert (found.before.nodes, found.after.nodes) == (9, 9)
+    assert found.rise == pytest.approx(6 * DEARER, rel=0.1)
 
 
 def test_the_emptiest_node_is_the_one_beyond_the_limit(tmp_path):
