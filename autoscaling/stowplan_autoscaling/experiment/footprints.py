@@ -60,7 +60,8 @@ class Footprint(ReportPart, frozen=True, kw_only=True):
     """The mean ready pods in each sixtieth of the run, if the workload has an autoscaler."""
     utilization: tuple[float, ...] = ()
     """The share of its requested CPU that such a workload used, in equal parts of the run."""
-    jobs_completed: int = 0
+    jobs_completed: float = 0.0
+    """Its succeeded pods, counted in Jobs. A Job that was half done when the run began counts as a half."""
 
 
 def footprints(
@@ -86,7 +87,7 @@ def footprints(
             restart_seconds=reports[name].restart_seconds if name in reports else 0.0,
             peak_replicas=int(reports[name].replicas.maximum) if name in reports else 0,
             gpus_requested=rounded(gpus.get(name, 0.0)),
-            jobs_completed=completed.get(name, 0),
+            jobs_completed=completed.get(name, 0.0),
             ready=reports[name].curve if name in reports and name in scaled else (),
             utilization=_utilization(series[name], report.duration) if name in series and name in scaled else (),
         )
@@ -140,7 +141,7 @@ def _utilization(rows: Floats, duration: float) -> tuple[float, ...]:
     return tuple(rounded(part / whole) if whole else 0.0 for part, whole in zip(used, requested, strict=True))
 
 
-def _completed_jobs(folder: str, loaded: LoadedSimulation) -> dict[str, int]:
+def _completed_jobs(folder: str, loaded: LoadedSimulation) -> dict[str, float]:
     """Return how many Jobs each batch workload completed, going by its pods that succeeded."""
     pods_per_job = {}
     for workload in loaded.of(*BATCH):
@@ -151,7 +152,7 @@ def _completed_jobs(folder: str, loaded: LoadedSimulation) -> dict[str, int]:
         return {}
     rows = read_rows(folder, "pods.csv", "workload", "end")
     succeeded = Counter(workload for workload, end in rows if end == "Succeeded")
-    return {name: succeeded[name] // pods for name, pods in pods_per_job.items()}
+    return {name: rounded(succeeded[name] / pods) for name, pods in pods_per_job.items()}
 
 
 def _bare_pods(folder: str, end: float, loaded: LoadedSimulation) -> dict[str, Floats]:

@@ -109,6 +109,12 @@ def test_jobs_that_are_no_longer_asked_for_are_no_harm(rescheduled, kind):
     assert kinds(before, after, rescheduled=rescheduled) == [kind]
 
 
+def test_suspending_a_job_that_was_half_done_is_no_harm():
+    before, after = run({"jobsCompleted": 1}), run({"jobsCompleted": 0})
+    before.footprints[JOB], after.footprints[JOB] = Footprint(jobs_completed=0.4), Footprint()
+    assert kinds(before, after, rescheduled={JOB}) == ["price"]
+
+
 @pytest.mark.parametrize(
     ("cost", "requested", "ended", "changes", "kind"),
     [

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -16,6 +17,7 @@ from stowplan_autoscaling.loading.changed_fields import SIMULATION
 from stowplan_autoscaling.loading.checks.pool_use import pod_of
 from stowplan_autoscaling.loading.owners import template_of
 from stowplan_autoscaling.loading.queue_workers import accepted_waits
+from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.outages import RESTART
 from stowplan_autoscaling.spec.measures import PER_WORKLOAD, family_of, split_metric
 from stowplan_scheduler.quantity import parse_quantity
@@ -224,7 +226,7 @@ class Case:
         late = 0
         for name in self.members.values():
             most = max(_of(other, name).jobs_completed for other in (*self.before, *self.after))
-            missing = most - _of(run, name).jobs_completed
+            missing = math.ceil(rounded(most - _of(run, name).jobs_completed))
             if name in self.rescheduled:
                 late += missing
             elif run.values.get("nodesStarted"):
