@@ -14,7 +14,6 @@ from stowplan_autoscaling.experiment.footprints import Footprint
 from stowplan_autoscaling.experiment.workload_metrics import member_names
 from stowplan_autoscaling.inputs.keys import JOBS, LONG_RUNNING, Key
 from stowplan_autoscaling.loading.changed_fields import SIMULATION
-from stowplan_autoscaling.loading.checks.pool_use import pod_of
 from stowplan_autoscaling.loading.owners import template_of
 from stowplan_autoscaling.loading.queue_workers import accepted_waits
 from stowplan_autoscaling.results.levels import rounded
@@ -342,6 +341,9 @@ def _container_growth(
 
 def _cpu_requests(loaded: LoadedSimulation, names: Collection[str]) -> dict[str, dict[str, int]]:
     """Return the CPU requests of these workloads, by workload and container."""
+    # A review that ends at the diff imports this file, and does not load the engine.
+    from stowplan_autoscaling.loading.checks.pool_use import pod_of
+
     found = {}
     for workload in loaded.of(*LONG_RUNNING):
         if workload.described in names:

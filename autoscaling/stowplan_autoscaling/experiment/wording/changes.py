@@ -14,7 +14,6 @@ from stowplan_autoscaling.answers.blocks import Cell, Column, Table
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.results.review import FieldChange, ObjectChange
 from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.supply.cluster_autoscaler.earlier_defaults import EARLIER_DEFAULTS
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
 from . import counted
@@ -183,6 +182,9 @@ def _with_autoscaler_settings(diff: Sequence[ObjectChange]) -> list[ObjectChange
 
 
 def _is_earlier_default(field: FieldChange) -> bool:
+    # A review that ends at the diff does not load the engine.
+    from stowplan_autoscaling.supply.cluster_autoscaler.earlier_defaults import EARLIER_DEFAULTS
+
     return any(
         field.path.endswith(f".flags.{row.flag}") and {field.old, field.new} == {row.value, None}
         for row in EARLIER_DEFAULTS
