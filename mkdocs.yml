@@ -23,6 +23,7 @@ plugins:
       docs/architecture/supply.md: docs/contributing/architecture/supply.md
       docs/architecture/worker.md: docs/contributing/architecture/worker.md
       docs/benchmarks.md: docs/contributing/benchmarks.md
+      docs/ci.md: docs/pull-requests.md
       docs/data.md: docs/contributing/data.md
       docs/devices.md: docs/reference/devices.md
       docs/extenders.md: docs/reference/extenders.md
@@ -42,9 +43,11 @@ plugins:
       docs/rules/sizing.md: docs/reference/rules/sizing.md
       docs/rules/small-run.md: docs/reference/rules/small-run.md
       docs/rules/verdicts.md: docs/reference/rules/verdicts.md
+      docs/scheduler-profile.md: docs/reference/scheduler-profile.md
       docs/simulation.md: docs/reference/simulation.md
       docs/volumes.md: docs/reference/volumes.md
       docs/workloads.md: docs/reference/workloads.md
+      docs/write-a-simulation.md: docs/compare.md
       docs/decisions/README.md: docs/contributing/decisions.md
 nav:
 - Home: README.md
@@ -70,7 +73,6 @@ nav:
     - Plan a change: docs/plan.md
     - Apply, undo, and see whether it paid: docs/undo.md
     - Check pull requests: docs/pull-requests.md
-    - Record nightly for CI: docs/ci.md
     - Large clusters and long waits: docs/large-clusters.md
   - Save money:
     - Right-size workloads: docs/tune.md
@@ -84,18 +86,16 @@ nav:
     - Plan for growth: docs/growth.md
     - Test real scaling: docs/check.md
   - Simulate your own load:
-    - Write a Simulation: docs/write-a-simulation.md
-    - Compare candidates: docs/compare.md
+    - Write a Simulation, and compare candidates: docs/compare.md
   - Run the operator:
     - Install the operator: docs/deploy.md
-    - Ask the operator: docs/ask-the-operator.md
-    - Adopt a profile: docs/adopt.md
-    - SchedulerProfile: docs/scheduler-profile.md
+    - Review the cluster every night: docs/ask-the-operator.md
+    - Run a scheduler profile: docs/adopt.md
     - Profile gates: docs/gate.md
     - Node pools: docs/node-pools.md
     - Argo CD: docs/argo-cd.md
-    - Cluster settings: docs/clusters.md
-    - The operator and its workers: docs/operator.md
+    - Prepare a cluster for a profile: docs/clusters.md
+    - Read the operator's status: docs/operator.md
     - Monitoring: docs/monitoring.md
     - Security: docs/security.md
   - Get help and upgrade:
@@ -109,6 +109,7 @@ nav:
     - What a replay reads and writes: docs/reference/replay.md
     - Options and results of tune: docs/reference/tuning.md
     - The Simulation resource: docs/reference/simulation-resource.md
+    - SchedulerProfiles and their workers: docs/reference/scheduler-profile.md
   - Fields:
     - Simulation: docs/reference/simulation-fields.md
     - SchedulerProfile: docs/reference/scheduler-profile-fields.md

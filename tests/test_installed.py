@@ -110,7 +110,7 @@ def test_the_bare_command_says_what_to_do_first():
 @pytest.mark.slow
 def test_the_guide_to_simulations_prints_what_it_says(installed, repository, tmp_path):
     """A YAML block goes into the file that the text before it names; a text block is in the last command's output."""
-    page = (repository / "docs/write-a-simulation.md").read_text(encoding="utf-8")
+    page = (repository / "docs/compare.md").read_text(encoding="utf-8").partition("## Goals")[0]
     blocks, output = re.findall(r"(.*?)^```(\w+)\n(.*?)^```$", page, re.DOTALL | re.MULTILINE), ""
     for before, language, text in blocks:
         if language == "yaml":
@@ -120,7 +120,7 @@ def test_the_guide_to_simulations_prints_what_it_says(installed, repository, tmp
             output = installed(text, tmp_path)
         else:
             assert " ".join(text.split()) in " ".join(output.split())
-    assert [language for _, language, _ in blocks].count("text") == 3
+    assert [language for _, language, _ in blocks].count("text") == 2
     assert (tmp_path / "out/report.html").is_file()
 
 

@@ -1,5 +1,5 @@
 # A GitHub workflow that records the cluster every night, and checks pull requests against that recording.
-# Replace OWNER and REF, the overlay `prod`, and the Service of Prometheus. See docs/ci.md.
+# Replace OWNER and REF, the overlay `prod`, and the Service of Prometheus. See docs/pull-requests.md.
 name: stowplan
 on:
   schedule:

@@ -1,4 +1,4 @@
-"""The RBAC recipe of docs/ci.md, run as it is written."""
+"""The RBAC recipe of docs/pull-requests.md, run as it is written."""
 
 import os
 import subprocess
@@ -16,7 +16,8 @@ pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
 
 def test_the_account_takes_a_whole_snapshot_and_reads_no_secret(rig, repository, tmp_path):
-    recipe = (repository / "docs/ci.md").read_text(encoding="utf-8").split("```")[1].removeprefix("sh")
+    section = (repository / "docs/pull-requests.md").read_text(encoding="utf-8").partition("### Give CI read-only")[2]
+    recipe = section.split("```")[1].removeprefix("sh")
     path = os.pathsep.join([str(Path(program("kubectl")).parent), os.environ["PATH"]])
     with ControlPlane(rig, tmp_path, components=()) as plane:
         Kubectl(plane)("create", "namespace", "monitoring")
