@@ -1,0 +1,35 @@
+"""Define the record of a warning, an assumption or a caveat: something that a result rests on."""
+
+from __future__ import annotations
+
+from stowplan_autoscaling.answers.clauses import sentence
+
+from .report import ReportPart
+
+
+class Note(ReportPart, frozen=True, kw_only=True):
+    """A warning, an assumption or a caveat. Each clause states one fact, and `remedy` says how to remove the doubt.
+
+    Code tells notes apart by `code`, never by their words.
+    """
+
+    code: str
+    clauses: tuple[str, ...]
+    remedy: str = ""
+    is_decisive: bool = False
+    """Whether it could change the reader's decision. An answer shows the others only with --details."""
+
+    @property
+    def sentences(self) -> str:
+        """Return the note as an answer shows it."""
+        return sentence(*self.clauses, self.remedy)
+
+    @property
+    def text(self) -> str:
+        """Return the note as one sentence, for the lists of strings in a stored result."""
+        return sentence("; ".join(filter(None, (*self.clauses, self.remedy))))
+
+
+def note(code: str, *clauses: str, remedy: str = "", is_decisive: bool = False) -> Note:
+    """Return a note of these clauses, without the empty ones."""
+    return Note(code=code, clauses=tuple(filter(None, clauses)), remedy=remedy, is_decisive=is_decisive)
