@@ -52,6 +52,8 @@ class Paragraph:
     link: tuple[str, str] | None = None
     is_apart: bool = False
     """The terminal puts an empty line before it."""
+    command: str = ""
+    """A shell command that follows the text. It is printed so that it can be copied."""
 
 
 @dataclass(frozen=True, slots=True)

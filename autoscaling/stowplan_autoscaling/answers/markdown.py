@@ -53,7 +53,8 @@ def escaped(text: str) -> str:
 
 def _unfolded(block: Block, most: int) -> str:
     if isinstance(block, Paragraph):
-        return f"**{escaped(block.text)}**" if block.role == "headline" else escaped(block.text)
+        text = f"**{escaped(block.text)}**" if block.role == "headline" else escaped(block.text)
+        return f"{text}\n\n    {one_line(block.command)}" if block.command else text
     body = _body(block, most if isinstance(block, Table) else min(most, block.most or most))
     return f"**{escaped(block.title)}**\n\n{body}" if block.title else body
 

@@ -105,7 +105,8 @@ def _unfolded(block: Block, colours: Mapping[str, str], findings: Sequence[str] 
     if isinstance(block, Paragraph):
         before = [badge(block.badge), " "] if block.badge else None
         after = [" ", tag("a", block.link[0], href=f"#{block.link[1]}")] if block.link else None
-        return tag("p", before, with_code(block.text), after, class_=block.role)
+        command = tag("code", block.command, class_="command") if block.command else None
+        return [tag("p", before, with_code(block.text), after, class_=block.role), command]
     if isinstance(block, Table):
         return [tag("h3", block.title) if block.title else None, _first_rows(block, colours)]
     if isinstance(block, FindingList):

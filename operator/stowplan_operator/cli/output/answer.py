@@ -109,6 +109,8 @@ class _Layout:
         if isinstance(block, Paragraph):
             colour = _TONES[block.badge.tone] if block.badge and block.role == "headline" else ""
             lines = self._wrapped(block.text, f"{_ROLES[block.role]} {colour}".strip())
+            if block.command:
+                lines.append(Text(one_line(block.command), "cyan"))
             return [Text(), *lines] if block.is_apart else lines
         if isinstance(block, FindingList):
             cards = enumerate(block.findings[:most], block.first_number)
