@@ -7,14 +7,14 @@ from dataclasses import replace
 from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table
-from stowplan_autoscaling.answers.sentences import as_sentences, headline_and_rest
+from stowplan_autoscaling.answers.clauses import capitalized, sentence
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.wording import money
 from stowplan_autoscaling.experiment.wording.parts import backtest_sentence, is_poor
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.results.findings.templates import capitalized
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 
+from .changes import HPA_TARGET
 from .result import ChangeReport, ContainerAdvice, ResourceAdvice, TuningReport
 from .rules import CPU, MEMORY
 from .sentences import totals
@@ -54,7 +54,7 @@ def answer_of(report: TuningReport, command: str = "stowplan tune") -> Answer:
     blocks: list[Block] = [
         *_headline(report),
         Listing("Repairs", repairs, most=_CHANGES, least=2),
-        Listing("Side effects", list(map(as_sentences, report.side_effects))),
+        Listing("Side effects", report.side_effects),
         _requests(report),
         _autoscalers(report),
         Listing("Other changes", _other_changes(report), most=_CHANGES, least=_NOTES),
@@ -68,7 +68,7 @@ def answer_of(report: TuningReport, command: str = "stowplan tune") -> Answer:
         else:
             # What the patches need from the user is never cut.
             blocks.append(Listing(title, items, most={BY_HAND: None, ELSEWHERE: _CHANGES}.get(title, _NOTES)))
-    checked, caveats = _checked(report, command), list(map(as_sentences, report.caveats))
+    checked, caveats = _checked(report, command), report.caveats
     blocks += [
         Listing("Checked", [*checked, *caveats], most=len(checked) + 1, least=max(len(checked), 1)),
         Table("Reasons for the savings", _REASONS, savings, is_folded=True),
@@ -84,13 +84,10 @@ def answer_of(report: TuningReport, command: str = "stowplan tune") -> Answer:
 
 def _headline(report: TuningReport) -> list[Paragraph]:
     """Return the headline, and what else must be read before the changes."""
-    # A report without advice, or of an earlier release, has only its summary.
-    summary = as_sentences(report.summary.removesuffix(report.notice))
-    first, rest = (report.headline, "") if report.headline else headline_and_rest(summary)
-    if report.headline and report.saving is None:
-        rest = as_sentences(report.cost_basis)
-    rest = f"{rest} {as_sentences(how_to_resume(report))}".strip()
-    return [Paragraph(first, "headline"), Paragraph(rest, is_apart=True)]
+    rest = report.cost_basis if report.saving is None else ""
+    # A report of an earlier release may have only its summary.
+    headline = Paragraph(report.headline or report.summary, "headline")
+    return [headline, Paragraph(sentence(rest, how_to_resume(report)), is_apart=True)]
 
 
 def _checked(report: TuningReport, command: str) -> list[str]:
@@ -102,26 +99,23 @@ def _checked(report: TuningReport, command: str) -> list[str]:
         lines = [" ".join([*lines, backtest_sentence(report.backtest)])]
     if report.repair_cost is not None and report.repair_cost > 0:
         lines.append(f"The repairs alone add {money(report.repair_cost, report.currency)} a month.")
-    lines.append(report.notice)
+    if report.headline:
+        lines.append(report.notice)
     if report.is_quick:
         if any(row.hpa_edits for row in report.containers):
             lines.append("The new HPA settings were not tested for a lost node.")
         *others, last = report.unchecked
         what = "them, and what is left out," if report.left_out else "them"
         lines.append(
-            f"{', '.join(others)} and {last} were not checked. `{command}` checks {what} and measures the saving."
+            sentence(f"{', '.join(others)} and {last} were not checked", f"`{command}` checks {what} and the saving")
         )
-    return [as_sentences(line) for line in lines if line]
+    return [line for line in lines if line]
 
 
 def _repair(report: TuningReport, change: ChangeReport) -> str:
     """Say why a workload needs a repair. The tables have its edits, unless it has no containers there."""
-    name = Key.parse(change.subject).path
-    if not any(row.workload == change.subject for row in report.containers):
-        return as_sentences(f"{name}: {change.text}. {change.reason}")
-    if change.reason.startswith("It "):
-        return as_sentences(f"{name} {change.reason.removeprefix('It ')}")
-    return as_sentences(f"{name}: {change.reason}")
+    has_row = any(row.workload == change.subject for row in report.containers)
+    return f"{Key.parse(change.subject).path}: {sentence('' if has_row else change.text, change.reason)}"
 
 
 def _requests(report: TuningReport) -> Table:
@@ -167,7 +161,7 @@ def _autoscalers(report: TuningReport) -> Table:
     """Return a row for each autoscaler that changes, and a column for each of their changed settings."""
     edits = {row.workload: {edit.field: edit for edit in row.hpa_edits} for row in report.containers if row.hpa_edits}
     fields = list(dict.fromkeys(field for own in edits.values() for field in own))
-    titles = [capitalized(f"{field.removeprefix('HPA ')} ").strip() for field in fields]
+    titles = ["Target" if field == HPA_TARGET else capitalized(field) for field in fields]
     rows = []
     for workload, own in edits.items():
         texts = [f"{own[field].before} → {own[field].after}" if field in own else "-" for field in fields]

@@ -7,10 +7,10 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.edits.candidate import candidate_patches, edit_of
 from stowplan_autoscaling.edits.edit import ObjectEdit
 from stowplan_autoscaling.edits.fields import combined
-from stowplan_autoscaling.experiment.wording import sentence
 from stowplan_autoscaling.loading.applying import CONTAINERS
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of, with_template
@@ -25,6 +25,7 @@ from .workloads import Workload
 
 CURRENT: Final = "current"
 TUNED: Final = "tuned"
+HPA_TARGET: Final = "HPA target"
 BATCH_WORKLOADS: Final = 300
 BATCH_PODS: Final = 1500
 """At its default rate limit, kube-controller-manager replaces about this much in five minutes."""
@@ -57,7 +58,7 @@ def changes_of(subject: Subject, setting: Setting) -> list[Change]:
     """Return a workload's repair and its saving, as far as the setting has them."""
     workload, sizing = subject.workload, subject.sizing
     repair = change_of(workload, workload.today, sizing.repaired)
-    repair = replace(repair, is_repair=True, reason=sentence("; ".join(sizing.faults)))
+    repair = replace(repair, is_repair=True, reason=sentence(*sizing.faults))
     return [change for change in (repair, change_of(workload, sizing.repaired, setting)) if change.edits]
 
 
@@ -94,7 +95,7 @@ def change_of(workload: Workload, before: Setting, after: Setting) -> Change:
             patches.append(edit)
         return Change(subject=workload.name, edits=(*edits, *fields), patches=tuple(patches), restarts=restarts)
     hpa: dict[str, Any] = {}
-    if differs("HPA target", f"{before.target}%", f"{after.target}%"):
+    if differs(HPA_TARGET, f"{before.target}%", f"{after.target}%"):
         if workload.hpa is not None and workload.hpa.api_version == "autoscaling/v1":
             hpa["targetCPUUtilizationPercentage"] = after.target
         else:

@@ -116,7 +116,7 @@ def opportunities_of(loaded: LoadedSimulation, rules: Rules) -> Iterator[Knob]:
                     edits=(Edit(field=key.rpartition("/")[2], before=f"without {value}", after=f"with {value}"),),
                     patches=tuple(patches),
                     reason=f"Karpenter can choose {value} instances.",
-                    manual=f"It assumes that {assumption}; prices that the catalog lacks are estimates.",
+                    manual=f"It assumes that {assumption}. Prices that the catalog lacks are estimates.",
                     opportunity=value,
                 )
             ]
@@ -163,7 +163,7 @@ def _scale_down(today: ClusterAutoscalerSpec) -> Iterator[Knob]:
             subject="Cluster Autoscaler",
             edits=(Edit(field=flag, before=before, after=after),),
             spec={"supply": {"clusterAutoscaler": {name: after}}},
-            manual=f"Set {flag}={after} on the Cluster Autoscaler; no patch does that.",
+            manual=f"Set {flag}={after} on the Cluster Autoscaler. No patch does that.",
             reason=reason,
         )
 

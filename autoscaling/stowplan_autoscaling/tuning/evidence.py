@@ -118,7 +118,7 @@ class Evidence:
             yield Hold("recent-change", reason)
         has_fixed_nodes = not has_autoscaler(self.loaded) and not unknown_autoscaler(self.loaded)
         if has_fixed_nodes and self.lookback is not None and self.rules.max_target is None:
-            reason = "fewer replicas save nothing without a node autoscaler; --max-target tunes it all the same"
+            reason = "fewer replicas save nothing without a node autoscaler. --max-target tunes it all the same"
             yield Hold("no-saving", reason)
 
     @property
@@ -129,7 +129,7 @@ class Evidence:
         length = self.use.seconds_of(container)
         has_gaps = self.use.seconds >= WHOLE_DAY > max(map(self.use.seconds_of, self.use.containers), default=0.0)
         when = "once it has run for a day" if has_gaps else "tomorrow"
-        return Hold("short-history", f"only {seconds(length)} of history; ask again {when}")
+        return Hold("short-history", f"only {seconds(length)} of history. Ask again {when}")
 
     def _is_new(self, container: str) -> bool:
         """Return whether the container was added, or its workload created, within a day and during the history."""
@@ -247,7 +247,7 @@ def _unsettled(change: LastChange | None, what: str) -> str:
         return ""
     when = f"{_days(change.seconds_ago // DAY * DAY)} ago" if change.seconds_ago >= DAY else "within the last day"
     days_left = math.ceil((_SETTLING - change.seconds_ago) / DAY)
-    return f"{what} changed {when}; ask again {'tomorrow' if days_left == 1 else f'in {days_left} days'}"
+    return f"{what} changed {when}. Ask again {'tomorrow' if days_left == 1 else f'in {days_left} days'}"
 
 
 def _days(length: float) -> str:

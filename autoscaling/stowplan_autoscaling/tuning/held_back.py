@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from .holds import Hold, Holds
+from .holds import Hold, Holds, joined
 from .result import HeldBack
 from .rules import CPU, HPA, MEMORY, Rules
 from .settings import quantity
@@ -57,16 +57,17 @@ def why_held(workload: Workload, found: Sequence[HeldBack]) -> str:
     for held in found:
         if held.code != _OPPORTUNITY:
             settings[held.reason].append(_named(workload, held))
-    return "; ".join(f"{reason} (this holds back {', '.join(names)})" for reason, names in settings.items())
+    return joined(*(f"{reason} (this holds back {', '.join(names)})" for reason, names in settings.items()))
 
 
 def opportunity(workload: Workload, found: Sequence[HeldBack]) -> str:
     """Say which cuts the user may make by hand, and what they risk."""
-    return "; ".join(
+    cuts = [
         f"its working set would allow {_named(workload, held)} {quantity(MEMORY, held.from_usage)}, but {held.reason}"
         for held in found
         if held.code == _OPPORTUNITY
-    )
+    ]
+    return joined(*cuts)
 
 
 def _named(workload: Workload, held: HeldBack) -> str:

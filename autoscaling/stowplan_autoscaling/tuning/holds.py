@@ -7,6 +7,8 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import NamedTuple
 
+from stowplan_autoscaling.answers.clauses import capitalized
+
 from .settings import Amount
 
 
@@ -30,3 +32,9 @@ class Holds(NamedTuple):
     hpa: Hold | None = None
     before_harm: Mapping[tuple[str, str], Amount] = MappingProxyType({})
     unproven: Mapping[tuple[str, str], Hold] = MappingProxyType({})
+
+
+def joined(*reasons: str) -> str:
+    """Return several reasons as one. It begins as a clause, to follow a name, and the others are sentences."""
+    first, *others = [reason for reason in reasons if reason] or [""]
+    return ". ".join([first, *map(capitalized, others)])

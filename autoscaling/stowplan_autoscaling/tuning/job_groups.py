@@ -110,7 +110,7 @@ class JobGroups:
                 continue
             if self._lookback is not None and not self._lookback.is_chosen:
                 if self._lookback.seconds < WHOLE_DAY:
-                    self.left_alone[group] = "there is less than a day of history; ask again tomorrow"
+                    self.left_alone[group] = "there is less than a day of history. Ask again tomorrow"
                     continue
                 if self._rules.margin is None:
                     wanted = max(wanted, least_for_cut(resource, peak, history))

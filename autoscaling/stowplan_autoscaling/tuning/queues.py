@@ -50,8 +50,8 @@ def why_target_stays(workload: Workload, today: Run) -> str:
         return f"its queue target is tuned only if the annotation {MAX_WAIT} says how long messages may wait"
     if misses_wait(workload, today):
         return (
-            f"its messages already wait {seconds(wait)} (p95), and {seconds(workload.max_wait)} are accepted; "
-            "plan a lower target or a higher maximum"
+            f"its messages already wait {seconds(wait)} (p95), and {seconds(workload.max_wait)} are accepted. "
+            "Plan a lower target or a higher maximum"
         )
     return ""
 

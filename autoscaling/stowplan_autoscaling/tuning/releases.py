@@ -50,7 +50,7 @@ def release_notes(changes: Sequence[Change]) -> Iterator[Note]:
             if release is not None:
                 values[release].append(f"{edits} for {change.subject}")
     for release, own in sorted(values.items()):
-        text = f"in its values, set {'; '.join(own)}"
+        text = f"in its values, set {'. Set '.join(own)}"
         if release.is_flux:
             text += f". Or append patches/{release.file} to its spec.postRenderers"
         yield Note(subject=release.described, reason=text)

@@ -1,64 +1,136 @@
-"""Word the parts of a tuning report that are the same with and without runs of the whole cluster."""
+"""Build and word a tuning report from the figures of a search, with or without runs of the whole cluster."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.wording import amount, counted, money, percent, share_of
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
 
+from .changes import Change
+from .containers import present_requests
 from .figures import GIB, Demanded, Use
 from .finalists import Subject, is_worthwhile
-from .result import TuningReport
+from .releases import release_notes
+from .result import SCHEMA, Note, TuningReport
 from .rules import CPU, MEMORY, Rules
 from .settings import Setting
 from .sizing import short_history, used
+from .unpatched import operator_notes
 from .usage import WEEK, Lookback
+
+if TYPE_CHECKING:
+    from .quick.search import QuickSearch
+    from .search import Search
 
 _FEWER: Final = 0.95
 _UNEVEN: Final = 1.5
 
 
-class CostEffect(NamedTuple):
-    """What advice does to the cost: the words that follow "This advice", and a sentence on how that is known."""
+class Cost(NamedTuple):
+    """What advice saves in a month, which is negative for an added cost, and as a share of the cost.
 
-    clause: str = ""
-    basis: str = ""
+    `doubt` says why there is no figure. `source` names what gave the figure, unless runs of the whole cluster did.
+    """
+
+    saving: float = 0.0
+    share: float = 0.0
+    is_estimate: bool = False
+    doubt: str = ""
+    has_autoscaler: bool = True
+    source: str = ""
 
 
-UNPRICED: Final = CostEffect()
-"""The effect of provisional advice, which nothing has priced yet."""
+def new_report(search: Search | QuickSearch, subjects: Mapping[str, Subject]) -> TuningReport:
+    """Return the part of a report that every search has, whatever it found."""
+    loaded, lookback = search.trials.today, search.lookback
+    length = loaded.spec.duration / 1e9
+    history = lookback.seconds if lookback else length
+    notice = short_history(history, search.rules, is_chosen=lookback is None or lookback.is_chosen)
+    return TuningReport(
+        schema=SCHEMA,
+        name=loaded.name,
+        status="unconfirmed",
+        summary="",
+        currency="",
+        searched=search.trials.split,
+        held_out=length - search.trials.split,
+        seeds=0,
+        screened=0,
+        trials=0,
+        dropped=notes_of(search.dropped),
+        history=history,
+        notice=notice,
+        has_short_history=bool(notice),
+        requests=present_requests(search.inventory, subjects.values()),
+        risk_resolution=lookback.resolution if lookback else 0.0,
+    )
 
 
-def with_summary(
-    report: TuningReport, repaired: Sequence[Subject], cost: CostEffect, side_effects: Sequence[str]
+def notes_of(reasons: Mapping[str, str]) -> tuple[Note, ...]:
+    """Return reasons by subject as notes."""
+    return tuple(Note(subject=subject, reason=reason) for subject, reason in reasons.items())
+
+
+def by_hand(
+    search: Search | QuickSearch, subjects: Mapping[str, Subject], changes: Sequence[Change], jobs: Sequence[Change]
+) -> Iterator[Note]:
+    """Yield the advice that no patch reaches. `jobs` are changes of one-off pods for which no run showed a saving."""
+    yield from release_notes(changes)
+    yield from operator_notes(search.inventory, search.lookback, search.rules)
+    for change in jobs:
+        edits = ", ".join(edit.text for edit in change.edits)
+        yield Note(subject=change.subject, reason=f"{edits} would cover its largest runs. No run showed a saving")
+    for name, subject in subjects.items():
+        yield from (Note(subject=name, reason=text) for text in subject.sizing.by_hand)
+
+
+def with_headline(report: TuningReport, headline: str, *more: str) -> TuningReport:
+    """Return the report with its headline, and with a summary that goes on with `more` and the notice."""
+    return replace(report, headline=headline, summary=" ".join(filter(None, (headline, *more, report.notice))))
+
+
+def with_advice(
+    report: TuningReport, subjects: Mapping[str, Subject], cost: Cost | None, side_effects: Sequence[str]
 ) -> TuningReport:
-    """Return the report of some advice with its headline, and with a summary that is made of all parts."""
-    clauses = [cost.clause or ("frees room" if len(repaired) < len(report.changes) else "")]
+    """Return the report of some advice with its sentences. Provisional advice has no `cost`."""
+    repaired = [subjects[change.subject] for change in report.changes if change.is_repair]
+    has_cuts = len(repaired) < len(report.changes)
+    clauses = []
+    if cost and cost.saving:
+        size = f"{money(abs(cost.saving), report.currency)} a month ({share_of(cost.share)})"
+        clauses.append(f"{'saves' if cost.saving > 0 else 'adds'} {'an estimated ' if cost.is_estimate else ''}{size}")
+    elif has_cuts:
+        clauses.append("frees room")
     if repaired:
         clauses.append(f"repairs {'one workload' if len(repaired) == 1 else counted(len(repaired), 'workload')}")
-    headline = f"This advice {', and '.join(filter(None, clauses))}."
+    headline = f"This advice {', and '.join(clauses)}."
     if report.unchecked and not report.is_quick:
         headline = f"Not fully checked: {' and '.join(report.unchecked)} did not finish. {headline}"
     elif report.trade_offs:
         headline += f" It makes {counted(len(report.trade_offs), 'drill')} worse."
-    elif not cost.clause and len(repaired) < len(report.changes) and cost != UNPRICED:
+    elif cost and not cost.saving and has_cuts:
         headline += " No saving is shown."
-    sentences = [headline, _repairs(repaired, report) if repaired else "", totals(report), cost.basis, *side_effects]
-    summary = " ".join(filter(None, sentences))
-    return replace(report, summary=summary, headline=headline, cost_basis=cost.basis, side_effects=tuple(side_effects))
+    report = replace(report, cost_basis=_cost_basis(cost) if cost else "", side_effects=tuple(side_effects))
+    repairs = _repairs(repaired, report) if repaired else ""
+    return with_headline(report, headline, repairs, totals(report), report.cost_basis, *side_effects)
 
 
-def monthly_clause(saving: float, share: float, currency: str, *, is_estimate: bool) -> str:
-    """Return the clause for a monthly saving, which is negative for an added cost."""
-    size = f"{money(abs(saving), currency)} a month ({share_of(share)})"
-    return f"{'saves' if saving > 0 else 'adds'} {'an estimated ' if is_estimate else ''}{size}"
+def _cost_basis(cost: Cost) -> str:
+    if cost.doubt:
+        return f"The effect on cost is not known: {cost.doubt}."
+    if cost.saving:
+        return f"The {'saving' if cost.saving > 0 else 'added cost'} is from {cost.source}." if cost.source else ""
+    if not cost.has_autoscaler:
+        return "The cost stays, because no node autoscaler adds or removes nodes."
+    return f"The cost stays, going by {cost.source}." if cost.source else "The cost stays, because the same nodes run."
 
 
 def saving_reason(subject: Subject, setting: Setting, before: Use, after: Use, on_queue: str) -> str:
@@ -132,18 +204,10 @@ def _lacking(today: Setting, repaired: Setting) -> set[str]:
     return {name for name, is_so in is_raised.items() if is_so}
 
 
-def with_history(report: TuningReport, lookback: Lookback | None, rules: Rules) -> TuningReport:
-    """Return the report with the notice of a short history, which also ends its summary."""
-    notice = short_history(report.history, rules, is_chosen=lookback is None or lookback.is_chosen)
-    if not notice:
-        return report
-    return replace(report, summary=f"{report.summary} {notice}", notice=notice, has_short_history=True)
-
-
 def slower_rollouts(slowed: Sequence[StaticFinding]) -> Iterator[str]:
     """Yield the sentences about the rollouts that the advice makes slower."""
     if slowed:
-        yield f"The advice {slowed[0].message.rstrip('.')}."
+        yield sentence(f"the advice {slowed[0].message}")
     if others := [finding.workload for finding in slowed[1:]]:
         yield f"It also affects the rollouts of {some_of(others, 2)}."
 
@@ -193,13 +257,13 @@ def usage_caveats(
         # The history of a CronJob lacks the time before its first and after its last Job.
         uses = {name: subject.use for name, subject in subjects.items() if not subject.workload.is_batch}
         if young := [name for name, use in uses.items() if use.containers and use.seconds < WEEK]:
-            yield f"There is less than a week of history of {some_of(young)}; a weekly peak may be missing."
+            yield f"There is less than a week of history of {some_of(young)}. A weekly peak may be missing."
     cut = [name for name in replica_ratios if is_worthwhile(subjects[name].sizing) or subjects[name].has_grid]
     if lookback and (unknown := [Key.parse(name).path for name in cut if not subjects[name].use.shows_changes]):
-        yield f"It is not known when the settings of {some_of(unknown, 2)} last changed; give new ones a week."
+        yield f"It is not known when the settings of {some_of(unknown, 2)} last changed. Give new ones a week."
     pods = Demanded(loaded).pods
     if uneven := [name for name in subjects if pods[name].skew >= _UNEVEN]:
-        yield f"One pod of {some_of(uneven)} gets far more than its share of the load; even balancing would free more."
+        yield f"One pod of {some_of(uneven)} gets far more than its share of the load. Even balancing would free more."
     if any(entry.usage for entry in loaded.spec.demand):
         yield "Recorded usage has no latency: busier pods may answer more slowly."
     if rules.lower_limits:
@@ -208,4 +272,4 @@ def usage_caveats(
 
 def estimated_prices(lookback: Lookback | None) -> str:
     """Say how to replace estimated prices. Only a Simulation file has no lookback."""
-    return f"Prices are estimates; name your own with {'--prices' if lookback else 'spec.prices.file'}."
+    return f"Prices are estimates. Name your own with {'--prices' if lookback else 'spec.prices.file'}."

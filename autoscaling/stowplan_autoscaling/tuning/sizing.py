@@ -110,7 +110,7 @@ def sizing_of(workload: Workload, use: WorkloadUse, rules: Rules) -> Sizing:
             if earlier := workload.holds.before_harm.get((today.container, resource)):
                 after = _restored(workload, resource, after, earlier)
                 fault = fault or _harm_after_cut(resource, seen)
-                fault += f"; it had {_shown(resource, earlier, before)} before a cut"
+                fault += f". It had {_shown(resource, earlier, before)} before a cut"
             if not fault:
                 sized = _shrunk(workload, sized, today.container, resource, wanted)
                 floored += _floored(workload, today, resource, wanted)
@@ -122,7 +122,7 @@ def sizing_of(workload: Workload, use: WorkloadUse, rules: Rules) -> Sizing:
                 after = after._replace(request=before.request)
                 read = workload.changed_read(today.container, resource, before, after)
             if not rules.repairs:
-                unrepaired.append(f"{fault}; --no-repairs leaves that")
+                unrepaired.append(f"{fault}. --no-repairs leaves that")
             elif read:
                 unrepaired.append(f"{fault}, but {read.text}, so check the program before you raise that")
             elif after == before:
@@ -164,7 +164,7 @@ def _repair(workload: Workload, resource: str, today: Amount, use: ResourceUse, 
         if resource == CPU:
             fault = f"was throttled at its limit {use.strain:.0%} of the time"
         else:
-            fault = f"was OOM-killed {use.strain:.0f} time{'s' * (use.strain > 1)}; a leak would only take longer"
+            fault = f"was OOM-killed {use.strain:.0f} time{'s' * (use.strain > 1)}. A leak would only take longer"
         if workload.is_guaranteed:
             return Amount(limit, limit) if may_raise else today, fault
         return Amount(request, limit), fault
@@ -273,11 +273,11 @@ def short_history(length: float, rules: Rules, *, is_chosen: bool = True) -> str
     if length >= WEEK:
         return ""
     if not is_chosen and length < WHOLE_DAY:
-        return f"Only {seconds(length)} of history, so nothing is cut; ask again tomorrow."
+        return f"Only {seconds(length)} of history, so nothing is cut. Ask again tomorrow."
     if rules.margin is not None:
         consequence = ""
     elif is_chosen:
         consequence = f", so the advice includes {_WITHOUT_HISTORY * (1 - length / WEEK):.0%} more headroom"
     else:
         consequence = f", so a lowered request keeps at least {DAY / max(length, DAY):.0%} of headroom"
-    return f"Only {seconds(length)} of history{consequence}; a weekly peak may be missing."
+    return f"Only {seconds(length)} of history{consequence}. A weekly peak may be missing."

@@ -27,6 +27,7 @@ from .figures import Demanded, Samples, lowest_request
 from .finalists import Subject
 from .floors import growth_floors, limit_floors, request_floors, todays_limits
 from .held_back import held_back, opportunity, why_held
+from .holds import joined
 from .queues import misses_wait
 from .rules import CPU, HPA, MEMORY, Rules
 from .run_use import use_of, with_incidents
@@ -100,15 +101,15 @@ def subjects_of(
         subject = _subject(limited, use, own, pods, days, rules)
         subjects[name] = subject
         if subject.sizing.unrepaired:
-            left_alone[name] = "; ".join(subject.sizing.unrepaired)
+            left_alone[name] = joined(*subject.sizing.unrepaired)
         elif not use.containers:
             left_alone.setdefault(name, "its load is not known")
         elif subject.workload.held and not subject.sizing.faults:
             left_alone.setdefault(name, "it is often throttled or at maxReplicas, so its true demand is not known")
         elif subject.sizing.floored:
-            left_alone.setdefault(name, "; ".join(subject.sizing.floored))
+            left_alone.setdefault(name, joined(*subject.sizing.floored))
         if reason := why_held(workload, subject.held_back):
-            left_alone[name] = f"{left_alone[name]}; {reason}" if name in left_alone else reason
+            left_alone[name] = joined(left_alone.get(name, ""), reason)
     return subjects
 
 
@@ -219,7 +220,7 @@ def _subject(
         workload = replace(workload, floors=limits)
     sizing = sizing_of(workload, use, rules)
     held = tuple(held_back(workload, use, sizing, rules))
-    choice = "; ".join(filter(None, (choice, opportunity(workload, held))))
+    choice = joined(choice, opportunity(workload, held))
     if workload.today.sizes[0].container not in workload.holds.raises:
         if wanted and use.current_peak_cores is not None:
             current = msgspec.structs.replace(use, peak_cores=use.current_peak_cores)
@@ -261,10 +262,10 @@ def _with_maximum(workload: Workload, sizing: Sizing, wanted: int, rules: Rules)
         return sizing
     fault = f"its HPA wanted more than its {today.maximum} replicas"
     if not rules.repairs:
-        return sizing._replace(unrepaired=(*sizing.unrepaired, f"{fault}; --no-repairs leaves that"))
+        return sizing._replace(unrepaired=(*sizing.unrepaired, f"{fault}. --no-repairs leaves that"))
     maximum = math.ceil(_RAISE_MAXIMUM * wanted)
     return sizing._replace(
         repaired=sizing.repaired._replace(maximum=maximum),
         sized=sizing.sized._replace(maximum=maximum),
-        faults=(*sizing.faults, f"{fault}; check that what it depends on can take {maximum}"),
+        faults=(*sizing.faults, f"{fault}. Check that what it depends on can take {maximum}"),
     )

@@ -7,37 +7,25 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.experiment.comparison import ComparisonReport, Difference
+from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.experiment.wording import percent, seconds
 from stowplan_autoscaling.experiment.wording.parts import cost_range
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.results.findings import sentence
+from stowplan_autoscaling.results.findings.wording import brief_of
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
 
+from . import sentences
 from .changes import CURRENT, TUNED, Change, batches_of
 from .cluster import has_autoscaler, unknown_autoscaler
-from .containers import containers_of, present_requests
+from .containers import containers_of
 from .figures import GIB, Figures, Use, total
 from .queues import queue_effect
-from .releases import release_notes
-from .result import SCHEMA, ChangeReport, ContainerAdvice, Note, Point, TuningReport
+from .result import ChangeReport, ContainerAdvice, Note, Point, TuningReport
 from .search import Search
-from .sentences import (
-    CostEffect,
-    estimated_prices,
-    in_batches,
-    monthly_clause,
-    nothing_to_change,
-    saving_reason,
-    slower_rollouts,
-    usage_caveats,
-    with_history,
-    with_summary,
-)
+from .sentences import Cost, notes_of
 from .trials import Run
-from .unpatched import operator_notes
 from .validation import SAME_COST, Confirmed, described
 
 _HOUR: Final = 3600
@@ -47,38 +35,23 @@ _NOTICEABLE: Final = 10
 
 def result_of(search: Search, comparison: ComparisonReport | None) -> TuningReport:
     """Return the report. `comparison` has the confirmed runs or today's alone, and is None if no run is finished."""
-    return with_history(_result_of(search, comparison), search.lookback, search.rules)
-
-
-def _result_of(search: Search, comparison: ComparisonReport | None) -> TuningReport:
-    loaded, split = search.trials.today, search.trials.split
+    loaded, split, confirmed = search.trials.today, search.trials.split, search.confirmed
     length = loaded.spec.duration / 1e9
-    confirmed, history = search.confirmed, search.lookback.seconds if search.lookback else length
-    left_alone = search.inventory.left_alone | search.job_groups.left_alone
-    report = TuningReport(
-        schema=SCHEMA,
-        name=loaded.name,
-        status="unconfirmed",
-        summary=_unconfirmed(search),
+    report = replace(
+        sentences.new_report(search, search.subjects),
         currency=comparison.currency if comparison else "",
-        searched=split,
-        held_out=length - split,
         seeds=len(confirmed.todays) if confirmed else 0,
         screened=search.screened,
         trials=search.tried,
-        dropped=tuple(Note(subject=name, reason=text) for name, text in search.dropped.items()),
-        left_alone=tuple(Note(subject=name, reason=text) for name, text in left_alone.items()),
+        left_alone=notes_of(search.inventory.left_alone | search.job_groups.left_alone),
         unfinished=tuple(search.unfinished),
         backtest=comparison.backtest if comparison else None,
-        history=history,
-        requests=present_requests(search.inventory, search.subjects.values()),
-        risk_resolution=search.lookback.resolution if search.lookback else 0.0,
-        by_hand=tuple(_by_hand(search)),
-        opportunities=tuple(Note(subject=name, reason=text) for name, text in search.opportunities.items()),
+        by_hand=_by_hand(search),
+        opportunities=notes_of(search.opportunities),
         coverage=comparison.coverage if comparison else None,
     )
     if confirmed is None or comparison is None:
-        return report
+        return sentences.with_headline(report, _unconfirmed(search))
     sides = [(name, runs) for name, runs in ((CURRENT, confirmed.todays), (TUNED, confirmed.runs)) if runs]
     driven = {str(entry.target) for entry in loaded.spec.demand}
 
@@ -108,10 +81,10 @@ def _result_of(search: Search, comparison: ComparisonReport | None) -> TuningRep
         caveats=tuple(_caveats(search, comparison)),
     )
     if not confirmed.runs:
-        return replace(report, status="nothing to change", summary=nothing_to_change(report, search.subjects))
+        report = replace(report, status="nothing to change")
+        return sentences.with_headline(report, sentences.nothing_to_change(report, search.subjects))
     changes = tuple(sorted(_changes(search, confirmed), key=lambda each: (not each.is_repair, -each.share)))
-    cost = _cost_difference(comparison)
-    is_saving = cost is not None and cost.outcome == "better" and not _doubt_about_cost(search, comparison)
+    cost = _cost(search, report, comparison)
     report = replace(
         report,
         status="tuned",
@@ -120,11 +93,10 @@ def _result_of(search: Search, comparison: ComparisonReport | None) -> TuningRep
         trade_offs=tuple(_trade_offs(search)),
         unchecked=tuple(search.unchecked),
         containers=tuple(_containers(search, confirmed, changes)),
-        saving=round(-cost.median, 2) if cost and is_saving else None,
+        saving=round(cost.saving, 2) if cost.saving > 0 else None,
     )
-    repaired = [search.subjects[change.subject] for change in changes if change.is_repair]
-    side_effects = [*_about_drills(search), *_side_effects(search, comparison), *in_batches(report)]
-    return with_summary(report, repaired, _cost_effect(search, report, comparison), side_effects)
+    side_effects = [*_about_drills(search), *_side_effects(search, comparison), *sentences.in_batches(report)]
+    return sentences.with_advice(report, search.subjects, cost, side_effects)
 
 
 def _containers(search: Search, confirmed: Confirmed, changes: Sequence[ChangeReport]) -> list[ContainerAdvice]:
@@ -136,10 +108,6 @@ def _containers(search: Search, confirmed: Confirmed, changes: Sequence[ChangeRe
         replica_ratio = after / before if before and subject.is_searched(setting) else 1.0
         rows += containers_of(subject, setting, replica_ratio, shares.get(name, 0.0))
     return sorted(rows, key=lambda row: -row.share)
-
-
-def _cost_difference(comparison: ComparisonReport) -> Difference | None:
-    return next((found for found in comparison.differences if found.metric == "costPerMonth"), None)
 
 
 def _doubt_about_cost(search: Search, comparison: ComparisonReport) -> str:
@@ -162,24 +130,11 @@ def _about_drills(search: Search) -> Iterator[str]:
         )
 
 
-def _by_hand(search: Search) -> Iterator[Note]:
-    if search.confirmed is not None:
-        yield from release_notes(search.changes(search.confirmed.advice))
-    yield from operator_notes(search.inventory, search.lookback, search.rules)
-    yield from _job_notes(search)
-    for name, subject in search.subjects.items():
-        yield from (Note(subject=name, reason=text) for text in subject.sizing.by_hand)
-
-
-def _job_notes(search: Search) -> Iterator[Note]:
-    """Yield the advice for one-off pods that is neither among the confirmed changes nor was refuted by a run."""
-    for group, text in search.job_groups.shortages.items():
-        yield Note(subject=group, reason=text)
-    advised = {change.subject for change, _ in search.confirmed.advice.cluster} if search.confirmed else set()
-    for change in search.job_groups.changes:
-        if change.subject not in advised and described(change) not in {*search.dropped, *search.opportunities}:
-            edits = ", ".join(edit.text for edit in change.edits)
-            yield Note(subject=change.subject, reason=f"{edits} would cover its largest runs; no run showed a saving")
+def _by_hand(search: Search) -> tuple[Note, ...]:
+    changes = search.changes(search.confirmed.advice) if search.confirmed else []
+    advised, refuted = {change.subject for change in changes}, {*search.dropped, *search.opportunities}
+    jobs = [job for job in search.job_groups.changes if job.subject not in advised and described(job) not in refuted]
+    return *notes_of(search.job_groups.shortages), *sentences.by_hand(search, search.subjects, changes, jobs)
 
 
 def _parts(runs: Sequence[Run]) -> list[Figures]:
@@ -243,48 +198,47 @@ def _reason(search: Search, change: Change, confirmed: Confirmed) -> str:
     if subject.is_searched(setting) and subject.workload.scales_on_queue:
         ratio = after.replica_hours / before.replica_hours
         on_queue = queue_effect(subject.workload, confirmed.todays[0], confirmed.runs[0], ratio)
-    return saving_reason(subject, setting, before, after, on_queue)
+    return sentences.saving_reason(subject, setting, before, after, on_queue)
 
 
-def _cost_effect(search: Search, report: TuningReport, comparison: ComparisonReport) -> CostEffect:
+def _cost(search: Search, report: TuningReport, comparison: ComparisonReport) -> Cost:
     before, after = report.totals
-    cost = _cost_difference(comparison)
+    shown = f"runs show {percent(after.cost / before.cost - 1)}" if before.cost else ""
     if doubt := _doubt_about_cost(search, comparison):
-        shown = f" (the runs show {percent(after.cost / before.cost - 1)})" if before.cost else ""
-        return CostEffect(basis=f"The effect on cost is not evaluated{shown}: {doubt}.")
+        return Cost(doubt=f"{doubt}. The {shown}" if shown else doubt)
+    cost = next((found for found in comparison.differences if found.metric == "costPerMonth"), None)
     if cost is not None and cost.outcome in {"better", "worse"}:
-        clause = monthly_clause(-cost.median, cost.share or 0.0, report.currency, is_estimate=comparison.is_estimate)
-        return CostEffect(clause)
+        return Cost(-cost.median, cost.share or 0.0, comparison.is_estimate)
     if not has_autoscaler(search.trials.today):
-        return CostEffect(basis="The cost stays, because no node autoscaler adds or removes nodes.")
-    if abs(after.cost - before.cost) > SAME_COST * before.cost:
-        return CostEffect(basis=f"The change in cost, {percent(after.cost / before.cost - 1)}, is inconclusive.")
-    return CostEffect(basis="The cost stays, because the same nodes run.")
+        return Cost(has_autoscaler=False)
+    if shown and abs(after.cost - before.cost) > SAME_COST * before.cost:
+        return Cost(doubt=f"the {shown}, which may be chance")
+    return Cost()
 
 
 def _side_effects(search: Search, comparison: ComparisonReport) -> list[str]:
     """Say what gets worse for the advice."""
     assert search.confirmed is not None
-    sentences = []
+    lines = []
     accepted = search.judge.accepted_downtime(*search.confirmed[:3])
     if down := [
         Key.parse(name).path for name in sorted(accepted, key=lambda name: -accepted[name]) if accepted[name] > 0
     ]:
-        sentences.append(
+        lines.append(
             f"Removing nodes evicts workloads that have no spare replica. So {some_of(down, 2)} "
             f"{'is' if len(down) == 1 else 'are'} down up to {seconds(max(accepted.values()))} longer in all. "
             "Add a replica and a PDB, or refuse that with --allow downtime=0s."
         )
     waits = search.judge.accepted_waits(search.confirmed.todays, search.confirmed.runs)
     if late := [Key.parse(name).path for name, added in waits.items() if added >= _NOTICEABLE]:
-        sentences.append(f"Jobs of {some_of(late, 2)} wait up to {seconds(max(waits.values()))} longer for a node.")
+        lines.append(f"Jobs of {some_of(late, 2)} wait up to {seconds(max(waits.values()))} longer for a node.")
     for ruling in comparison.rulings_of(TUNED, "price"):
         if family_of(ruling.metric) == "workRepeated":
-            sentences.append(f"Evicted jobs begin again, which {ruling.text}.")
+            lines.append(f"Evicted jobs begin again, which {ruling.text}.")
             break
     if comparison.review is not None:
-        sentences += slower_rollouts(comparison.review.slowed)
-    return sentences
+        lines += sentences.slower_rollouts(comparison.review.slowed)
+    return lines
 
 
 def _unconfirmed(search: Search) -> str:
@@ -304,14 +258,14 @@ def _replica_ratios(search: Search) -> dict[str, float]:
 def _caveats(search: Search, comparison: ComparisonReport) -> Iterator[str]:
     last = comparison.candidates[-1]
     if worst := next((each for each in last.findings if each.cost.unserved), None):
-        yield f"No request or limit repairs this: {sentence(worst)}."
+        yield f"No request or limit repairs this: {brief_of(worst)}"
     if not _doubt_about_cost(search, comparison) and (spread := cost_range(comparison, TUNED)):
         yield spread
     for premise in comparison.premises:
         yield f"Assumed: {premise}"
     ratios = _replica_ratios(search)
-    yield from usage_caveats(search.trials.today, search.subjects, ratios, search.lookback, search.rules)
+    yield from sentences.usage_caveats(search.trials.today, search.subjects, ratios, search.lookback, search.rules)
     if comparison.is_estimate:
-        yield estimated_prices(search.lookback)
+        yield sentences.estimated_prices(search.lookback)
     if search.rules.trials is not None and search.tried >= search.rules.trials:
-        yield "All trials were used; more of them may find more."
+        yield "All trials were used. More of them may find more."

@@ -11,6 +11,7 @@ from .figures import GIB
 from .finalists import is_worthwhile
 from .floors import Floors, growth_floors, request_floors, todays_limits
 from .held_back import held_back, opportunity, why_held
+from .holds import joined
 from .result import Note
 from .rules import Rules
 from .settings import Setting
@@ -64,7 +65,7 @@ def operator_notes(inventory: Inventory, lookback: Lookback | None, rules: Rules
         held = list(held_back(limited, use, sizing, rules))
         clauses += [*sizing.by_hand, *filter(None, (why_held(workload, held), opportunity(workload, held)))]
         if clauses:
-            yield Note(subject=owner, reason="; ".join(clauses))
+            yield Note(subject=owner, reason=joined(*clauses))
 
 
 def _edits(workload: Workload, before: Setting, after: Setting) -> str:

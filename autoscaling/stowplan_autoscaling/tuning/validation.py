@@ -14,6 +14,7 @@ from .changes import Change
 from .checks import Compared, Harm, risks
 from .figures import Figures
 from .finalists import WORTHWHILE, Subject
+from .holds import joined
 from .rules import Rules
 from .settings import Setting
 from .trials import Run
@@ -150,7 +151,7 @@ class Judge:
             elif setting != repaired:
                 self.dropped[SMALLER.format(name)], settings[name] = harm.text, repaired
             else:
-                faults = "; ".join(subject.sizing.faults)
+                faults = joined(*subject.sizing.faults)
                 self.dropped[f"repair of {name}"], settings[name] = f"{faults}, but with more, {harm.text}", today
         return self.advice(settings)
 

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import Final
 
-from stowplan_autoscaling.answers.sentences import as_sentences
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.wording import amount, counted, percent, seconds
 from stowplan_autoscaling.experiment.wording.parts import coverage_lines
 from stowplan_autoscaling.inputs.keys import Key
@@ -43,16 +43,16 @@ def effect(change: Change, before: Run, after: Run, harms: Sequence[str], doubt:
     """Say what a change that is not advised did in a trial, and what it assumes."""
     if change.opportunity in {SPOT, ARM64} and after.searched.cost == before.searched.cost:
         return (
-            f"no figure, as no cheaper {change.opportunity} node was launched; the catalog must have one that the "
+            f"no figure, as no cheaper {change.opportunity} node was launched. The catalog must have one that the "
             "pool's other requirements allow"
         )
     cost = percent(after.searched.cost / before.searched.cost - 1) if before.searched.cost else "unknown"
-    sentences = ["; ".join([f"cost {cost}", churn(before, after), *harms[:1]]), change.manual.rstrip(".")]
+    clauses = [*harms[:1], change.manual]
     if doubt:
-        sentences.append(f"It is not advised, as {doubt}")
+        clauses.append(f"It is not advised, as {doubt}")
     elif change.opportunity != BALANCED:
-        sentences.append(f"--include {change.opportunity} patches it if it harms nothing")
-    return ". ".join(filter(None, sentences))
+        clauses.append(f"--include {change.opportunity} patches it if it harms nothing")
+    return f"cost {cost}, {churn(before, after)}. {sentence(*clauses)}".strip()
 
 
 def evidence(report: TuningReport) -> str:
@@ -64,7 +64,7 @@ def evidence(report: TuningReport) -> str:
         held_out += " of that day and the most demanding day"
     smoothing = ""
     if report.risk_resolution:
-        smoothing = f" That is in means over {seconds(report.risk_resolution)}; shorter bursts add to both."
+        smoothing = f" That is in means over {seconds(report.risk_resolution)}. Shorter bursts add to both."
     if report.is_quick:
         runs = "No workload needed a run"
         if report.seeds:
@@ -82,7 +82,7 @@ def how_to_resume(report: TuningReport) -> str:
     """Say how to finish a search that was cut short."""
     if not report.unfinished:
         return ""
-    remedy = "The same command resumes; a run that did not fit needs a larger --budget."
+    remedy = "The same command resumes. A run that did not fit needs a larger --budget."
     if report.status == "tuned" and not report.unchecked:
         return f"This advice is validated and drilled, but the search for more was cut short. {remedy}"
     return remedy
@@ -91,8 +91,8 @@ def how_to_resume(report: TuningReport) -> str:
 def notes(report: TuningReport) -> list[tuple[str, list[str]]]:
     """Return the report's lists of notes that are not empty, with their headings."""
     found = (
-        (BY_HAND, [as_sentences(f"{each.subject}: {each.manual}") for each in report.changes if each.manual]),
-        (ELSEWHERE, [as_sentences(f"{each.subject}: {each.reason}") for each in report.by_hand]),
+        (BY_HAND, [sentence(f"{each.subject}: {each.manual}") for each in report.changes if each.manual]),
+        (ELSEWHERE, [sentence(f"{each.subject}: {each.reason}") for each in report.by_hand]),
         ("Opportunities", _by_reason(report.opportunities)),
         ("Left out", _by_reason(report.left_out)),
         ("Dropped", _by_reason(report.dropped)),
@@ -110,5 +110,5 @@ def _by_reason(found: Sequence[Note]) -> list[str]:
     for reason, names in subjects.items():
         first, others = names[:_NAMED_FIRST], [Key.parse(name).path or name for name in names[_NAMED_FIRST:]]
         also = f" The same holds for {some_of(others, _MOST_NAMED)}." if others else ""
-        lines.append(as_sentences(f"{', '.join(first)}: {reason}") + also)
+        lines.append(sentence(f"{', '.join(first)}: {reason}") + also)
     return lines

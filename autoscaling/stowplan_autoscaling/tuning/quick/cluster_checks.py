@@ -17,6 +17,7 @@ from stowplan_autoscaling.experiment.static_checks import static_findings
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.results.review import StaticFinding
+from stowplan_autoscaling.tuning.holds import joined
 from stowplan_autoscaling.tuning.rules import Rules
 from stowplan_autoscaling.tuning.trials import Trial, Trials
 from stowplan_autoscaling.tuning.validation import SMALLER
@@ -69,7 +70,7 @@ class ClusterChecks:
         if effect.is_saving and not (objection.to_growth and repair.grows):
             self.effects[name], self.left_out[SMALLER.format(name)] = repair, objection.reason
         else:
-            faults = "; ".join(effect.subject.sizing.faults)
+            faults = joined(*effect.subject.sizing.faults)
             self.effects[name] = effect.undone()
             self.left_out[_REPAIR.format(name)] = f"{faults}, but with more, {objection.reason}"
 

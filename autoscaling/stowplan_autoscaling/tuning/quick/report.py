@@ -24,13 +24,11 @@ from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.tuning import sentences
 from stowplan_autoscaling.tuning.changes import CURRENT, TUNED, batches_of
 from stowplan_autoscaling.tuning.cluster import has_autoscaler
-from stowplan_autoscaling.tuning.containers import containers_of, present_requests
+from stowplan_autoscaling.tuning.containers import containers_of
 from stowplan_autoscaling.tuning.figures import Demanded, Use, total, use_between
 from stowplan_autoscaling.tuning.job_groups import JobGroups
-from stowplan_autoscaling.tuning.releases import release_notes
-from stowplan_autoscaling.tuning.result import SCHEMA, ChangeReport, ContainerAdvice, Note, Point, TuningReport
-from stowplan_autoscaling.tuning.sentences import CostEffect
-from stowplan_autoscaling.tuning.unpatched import operator_notes
+from stowplan_autoscaling.tuning.result import ChangeReport, ContainerAdvice, Point, TuningReport
+from stowplan_autoscaling.tuning.sentences import Cost, notes_of
 
 from .drains import evicted_workloads
 from .effects import Effect, changes_in, cluster_with
@@ -42,7 +40,7 @@ _HOUR: Final = 3600
 
 def quick_report(search: QuickSearch, effects: Mapping[str, Effect]) -> TuningReport:
     """Return the report of a search's provisional or final effects."""
-    return sentences.with_history(_Reporter(search, effects).report(), search.lookback, search.rules)
+    return _Reporter(search, effects).report()
 
 
 def quick_comparison(search: QuickSearch, report: TuningReport) -> ComparisonReport:
@@ -77,38 +75,30 @@ class _Reporter:
 
     def report(self) -> TuningReport:
         search, loaded, small = self._search, self._loaded, self._search.small
-        history = search.lookback.seconds if search.lookback else self._length
         jobs = JobGroups(loaded, search.rules, search.lookback)
-        report = TuningReport(
-            schema=SCHEMA,
-            name=loaded.name,
+        by_hand = sentences.by_hand(search, self._subjects, self._changes, jobs.changes)
+        report = replace(
+            sentences.new_report(search, self._subjects),
             status="unconfirmed" if small and small.confirmed is None else "nothing to change",
-            summary="",
             currency=loaded.prices.currency if loaded.has_prices else "",
-            searched=search.trials.split,
-            held_out=self._length - search.trials.split,
             seeds=len(small.confirmed.todays) if small and small.confirmed else 0,
             screened=len(self._effects.keys() - search.reach) + (small.screened if small else 0),
             trials=small.tried if small else 0,
             totals=self._points(0.0, self._old_use, self._new_use),
-            dropped=_notes(search.dropped),
-            left_alone=_notes(search.left_alone | jobs.left_alone),
-            left_out=_notes(search.left_out),
+            left_alone=notes_of(search.left_alone | jobs.left_alone),
+            left_out=notes_of(search.left_out),
             unfinished=tuple(small.unfinished) if small else (),
             caveats=tuple(self._caveats()),
             backtest=search.backtest,
-            history=history,
-            requests=present_requests(search.inventory, self._subjects.values()),
-            risk_resolution=search.lookback.resolution if search.lookback else 0.0,
-            by_hand=tuple(self._by_hand(jobs)),
-            opportunities=_notes({name: subject.choice for name, subject in self._subjects.items() if subject.choice}),
+            by_hand=(*notes_of(jobs.shortages), *by_hand),
+            opportunities=notes_of({name: own.choice for name, own in self._subjects.items() if own.choice}),
             coverage=coverage_of(search.plan, {}, None),
             unchecked=_UNCHECKED,
             rollouts=rollouts_of([loaded]),
             is_quick=True,
         )
         if not self._changed:
-            return replace(report, summary=sentences.nothing_to_change(report, self._subjects))
+            return sentences.with_headline(report, sentences.nothing_to_change(report, self._subjects))
         shares, split = self._shares(), search.trials.split
         report = replace(
             report,
@@ -119,8 +109,7 @@ class _Reporter:
             batches=batches_of(self._changes),
             saving=round(self._saving * HOURS_PER_MONTH, 2) if self._saving > 0 else None,
         )
-        repaired = [self._subjects[change.subject] for change in report.changes if change.is_repair]
-        return sentences.with_summary(report, repaired, self._cost_effect(report), list(self._side_effects(report)))
+        return sentences.with_advice(report, self._subjects, self._cost(), list(self._side_effects(report)))
 
     def _uses(self, effects: Mapping[str, Effect], begin: float = 0.0) -> dict[str, Use]:
         uses = {}
@@ -179,17 +168,6 @@ class _Reporter:
         for name, effect in self._changed.items():
             yield from containers_of(effect.subject, effect.setting, self._replica_ratio(name), shares[name])
 
-    def _by_hand(self, jobs: JobGroups) -> Iterator[Note]:
-        search = self._search
-        yield from release_notes(self._changes)
-        yield from operator_notes(search.inventory, search.lookback, search.rules)
-        yield from _notes(jobs.shortages)
-        for change in jobs.changes:
-            edits = ", ".join(edit.text for edit in change.edits)
-            yield Note(subject=change.subject, reason=f"{edits} would cover its largest runs; no run has tried that")
-        for name, subject in self._subjects.items():
-            yield from (Note(subject=name, reason=text) for text in subject.sizing.by_hand)
-
     def _caveats(self) -> Iterator[str]:
         search = self._search
         replica_ratios = {name: self._replica_ratio(name) for name in self._changed}
@@ -206,22 +184,16 @@ class _Reporter:
         yield from sentences.slower_rollouts(self._search.slowed)
         yield from sentences.in_batches(report)
 
-    def _cost_effect(self, report: TuningReport) -> CostEffect:
+    def _cost(self) -> Cost | None:
         saving = self._search.saving
         if saving is None:
-            return sentences.UNPRICED
-        if saving.doubt:
-            return CostEffect(basis=f"The effect on cost is not estimated: {saving.doubt}.")
-        if not has_autoscaler(self._loaded):
-            return CostEffect(basis="The cost stays, because no node autoscaler adds or removes nodes.")
+            return None
+        if saving.doubt or not has_autoscaler(self._loaded):
+            return Cost(doubt=saving.doubt, has_autoscaler=False)
         if saving.hourly is None:
-            return CostEffect(basis="Only a replay can price that: give the patches to `stowplan plan --patch`.")
+            return Cost(doubt="only a replay can price it. Give the patches to `stowplan plan --patch`")
         source = f"one run of {seconds(saving.run_seconds)}" if saving.run_seconds else "the requests"
-        if not saving.hourly:
-            return CostEffect(basis=f"The cost stays, going by {source}.")
-        monthly = saving.hourly * HOURS_PER_MONTH
-        clause = sentences.monthly_clause(monthly, saving.share, report.currency, is_estimate=True)
-        return CostEffect(clause, f"The {'saving' if monthly > 0 else 'added cost'} is from {source}.")
+        return Cost(saving.hourly * HOURS_PER_MONTH, saving.share, is_estimate=True, source=source)
 
     @property
     def _may_remove_nodes(self) -> bool:
@@ -235,7 +207,3 @@ class _Reporter:
         placement = self._after.placement
         evicted = {name for hold in pool_holds(self._after) for name in evicted_workloads(placement, hold)}
         return [Key.parse(name).path for name in without_spare_replica(self._loaded) if name in evicted]
-
-
-def _notes(reasons: Mapping[str, str]) -> tuple[Note, ...]:
-    return tuple(Note(subject=subject, reason=reason) for subject, reason in reasons.items())
