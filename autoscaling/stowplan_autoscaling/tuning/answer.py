@@ -39,11 +39,14 @@ _SHORTER: Final = 0.5
 def provisional_answer(report: TuningReport) -> Answer:
     """Return the result and the largest changes of advice that is not checked yet."""
     report = RealNames(report.rollouts).view(report)
-    return Answer("provisional advice", [_headline(report)[0], replace(_requests(report), most=_EARLY_ROWS)])
+    return Answer("provisional advice", [_headline(report), replace(_requests(report), most=_EARLY_ROWS)])
 
 
-def answer_of(report: TuningReport, command: str = "stowplan tune") -> Answer:
-    """Return the result, the changes, and then the notes. `command` checks what a quick search did not."""
+def answer_of(report: TuningReport, command: str = "stowplan tune", *, offers_merge: bool = False) -> Answer:
+    """Return the result, the changes, and then the notes.
+
+    `command` checks what a quick search did not. With `offers_merge`, the next step is its --merge-into.
+    """
     report = RealNames(report.rollouts).view(report)
     repairs = [_repair(report, change) for change in report.changes if change.is_repair]
     savings = [
@@ -52,12 +55,13 @@ def answer_of(report: TuningReport, command: str = "stowplan tune") -> Answer:
         if not change.is_repair
     ]
     blocks: list[Block] = [
-        *_headline(report),
+        _headline(report),
+        Paragraph(_about_cost(report), is_apart=True),
         Listing("Repairs", repairs, most=_CHANGES, least=2),
-        Listing("Side effects", report.side_effects),
         _requests(report),
         _autoscalers(report),
         Listing("Other changes", _other_changes(report), most=_CHANGES, least=_NOTES),
+        Listing("Side effects", report.side_effects),
     ]
     for title, items in notes(report):
         if title == COVERAGE:
@@ -68,11 +72,12 @@ def answer_of(report: TuningReport, command: str = "stowplan tune") -> Answer:
         else:
             # What the patches need from the user is never cut.
             blocks.append(Listing(title, items, most={BY_HAND: None, ELSEWHERE: _CHANGES}.get(title, _NOTES)))
-    checked, caveats = _checked(report, command), report.caveats
+    doubts = _doubts(report, command)
     blocks += [
-        Listing("Checked", [*checked, *caveats], most=len(checked) + 1, least=max(len(checked), 1)),
+        Listing("Not certain", [*doubts, *report.caveats], most=len(doubts) + 1, least=max(len(doubts), 1)),
         Table("Reasons for the savings", _REASONS, savings, is_folded=True),
-        Listing("Evidence", [totals(report), evidence(report)] if report.status == "tuned" else [], is_folded=True),
+        Listing("Evidence", _evidence(report), is_folded=True),
+        _next_step(report, command if offers_merge else ""),
     ]
     title = "tuning advice" if report.name == WRITTEN_NAME else f"tuning {report.name}"
     if report.is_quick:
@@ -82,34 +87,49 @@ def answer_of(report: TuningReport, command: str = "stowplan tune") -> Answer:
     return Answer(title, blocks, lines=_LINES)
 
 
-def _headline(report: TuningReport) -> list[Paragraph]:
-    """Return the headline, and what else must be read before the changes."""
-    rest = report.cost_basis if report.saving is None else ""
+def _headline(report: TuningReport) -> Paragraph:
     # A report of an earlier release may have only its summary.
-    headline = Paragraph(report.headline or report.summary, "headline")
-    return [headline, Paragraph(sentence(rest, how_to_resume(report)), is_apart=True)]
+    return Paragraph(report.headline or report.summary, "headline")
 
 
-def _checked(report: TuningReport, command: str) -> list[str]:
-    """Return how the figures were made, and what was not tested."""
-    has_cost_doubt = bool(report.cost_basis) and report.saving is None
-    lines = [] if has_cost_doubt else [report.cost_basis]
-    # A close match of the totals would contradict a doubt about the cost.
-    if report.backtest and (not has_cost_doubt or is_poor(report.backtest)):
-        lines = [" ".join([*lines, backtest_sentence(report.backtest)])]
-    if report.repair_cost is not None and report.repair_cost > 0:
-        lines.append(f"The repairs alone add {money(report.repair_cost, report.currency)} a month.")
-    if report.headline:
-        lines.append(report.notice)
+def _doubts(report: TuningReport, command: str) -> list[str]:
+    """Return what could change the decision to adopt the advice."""
+    lines = [report.notice] if report.headline else []
+    if report.backtest and is_poor(report.backtest):
+        lines.append(backtest_sentence(report.backtest))
     if report.is_quick:
         if any(row.hpa_edits for row in report.containers):
             lines.append("The new HPA settings were not tested for a lost node.")
         *others, last = report.unchecked
-        what = "them, and what is left out," if report.left_out else "them"
-        lines.append(
-            sentence(f"{', '.join(others)} and {last} were not checked", f"`{command}` checks {what} and the saving")
-        )
+        what = "them, and what is left out" if report.left_out else "them"
+        lines.append(sentence(f"{', '.join(others)} and {last} were not checked", f"`{command}` checks {what}"))
     return [line for line in lines if line]
+
+
+def _about_cost(report: TuningReport) -> str:
+    """Return why the headline has no saving, and what the repairs cost."""
+    clauses = [report.cost_basis] if report.saving is None else []
+    if report.repair_cost is not None and report.repair_cost > 0:
+        clauses.append(f"the repairs alone add {money(report.repair_cost, report.currency)} a month")
+    return sentence(*clauses)
+
+
+def _evidence(report: TuningReport) -> list[str]:
+    lines = [totals(report), evidence(report)] if report.status == "tuned" else []
+    if report.saving is not None:
+        lines.append(report.cost_basis)
+    if report.backtest and not is_poor(report.backtest):
+        lines.append(backtest_sentence(report.backtest))
+    return [line for line in lines if line]
+
+
+def _next_step(report: TuningReport, command: str) -> Paragraph:
+    if resume := how_to_resume(report):
+        return Paragraph(resume, is_apart=True)
+    if not command:
+        return Paragraph("")
+    command += " --quick --merge-into FOLDER" if report.is_quick else " --merge-into FOLDER"
+    return Paragraph(f"Next: write the advice into the folder of your manifests: `{command}`", is_apart=True)
 
 
 def _repair(report: TuningReport, change: ChangeReport) -> str:

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 
 _FEWER: Final = 0.95
 _UNEVEN: Final = 1.5
+_NOTICEABLE: Final = 0.005
 
 
 class Cost(NamedTuple):
@@ -102,25 +103,33 @@ def with_advice(
 ) -> TuningReport:
     """Return the report of some advice with its sentences. Provisional advice has no `cost`."""
     repaired = [subjects[change.subject] for change in report.changes if change.is_repair]
-    has_cuts = len(repaired) < len(report.changes)
-    clauses = []
     if cost and cost.saving:
         size = f"{money(abs(cost.saving), report.currency)} a month ({share_of(cost.share)})"
-        clauses.append(f"{'saves' if cost.saving > 0 else 'adds'} {'an estimated ' if cost.is_estimate else ''}{size}")
-    elif has_cuts:
-        clauses.append("frees room")
+        clauses = [f"{'saves' if cost.saving > 0 else 'adds'} {'an estimated ' if cost.is_estimate else ''}{size}"]
+    else:
+        clauses = list(_changed_requests(report))
     if repaired:
         clauses.append(f"repairs {'one workload' if len(repaired) == 1 else counted(len(repaired), 'workload')}")
-    headline = f"This advice {', and '.join(clauses)}."
+    *others, last = clauses or ["hardly changes the total requests"]
+    effect = f"{', '.join(others)}, and {last}" if others else last
+    headline = f"This advice {effect}."
     if report.unchecked and not report.is_quick:
         headline = f"Not fully checked: {' and '.join(report.unchecked)} did not finish. {headline}"
     elif report.trade_offs:
-        headline += f" It makes {counted(len(report.trade_offs), 'drill')} worse."
-    elif cost and not cost.saving and has_cuts:
-        headline += " No saving is shown."
+        headline = f"Caution: this advice makes {counted(len(report.trade_offs), 'drill')} worse. It {effect}."
     report = replace(report, cost_basis=_cost_basis(cost) if cost else "", side_effects=tuple(side_effects))
     repairs = _repairs(repaired, report) if repaired else ""
     return with_headline(report, headline, repairs, totals(report), report.cost_basis, *side_effects)
+
+
+def _changed_requests(report: TuningReport) -> Iterator[str]:
+    """Yield a clause for each resource whose total requests change noticeably."""
+    before, after = report.totals
+    for resource, old, new in (("CPU", before.cpu, after.cpu), ("memory", before.memory, after.memory)):
+        if new and not old:
+            yield f"adds {resource} requests"
+        elif abs(new - old) > _NOTICEABLE * old:
+            yield f"{'raises' if new > old else 'lowers'} {resource} requests by {share_of(new / old - 1)}"
 
 
 def _cost_basis(cost: Cost) -> str:

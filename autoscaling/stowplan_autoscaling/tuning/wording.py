@@ -82,10 +82,9 @@ def how_to_resume(report: TuningReport) -> str:
     """Say how to finish a search that was cut short."""
     if not report.unfinished:
         return ""
-    remedy = "The same command resumes. A run that did not fit needs a larger --budget."
     if report.status == "tuned" and not report.unchecked:
-        return f"This advice is validated and drilled, but the search for more was cut short. {remedy}"
-    return remedy
+        return "Next: this advice is fully checked. To search for more, run the same command with a larger --budget."
+    return "Next: run the same command again, which resumes. A run that did not fit needs a larger --budget."
 
 
 def notes(report: TuningReport) -> list[tuple[str, list[str]]]:

@@ -126,7 +126,7 @@ class _Terminal(Listener):
     def early_advice(self, report: TuningReport) -> None:
         text = StringIO()
         print_answer(provisional_answer(report), text, {})
-        self.display.note("provisional: this advice is from the recorded usage, and is not checked yet")
+        self.display.note("so far: this advice is from the recorded usage, and is not checked yet")
         self.display.show(text.getvalue().rstrip())
         if not self._is_quick:
             self.display.note("the whole cluster runs now, and decides. --quick would check this advice without that")
@@ -155,7 +155,8 @@ def _print(result: TuningReport, options: Mapping[str, Any]) -> None:
             if (root / COMPARISON_FILE).exists() and not options["no_report"]:
                 paths["report"] = str(root / REPORT_PAGE)
             command = shlex.join(["stowplan", "tune", *options["repeated_options"]])
-            print_answer(answer_of(result, command), sys.stdout, paths, details=options["details"])
+            answer = answer_of(result, command, offers_merge=has_patches and options.get("merge_into") is None)
+            print_answer(answer, sys.stdout, paths, details=options["details"])
         elif options["output"] == "markdown":
             click.echo(markdown(answer_of(result)).encode(), nl=False)
         elif options["output"] == "csv":

@@ -1,6 +1,7 @@
 """`tune --quick` sizes from usage, runs only what scales, and leaves out what only the whole cluster could clear."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -45,6 +46,17 @@ def edits(changes):
 
 def reasons(notes):
     return " ".join(f"{note.subject}: {note.reason}" for note in notes)
+
+
+def test_without_a_price_the_headline_follows_the_total_requests(tmp_path):
+    objects = [deployment("web"), deployment("cache", memory="128Mi")]
+    demand = [usage("web", 0.1), usage("cache", 0.4, memoryPerCore="8Gi")]
+    report = quick(tmp_path, simulation(objects, demand))
+    before, after = report.totals
+    assert after.cpu < before.cpu
+    assert after.memory > 2 * before.memory
+    pattern = r"This advice lowers CPU requests by \d+%, raises memory requests by \d+%, and repairs one workload\."
+    assert re.fullmatch(pattern, report.headline)
 
 
 @pytest.mark.smoke

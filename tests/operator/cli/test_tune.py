@@ -46,7 +46,7 @@ def test_the_results_are_an_ordinary_comparison_and_too_small_a_budget_leaves_no
     out = tmp_path / "out"
     done = invoke("tune", "-f", source, "--trials", "2", "--jobs", "1", "--results", out)
     assert "Only 30 min of history, so the advice includes 30% more headroom" in " ".join(done.stdout.split())
-    assert done.stdout.startswith("This advice frees room. No saving is shown.")
+    assert done.stdout.startswith("This advice lowers ")
     assert len(done.stdout.splitlines()) <= 40
     page = (out / "report.html").read_text()
     assert "Cost against risk" in page
