@@ -296,6 +296,33 @@ def test_a_merge_into_a_stored_component_keeps_its_patches_and_the_users_edit(re
     assert "3Gi" in patch.read_text()
 
 
+@pytest.fixture
+def release_9(release_5):
+    with tarfile.open(HERE / "0.9.0.tar.gz") as archive:
+        archive.extractall(release_5, filter="data")
+    return release_5
+
+
+def test_stored_results_with_events_open(release_9):
+    folder = release_9 / "events-0.9"
+    report = read_comparison((folder / "comparison.json").read_bytes())
+    write_report(report, str(folder), str(release_9 / "opened.html"))
+    (stored_finding, *_) = json.loads((folder / "comparison.json").read_text())["candidates"][0]["findings"]
+    assert report.candidates[0].findings[0].code == stored_finding["code"]
+
+
+@pytest.mark.slow
+def test_the_stored_undo_of_a_file_is_read_as_an_undo(release_9):
+    assert "the cluster has none of the edits" in " ".join(plan_with_patches(release_9, "undo-0.9").split())
+
+
+@pytest.mark.slow
+def test_a_merge_into_stored_manifests_keeps_the_users_edit(release_9):
+    options = ("--merge-into", release_9 / "plain-0.9", "--results", release_9 / "again", "--no-report")
+    stowplan("tune", "--quick", "--snapshot", release_9 / "bookshop-0.5.stowplan", *options)
+    assert "900m" in (release_9 / "plain-0.9/search.yaml").read_text()
+
+
 def test_a_stored_drill_opens(tmp_path):
     with tarfile.open(HERE / "0.2.0.tar.gz") as archive:
         archive.extractall(tmp_path, filter="data")
