@@ -10,7 +10,7 @@ permissions:
 jobs:
   ci:
     uses: ./.github/workflows/ci.yaml
-  # Each architecture is built on its own hardware.
+  # Each architecture is built on its own hardware. The published tag keeps the attestations of both images.
   image:
     needs: ci
     strategy:
@@ -33,9 +33,10 @@ jobs:
         REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
       run: |
         image="${REGISTRY:?set the variable REGISTRY}/stowplan:$GITHUB_SHA-$ARCHITECTURE"
-        docker build --file deploy/image/Dockerfile --tag "$image" .
         docker login "${REGISTRY%%/*}" --username "$REGISTRY_USER" --password-stdin <<<"$REGISTRY_PASSWORD"
-        docker push "$image"
+        # Docker's default builder cannot attach a bill of materials or provenance.
+        docker buildx create --driver docker-container --use
+        docker buildx build --file deploy/image/Dockerfile --tag "$image" --sbom=true --provenance=mode=max --push .
   release:
     needs: image
     runs-on: ubuntu-24.04

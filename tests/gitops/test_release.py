@@ -40,6 +40,15 @@ def test_the_published_tag_joins_an_image_for_each_architecture():
     assert built == re.findall(r"\$GITHUB_SHA-(\w+)", script) == ["amd64", "arm64"]
 
 
+def test_the_image_is_pushed_with_its_bill_of_materials_and_its_provenance():
+    """`docker push` would drop both, so the builder itself must push, after the login."""
+    (workflow,) = read(REPOSITORY / ".github/workflows/release.yaml")
+    *_, login, _, builder, build = workflow["jobs"]["image"]["steps"][-1]["run"].splitlines()
+    assert login.startswith("docker login ")
+    assert "--driver docker-container" in builder
+    assert {"--sbom=true", "--provenance=mode=max", "--push"} <= set(build.split())
+
+
 def test_nothing_is_published_before_all_of_ci_has_passed():
     (workflow,) = read(REPOSITORY / ".github/workflows/release.yaml")
     needs = {name: job.get("needs") for name, job in workflow["jobs"].items()}
