@@ -19,6 +19,7 @@ from stowplan_autoscaling.spec.gap_codes import gaps_text
 from stowplan_autoscaling.spec.measures import measures_text
 from stowplan_autoscaling.spec.schema import reference_text
 from stowplan_operator.cli import cli
+from stowplan_operator.cli.options.full_help import ask_for_full_help
 from stowplan_operator.resources.node_pool import NodePool
 from stowplan_operator.resources.reference import profile_reference
 from stowplan_operator.scaling_tests.spec import ScalingTest
@@ -46,7 +47,9 @@ def _help_texts(context: click.Context) -> str:
 
 
 def _commands() -> str:
-    return _help_texts(click.Context(cli, None, "stowplan", terminal_width=100, **cli.context_settings))[:-1]
+    context = click.Context(cli, None, "stowplan", terminal_width=100, **cli.context_settings)
+    ask_for_full_help(context)
+    return _help_texts(context)[:-1]
 
 
 def _python_api() -> str:

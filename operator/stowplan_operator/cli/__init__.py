@@ -13,6 +13,7 @@ import click
 from stowplan_scheduler import __version__
 
 from .application import Application, CommandSource, ignore_lost_log
+from .options.full_help import full_help_option
 
 _SECTIONS = {
     "Ask about your cluster (read-only)": {
@@ -41,8 +42,9 @@ _SECTIONS = {
         "completion": "print the completion script for bash, zsh or fish",
     },
 }
+_RARELY_NEEDED = ("demo", "worker", "crds", "story", "bench")
 COMMANDS = tuple(
-    CommandSource(name, f"stowplan_operator.cli.{name}", summary, section)
+    CommandSource(name, f"stowplan_operator.cli.{name}", summary, section, is_common=name not in _RARELY_NEEDED)
     for section, summaries in _SECTIONS.items()
     for name, summary in summaries.items()
 )
@@ -52,6 +54,7 @@ COMMANDS = tuple(
 @click.command(
     cls=Application,
     commands_from=COMMANDS,
+    params=[full_help_option(f"Also list the commands {', '.join(_RARELY_NEEDED)}.")],
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
     epilog="Exit codes: 0 success; 1 the command could not finish; 2 invalid input or arguments; 3 the result fails "
     "a gate, such as --fail-on. Each command's --help has the details.",

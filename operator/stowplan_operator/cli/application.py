@@ -16,6 +16,8 @@ import click
 
 from stowplan_autoscaling.one_line import one_line
 
+from .options.full_help import wants_full_help
+
 INTERRUPTED = 130
 """Exit code after Ctrl-C: 128 and the number of the signal, as shells do it."""
 
@@ -28,6 +30,8 @@ class CommandSource:
     module: str
     summary: str
     section: str = "Commands"
+    is_common: bool = True
+    """Whether --help lists the command. --help-all lists the others too."""
 
 
 class Failure(click.ClickException):
@@ -77,7 +81,8 @@ class Application(click.Group):
         sections: dict[str, list[tuple[str, str]]] = {}
         for name in self.list_commands(ctx):
             source = self._sources[name]
-            sections.setdefault(source.section, []).append((name, source.summary))
+            if source.is_common or wants_full_help(ctx):
+                sections.setdefault(source.section, []).append((name, source.summary))
         for title, rows in sections.items():
             with formatter.section(title):
                 formatter.write_dl(rows)

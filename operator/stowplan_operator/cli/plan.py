@@ -193,16 +193,20 @@ def plan(ctx: click.Context, /, **options: Any) -> None:
     without and with the change. Nothing is written to the cluster.
 
     \b
+    The answer about a change begins with one of these:
+      No harm found   nothing gets worse, or only while pods are replaced
+      Caution         a side effect lasts; read it before you apply the change
+      Harm            a workload would get less than it needs
+      Not evaluated   the effect of a part of the change is not known
+
+    \b
     Examples:
       stowplan plan --example
       stowplan plan --no-replay
-      stowplan plan
       stowplan plan --example --set hpa/storefront:target=70,80
       stowplan plan --set deploy/shop/web:cpu=500m --set nodepool/default:capacityType=spot
-      stowplan plan --patch stowplan-tune/patches
       stowplan plan --quick --set hpa/shop/web:target=80
       stowplan plan -f change.yaml
-      stowplan plan --migrate karpenter
       stowplan plan --base old.yaml -f new.yaml --fail-on harm,not-evaluated --max-cost-increase 5%
       kustomize build prod | stowplan plan -f - -o markdown --fail-on harm,not-evaluated
       stowplan plan --snapshot cluster.json.gz --prometheus-url http://127.0.0.1:9090

@@ -106,7 +106,7 @@ def test_without_arguments_the_help_is_shown() -> None:
     assert result.exit_code == 2
     assert "(read-only):\n  plan " in result.output
     changing = result.output.partition("(these change the cluster):\n")[2].partition("\n\n")[0]
-    assert [line.split()[0] for line in changing.splitlines()] == ["operator", "worker", "check"]
+    assert [line.split()[0] for line in changing.splitlines()] == ["operator", "check"]
 
 
 def test_a_command_whose_module_is_not_there_is_not_offered() -> None:

@@ -9,9 +9,22 @@ import click
 
 from stowplan_autoscaling.answers.gates import OF_COMPARISONS, CostLimit
 
+from .full_help import wants_full_help
 from .live import Command
 
 GATE_FAILED: Final = 3
+
+
+class _FailOnOption(click.Option):
+    """The option --fail-on, whose other conditions only --help-all lists."""
+
+    def get_help_record(self, ctx: click.Context) -> tuple[str, str] | None:
+        """Return the option's row in the help."""
+        record = super().get_help_record(ctx)
+        if record is None or wants_full_help(ctx):
+            return record
+        flags, _ = record
+        return flags, f"Exit with {GATE_FAILED} for these results. In CI, use harm,not-evaluated."
 
 
 def fail_on_option(conditions: Sequence[str] = OF_COMPARISONS) -> Callable[[Command], Command]:
@@ -25,7 +38,7 @@ def fail_on_option(conditions: Sequence[str] = OF_COMPARISONS) -> Callable[[Comm
         return chosen
 
     return click.option(
-        "--fail-on", multiple=True, callback=parse, metavar="LIST",
+        "--fail-on", cls=_FailOnOption, multiple=True, callback=parse, metavar="LIST",
         help=f"Exit with {GATE_FAILED} if the result is one of these, separated by commas: {', '.join(conditions)}.",
     )  # fmt: skip
 
