@@ -27,7 +27,9 @@ def flags_of(container):
     return operator.make_context("operator", container["args"][1:]).params
 
 
-@pytest.mark.parametrize(("runtime", "directory"), [("child", "default"), ("deployment", "separate-workers")])
+@pytest.mark.parametrize(
+    ("runtime", "directory"), [("child", "default"), ("deployment", "separate-workers"), ("none", "no-scheduler")]
+)
 def test_the_chart_renders_what_kustomize_does(runtime, directory):
     expected = kustomized(DEPLOY / "kustomize" / directory)
     del expected["Namespace stowplan-system"]

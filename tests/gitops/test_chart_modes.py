@@ -11,9 +11,10 @@ import yaml
 from deploy.linter import lint
 from deploy.manifests import grants
 from gitops.helm import DEPLOY, REPOSITORY, HelmError, kustomized, rendered
-from stowplan_operator.api.pool_rights import KWOK_POOLS, POOL_DRAINS, scale_rights
+from stowplan_operator.api.pool_rights import KWOK_POOLS, POOL_DRAINS, POOLS, scale_rights
+from stowplan_operator.api.rights import WITHOUT_SCHEDULER
 from stowplan_operator.cli.operator import operator
-from stowplan_operator.handlers.simulations.rights import SIMULATION_JOBS, SIMULATION_LIVE, SNAPSHOT
+from stowplan_operator.handlers.simulations.rights import SIMULATION_JOBS, SIMULATION_LIVE, SIMULATION_TTL, SNAPSHOT
 from support.expected_grants import expected
 
 pytestmark = pytest.mark.slow
@@ -51,6 +52,43 @@ def test_a_mode_adds_its_own_permissions_as_its_kustomize_components_do(values, 
     assert rendered({**values, "crds": {"enabled": False}}) == objects
     assert len(flags(objects)) == len(flags(rendered(SMALL))) + 1
     assert lint(objects.values()) == []
+
+
+def test_without_a_scheduler_only_stowplans_resources_and_events_are_written_outside_its_namespace():
+    objects = rendered({**SMALL, "workers": {"runtime": "none"}, "simulations": {"live": ON}})
+    granted = grants(objects.values(), "stowplan-operator")
+    assert granted == expected((*WITHOUT_SCHEDULER, *POOLS, *SIMULATION_TTL, *SIMULATION_LIVE))
+    writes = {(where, group, kind) for where, group, kind, verb, _ in granted if verb not in {"get", "list", "watch"}}
+    outside = {kind for where, group, kind in writes if where != "stowplan-system" and group != "stowplan.io"}
+    assert outside == {"events", "tokenreviews", "subjectaccessreviews"}
+    assert {kind for where, _, kind, verb, _ in granted if where == "stowplan-system" and verb == "create"} == {
+        "configmaps",
+        "leases",
+    }
+    assert [name for name in objects if "worker" in name] == []
+    assert "system-cluster-critical" not in str(objects)
+
+
+@pytest.mark.parametrize(
+    ("values", "named"),
+    [
+        ("pools: {kwok: {enabled: true}}", "pools.kwok.enabled"),
+        ("pools: {scaleTargets: [{resource: groups.example.com, name: a}]}", "pools.scaleTargets"),
+        ("namespaceProfiles: {enabled: true}", "namespaceProfiles.enabled"),
+        ("operator: {extraArgs: [--runtime=child]}", "operator.extraArgs"),
+    ],
+)
+def test_without_a_scheduler_a_value_that_needs_more_permissions_is_refused(values, named):
+    with pytest.raises(HelmError, match=f"{named} lets Stowplan .* workers.runtime=none"):
+        rendered({**SMALL, **yaml.safe_load(values), "workers": {"runtime": "none"}})
+
+
+def test_without_a_scheduler_jobs_and_another_priority_class_can_still_be_chosen():
+    values = {"workers": {"runtime": "none"}, "simulations": {"jobs": ON}, "operator": {"priorityClassName": "low"}}
+    objects = rendered({**SMALL, **values})
+    assert {"--runtime=none", "--simulation-jobs"} <= set(flags(objects))
+    pod = objects["Deployment stowplan-system/stowplan-operator"]["spec"]["template"]["spec"]
+    assert pod["priorityClassName"] == "low"
 
 
 def test_jobs_read_the_cluster_only_for_live_simulations():

@@ -20,7 +20,7 @@ commonLabels: {}
 
 operator:
   replicas: 2
-  # Merged over the defaults: 250m, 512Mi, limit 2Gi; with workers.runtime=deployment the requests are 50m, 128Mi.
+  # Merged over the defaults: 250m, 512Mi, limit 2Gi; without child workers the requests are 50m, 128Mi.
   resources: {}
   logLevel: ""
   logFormat: ""
@@ -33,6 +33,7 @@ operator:
   nodeSelector: {}
   tolerations: []
   affinity: {}
+  # With workers.runtime=none this default is left out, and so is its ResourceQuota.
   priorityClassName: system-cluster-critical
   # The scheduler of the operator's own pods. Set it when a profile takes over default-scheduler.
   schedulerName: ""
@@ -45,6 +46,7 @@ operator:
 workers:
   # child: workers run in the operator's pod, which then has their RBAC permissions.
   # deployment: workers run as Deployments, and the operator cannot bind or delete pods. It still lists them.
+  # none: no scheduler. Simulations, the review and pools that recommend run, and no account may change a pod or a node.
   runtime: child
   # Workers that are Deployments inherit the operator's placement, pull secrets and environment. A key here replaces
   # the inherited value: nodeSelector, tolerations, affinity, imagePullSecrets, priorityClassName, imagePullPolicy,
@@ -85,7 +87,7 @@ simulations:
     book: ""
     catalog: ""
   jobs:
-    # Lets Simulations run as Jobs in the release's namespace.
+    # Lets Simulations run as Jobs in the release's namespace. Label it pod-security.kubernetes.io/enforce=restricted.
     enabled: false
     # The most that spec.run.memory may ask for in a Job. Empty: 8Gi.
     maxMemory: ""

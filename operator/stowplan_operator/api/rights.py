@@ -95,7 +95,7 @@ WORKER: Final[tuple[Right, ...]] = (
     *_rights(Scope.OWN, "coordination.k8s.io", "leases", "get create update"),
 )
 
-OPERATOR: Final[tuple[Right, ...]] = (
+WITHOUT_SCHEDULER: Final[tuple[Right, ...]] = (
     *_rights(Scope.CLUSTER, "stowplan.io", "schedulerprofiles nodepools simulations", "list watch"),
     *_rights(Scope.CLUSTER, "stowplan.io", "schedulerprofiles nodepools simulations", "patch", subresource="status"),
     *_rights(Scope.DEFAULT, "events.k8s.io", "events", "create patch"),
@@ -106,8 +106,16 @@ OPERATOR: Final[tuple[Right, ...]] = (
     # The last good specification of each profile, and the configurations of workers. Applying makes what is not there.
     *_rights(Scope.OWN, "", "configmaps", "get list create patch delete"),
     *_rights(Scope.OWN, "", "configmaps", "watch", name="stowplan-accepted"),
-    # Workers that are Deployments of their own, and the addresses of their pods.
-    *_rights(Scope.OWN, "apps", "deployments", "list create patch delete"),
-    *_rights(Scope.OWN, "policy", "poddisruptionbudgets", "list create patch delete"),
+    # Removing the Deployments of workers that are no longer wanted, and the addresses of their pods.
+    *_rights(Scope.OWN, "apps", "deployments", "list delete"),
+    *_rights(Scope.OWN, "policy", "poddisruptionbudgets", "list delete"),
     *_rights(Scope.OWN, "", "pods", "list"),
+)
+"""What an operator needs with --runtime none."""
+
+OPERATOR: Final[tuple[Right, ...]] = (
+    *WITHOUT_SCHEDULER,
+    # Workers that are Deployments of their own.
+    *_rights(Scope.OWN, "apps", "deployments", "create patch"),
+    *_rights(Scope.OWN, "policy", "poddisruptionbudgets", "create patch"),
 )

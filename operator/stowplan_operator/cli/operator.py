@@ -38,8 +38,9 @@ class ClusterFailure(Failure):
     help="Namespace for the operator's Lease, the last-known-good profiles and the worker Deployments.",
 )  # fmt: skip
 @click.option(
-    "--runtime", type=click.Choice(["child", "deployment"]), default="child", show_default=True,
-    help="Default runtime for workers: child processes of the operator, or Deployments. A profile can override it.",
+    "--runtime", type=click.Choice(["child", "deployment", "none"]), default="child", show_default=True,
+    help="Default runtime for workers: child processes of the operator, or Deployments. A profile can override it. "
+    "With none, no profile runs, and the operator needs no permission to bind pods.",
 )  # fmt: skip
 @click.option(
     "--worker-image", metavar="IMAGE", default="", envvar="STOWPLAN_WORKER_IMAGE", show_envvar=True,
@@ -133,7 +134,7 @@ def operator(
     import re
     import signal
 
-    from stowplan_operator.handlers.groups import CHILD, DEPLOYMENT, LeaseTimes
+    from stowplan_operator.handlers.groups import CHILD, DEPLOYMENT, NO_RUNTIME, LeaseTimes
     from stowplan_operator.handlers.operator_process import Operator, OperatorOptions, run_operator
     from stowplan_operator.handlers.self_check import NotReadyError
     from stowplan_operator.handlers.simulations.settings import SimulationSettings
@@ -176,7 +177,7 @@ def operator(
     async def main(folder: Path) -> None:
         options = OperatorOptions(
             namespace=namespace,
-            runtime=CHILD if runtime == "child" else DEPLOYMENT,
+            runtime={"child": CHILD, "deployment": DEPLOYMENT, "none": NO_RUNTIME}[runtime],
             work_dir=folder,
             host=host,
             port=port,

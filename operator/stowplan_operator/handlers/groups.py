@@ -25,6 +25,8 @@ _PAIR: Final = re.compile(r"(?<!\\)((?:\\\\)*)(\\ud[89ab][0-9a-f]{2}\\ud[c-f][0-
 
 CHILD: Final = "Child"
 DEPLOYMENT: Final = "Deployment"
+NO_RUNTIME: Final = "None"
+"""The operator runs no workers, whatever a profile asks for."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -22,7 +22,7 @@ from stowplan_operator.api.client import USER_AGENT, ApiClient
 from stowplan_operator.api.connection import Connection
 from stowplan_operator.api.events import EventWriter
 from stowplan_operator.api.lease_runner import Leadership, LeaseRunner, new_identity
-from stowplan_operator.api.rights import OPERATOR, WORKER
+from stowplan_operator.api.rights import OPERATOR, WITHOUT_SCHEDULER, WORKER
 from stowplan_operator.net import DEFAULT_RULES, UrlRules
 from stowplan_operator.pools.settings import PoolSettings
 from stowplan_operator.serving import Pages, PageServer
@@ -34,7 +34,7 @@ from .children import ChildSettings, ChildWorkers
 from .compiling import ProfileCompiler
 from .conditions import conditions_of
 from .deployments import DeployedWorkers, DeploymentSettings
-from .groups import CHILD, GroupSettings, LeaseTimes
+from .groups import CHILD, DEPLOYMENT, NO_RUNTIME, GroupSettings, LeaseTimes
 from .metrics import OperatorMetrics
 from .names import COMPONENT, KINDS, LEASE
 from .objects import Objects
@@ -52,6 +52,8 @@ BEAT_SECONDS: Final = 1.0
 
 EVENTS_SECONDS: Final = 2.0
 """For writing the last events at the end."""
+
+_RIGHTS: Final = {CHILD: (*OPERATOR, *WORKER), DEPLOYMENT: OPERATOR, NO_RUNTIME: WITHOUT_SCHEDULER}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -139,8 +141,7 @@ class Operator:
             options.listening(port)
         try:
             async with self._client:
-                rights = (*OPERATOR, *WORKER) if options.runtime == CHILD else OPERATOR
-                await check_cluster(self._client, options.namespace, rights)
+                await check_cluster(self._client, options.namespace, _RIGHTS[options.runtime])
                 self._is_checked = True
                 await self._act()
         finally:

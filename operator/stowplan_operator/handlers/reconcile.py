@@ -18,9 +18,9 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from .accepted import Accepted, Memory
-from .choosing import Compiler, Verdict, choose
+from .choosing import Compiler, Hold, Verdict, choose
 from .figures import NAMES, figures_due_at
-from .groups import GroupPlan, GroupSettings, plan_groups
+from .groups import NO_RUNTIME, GroupPlan, GroupSettings, plan_groups
 from .model_status import ModelVerdict, VerdictKey
 from .names import FINISHED, HARMLESS, PROFILE, PROFILE_CONDITIONS, SIMULATION, SUCCEEDED, UNROUTED, UNSERVED
 from .observed import Observed, WorkerReport, entries, mapping
@@ -46,6 +46,13 @@ _OWN_FIELDS: Final = (
     *NAMES,
 )
 """Of status, beside the conditions."""
+
+_NO_SCHEDULER: Final = Hold(
+    reason="NoScheduler",
+    message="Stowplan is installed without a scheduler. To run profiles, upgrade it with the Helm value "
+    "workers.runtime=child or workers.runtime=deployment, or apply deploy/kustomize/default.",
+    is_refusal=True,
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -98,7 +105,12 @@ def reconcile(situation: Situation, compiler: Compiler, settings: GroupSettings,
     simulating = SimulationPlan(
         situation.profiles, situation.simulations, situation.memory, situation.runs, compiler, now
     )
-    verdicts = choose(situation.profiles, situation.memory, compiler, situation.urls, simulating.holds)
+    if settings.runtime == NO_RUNTIME:
+        # Not even a last good spec runs. It stays in the memory, for when the scheduler is installed again.
+        holds = {profile.uid: _NO_SCHEDULER for profile in situation.profiles}
+        verdicts = choose(situation.profiles, {}, compiler, situation.urls, holds)
+    else:
+        verdicts = choose(situation.profiles, situation.memory, compiler, situation.urls, simulating.holds)
     groups = plan_groups(verdicts, situation.reports, compiler, settings)
     statuses: list[StatusWrite] = []
     due: list[int] = []

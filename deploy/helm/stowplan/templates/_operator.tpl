@@ -17,6 +17,9 @@
 {{- range $key, $value := pick $operator "nodeSelector" "tolerations" "affinity" "priorityClassName" "schedulerName" }}
 {{- if $value }}{{ $_ := set $pod $key $value }}{{ end }}
 {{- end }}
+{{- if and (eq $values.workers.runtime "none") (eq $operator.priorityClassName "system-cluster-critical") }}
+{{- $_ := unset $pod "priorityClassName" }}
+{{- end }}
 {{- with $values.imagePullSecrets }}{{ $_ := set $pod "imagePullSecrets" . }}{{ end }}
 {{- $_ := mergeOverwrite $pod.securityContext $operator.podSecurityContext }}
 {{- $_ := set $pod "volumes" (concat $pod.volumes $operator.extraVolumes) }}
@@ -26,7 +29,7 @@
 {{- $_ := set $container "volumeMounts" (concat $container.volumeMounts $operator.extraVolumeMounts) }}
 {{- with $operator.envFrom }}{{ $_ := set $container "envFrom" . }}{{ end }}
 
-{{- if eq $values.workers.runtime "deployment" }}
+{{- if ne $values.workers.runtime "child" }}
 {{- range ($root.Files.Get "files/kustomize/separate-workers/kustomization.yaml" | fromYaml).patches }}
 {{- if .target }}
 {{- range fromYamlArray .patch }}

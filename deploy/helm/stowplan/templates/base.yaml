@@ -2,13 +2,18 @@
 {{- fail (printf "Stowplan needs a namespace of its own, not %q: the operator may create workloads in it, and its NetworkPolicy applies to all its pods. Use --namespace stowplan-system --create-namespace." .Release.Namespace) }}
 {{- end }}
 
+{{- $hasScheduler := ne .Values.workers.runtime "none" }}
+{{- if not $hasScheduler }}{{ include "stowplan.checkNoScheduler" .Values }}{{ end }}
+
 {{- /* By kind or by name; everything else in the base is always installed. */}}
 {{- $wanted := dict
   "Namespace" false
   "FlowSchema" .Values.flowSchemas.enabled
   "NetworkPolicy" .Values.networkPolicy.enabled
   "PodDisruptionBudget" .Values.podDisruptionBudget.enabled
-  "ResourceQuota" .Values.resourceQuota.enabled
+  "ResourceQuota" (and .Values.resourceQuota.enabled $hasScheduler)
+  "stowplan-worker" $hasScheduler
+  "stowplan-workers" $hasScheduler
   "stowplan-child-workers" (eq .Values.workers.runtime "child")
   "stowplan-viewer" .Values.userRoles.enabled
   "stowplan-editor" .Values.userRoles.enabled
@@ -21,6 +26,8 @@
 {{- include "stowplan.operator" (list $ $object) }}
 {{- else if eq $id "NetworkPolicy/stowplan-allowed" }}
 {{- include "stowplan.networkPolicy" (list $.Values.networkPolicy $object) }}
+{{- else if and (eq $id "Role/stowplan-operator") (not $hasScheduler) }}
+{{- include "stowplan.noSchedulerRole" $object }}
 {{- else if eq $id "ServiceAccount/stowplan-operator" }}
 {{- with $.Values.operator.serviceAccountAnnotations }}{{ $_ := set $object.metadata "annotations" (deepCopy .) }}{{ end }}
 {{- end }}
