@@ -6,6 +6,7 @@ It runs with the rights of its ServiceAccount, so after a restart of the API ser
 from __future__ import annotations
 
 import json
+import os
 import random
 import signal
 import time
@@ -115,6 +116,22 @@ def test_an_operator_that_is_killed_takes_its_workers_along_and_the_next_one_goe
         assert len(operator.status()["workers"]) == 1
         memory = bench.kubectl.get("configmap", "stowplan-accepted", "--namespace", NAMESPACE)
         assert set(memory["data"]) == {"dense"}
+        assert operator.stop() == 0
+
+
+@pytest.mark.parametrize("seed", [1, *MORE])
+def test_the_successor_of_a_killed_worker_does_not_wait_for_its_lease(bench, tmp_path, seed):
+    """The Lease outlasts the test's patience, so pods are bound only if it is released."""
+    bench.profiles.create("dense", workers={"group": f"killed-{seed}"}, **PACK)
+    with bench.operator(tmp_path, options=(*LONG_LEASE, "--leader-elect-lease-duration", "600s")) as operator:
+        bench.wait(operator, "dense", Ready="True")
+        with bench.stream_of_pods("dense", f"released-{seed}", rate=20) as names:
+            until(lambda: len(names) > 10, "pods are made")
+            time.sleep(random.Random(seed).random())
+            os.kill(worker_pids(operator)[-1], signal.SIGKILL)
+            operator.until(lambda: operator.records("released the Lease of a dead worker"), "the Lease is released")
+        names += bench.create_pods("dense", f"after-release-{seed}", 2)
+        bench.wait_bound_once(operator, names, answers_lost=True)
         assert operator.stop() == 0
 
 

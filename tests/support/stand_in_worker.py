@@ -53,7 +53,7 @@ def main() -> None:
 
     server = HTTPServer(("127.0.0.1", 0), Handler)
     scratch = given.ready_file.with_suffix(".scratch")
-    scratch.write_text(json.dumps({"pid": os.getpid(), "port": server.server_port}))
+    scratch.write_text(json.dumps({"pid": os.getpid(), "port": server.server_port, "identity": f"host_{os.getpid()}"}))
     scratch.replace(given.ready_file)
     server.serve_forever()
 

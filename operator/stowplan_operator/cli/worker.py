@@ -26,7 +26,8 @@ from .options.urls import url_options
 @bind_option("127.0.0.1:10270")
 @click.option(
     "--ready-file", metavar="FILE",
-    help='Write {"pid": ..., "port": ...} to this file once the server is listening. It is removed on exit.',
+    help='Write {"pid": ..., "port": ..., "identity": ...} to this file once the server is listening. '
+    "It is removed on exit.",
 )  # fmt: skip
 @log_options("stowplan story needs json.")
 @click.option(

@@ -3,7 +3,7 @@
 A worker reads its configuration from a file in the operator's folder. A change is a new file under the same name: the
 worker takes it up by itself and goes on, so that no queue, no cache and no bind under way is lost. A worker that ends
 is started again, after a wait that doubles; one that does not answer for long is ended and started again. All end with
-the operator, however that ends (`tether`).
+the operator, however that ends (`tether`). Once a worker that died is reaped, its Lease is released for the next one.
 
 A group that goes is drained: SIGTERM, time for the answers of binds under way, and only then SIGKILL. A new worker for
 a group of the same name waits until the old one has ended.
@@ -19,7 +19,7 @@ import os
 import random
 import sys
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
@@ -29,7 +29,7 @@ import aiohttp
 from stowplan_operator.api.backoff import Backoff
 
 from .groups import GroupPlan
-from .observed import Health, WorkerReport, heard
+from .observed import Health, WorkerReport, heard, mapping, text
 
 log = logging.getLogger("stowplan.operator.children")
 
@@ -66,6 +66,8 @@ class ChildSettings:
     silent_seconds: float = SILENT_SECONDS
     stuck_seconds: float = STUCK_SECONDS
     stop_seconds: float = STOP_SECONDS
+    release_lease: Callable[[str, str], Awaitable[None]] | None = None
+    """Called with the group and the Lease identity of a worker that has died."""
 
 
 class Child:
@@ -81,6 +83,7 @@ class Child:
         self._ready = settings.folder / f"{group}.ready"
         self._process: asyncio.subprocess.Process | None = None
         self._heard_at = 0.0
+        self._identity = ""
         self.report = WorkerReport(group=group, name=group, health=Health.STARTING)
 
     @property
@@ -107,11 +110,28 @@ class Child:
                 self._tell(
                     WorkerReport(group=self.report.group, name=self.report.name, health=Health.SILENT, detail=ended)
                 )
-                await asyncio.sleep(delay)
+                await asyncio.gather(self._release_lease(), asyncio.sleep(delay))
         finally:
             await self._end()
+            await self._release_lease()
             for path in (self._config, self._ready):
                 path.unlink(missing_ok=True)
+
+    async def _release_lease(self) -> None:
+        """Release the Lease of the worker that was reaped last, in case it still holds it."""
+        self._read_ready_file()
+        if self._identity and self._settings.release_lease is not None:
+            await self._settings.release_lease(self.report.group, self._identity)
+        self._identity = ""
+
+    def _read_ready_file(self) -> Mapping[str, Any]:
+        """Return what the worker has written there, and remember its identity, since a crash removes the file."""
+        try:
+            ready = mapping(json.loads(self._ready.read_bytes()))
+        except (OSError, ValueError):
+            return {}
+        self._identity = text(ready.get("identity"))
+        return ready
 
     async def _once(self) -> str:
         """One life of the worker: how it ended."""
@@ -171,7 +191,7 @@ class Child:
     async def page(self, path: str) -> bytes | None:
         """A page that the worker serves; None if it does not answer."""
         try:
-            port = json.loads(self._ready.read_bytes())["port"]
+            port = self._read_ready_file()["port"]
             async with self._http.get(f"http://{LOOPBACK}:{port}{path}") as response:
                 return await response.read() if response.status == 200 else None
         except (OSError, ValueError, KeyError, TypeError, aiohttp.ClientError, TimeoutError):

@@ -1,4 +1,4 @@
-"""Takes away the Leases of groups of workers that are gone: nobody else would.
+"""Takes away the Leases of groups of workers that are gone, and releases that of a dead child: nobody else would.
 
 A Lease that its holder gave back goes at once. One that still names a holder, as after a crash, goes when it has not
 changed for several times as long as any contender would wait. A deletion names the version that was looked at, so a
@@ -7,6 +7,7 @@ Lease that a worker acquires at that moment stays.
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import math
 import time
@@ -16,11 +17,11 @@ from typing import Any, Final
 
 from stowplan_operator.api.call import Call, encode
 from stowplan_operator.api.client import ApiClient
-from stowplan_operator.api.errors import ConflictError, NotFoundError
+from stowplan_operator.api.errors import ApiError, ConflictError, NotFoundError
 from stowplan_operator.api.kinds import LEASES
 
 from .listing import list_all
-from .names import WORKER_PREFIX
+from .names import WORKER_PREFIX, worker_name
 from .observed import integer, mapping, text
 
 log = logging.getLogger("stowplan.operator")
@@ -33,6 +34,36 @@ ABANDONED_SECONDS: Final = 60.0
 
 AGAIN_SECONDS: Final = 5.0
 """After a Lease was taken, or given back, in the moment of its deletion."""
+
+RELEASE_SECONDS: Final = 2.0
+"""The time for releasing a dead child's Lease. The next worker does not start before it is over."""
+
+
+async def release_lease(client: ApiClient, namespace: str, group: str, identity: str) -> None:
+    """Release a group's Lease if `identity` still holds it. That worker's process must have been reaped.
+
+    If this fails, the Lease expires as usual.
+    """
+    name = worker_name(group)
+    path = LEASES.path(name, namespace)
+    try:
+        async with asyncio.timeout(RELEASE_SECONDS):
+            while True:
+                lease = (await client.call(Call("GET", path))).sure().json()
+                if mapping(lease.get("spec")).get("holderIdentity") != identity:
+                    return
+                # The body has the resourceVersion that was read, so a Lease that changed since is left alone.
+                lease["spec"] |= {"holderIdentity": "", "leaseDurationSeconds": 1}
+                reply = await client.call(Call("PUT", path, body=encode(lease)))
+                # After a conflict it is read again, because the worker's last renewal may have arrived late.
+                if reply.status != 409:
+                    reply.sure()
+                    log.info("released the Lease of a dead worker", extra={"object": name})
+                    return
+    except NotFoundError:
+        return
+    except (ApiError, TimeoutError, ValueError) as error:
+        log.warning("the Lease of a dead worker is left to expire", extra={"object": name, "error": error})
 
 
 class GroupLeases:

@@ -15,6 +15,7 @@ import sys
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -34,6 +35,7 @@ from .children import ChildSettings, ChildWorkers
 from .compiling import ProfileCompiler
 from .conditions import conditions_of
 from .deployments import DeployedWorkers, DeploymentSettings
+from .group_leases import release_lease
 from .groups import CHILD, DEPLOYMENT, NO_RUNTIME, GroupSettings, LeaseTimes
 from .metrics import OperatorMetrics
 from .names import COMPONENT, KINDS, LEASE
@@ -229,7 +231,11 @@ class Operator:
     def _runtime(self, changed: Callable[[], None]) -> Runtime:
         options = self._options
         url_rules = options.urls.as_arguments()
-        children = ChildSettings(folder=options.work_dir, arguments=(*options.worker_arguments, *url_rules))
+        children = ChildSettings(
+            folder=options.work_dir,
+            arguments=(*options.worker_arguments, *url_rules),
+            release_lease=partial(release_lease, self._client, options.namespace),
+        )
         return Runtimes(ChildWorkers(children, changed), DeployedWorkers(self._client, self._pods(), changed))
 
     def _pods(self) -> DeploymentSettings:

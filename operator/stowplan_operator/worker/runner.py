@@ -398,7 +398,8 @@ class Worker:
         path = self._options.ready_file
         if path is not None:
             scratch = path.with_name(f".{path.name}.{os.getpid()}")
-            scratch.write_text(json.dumps({"pid": os.getpid(), "port": port}), encoding="utf-8")
+            ready = {"pid": os.getpid(), "port": port, "identity": self._identity}
+            scratch.write_text(json.dumps(ready), encoding="utf-8")
             scratch.replace(path)
 
     def _remove_ready_file(self) -> None:

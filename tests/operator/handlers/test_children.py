@@ -76,6 +76,27 @@ def test_a_change_reaches_the_worker_by_its_file_and_it_is_not_started_anew(tmp_
     run(tmp_path, body)
 
 
+@pytest.mark.parametrize("removes_its_file", [False, True])
+def test_the_lease_of_a_worker_is_released_only_after_it_was_reaped(tmp_path, removes_its_file):
+    released = []
+
+    async def release(group, identity):
+        released.append((group, identity, is_alive(int(identity.removeprefix("host_")))))
+
+    async def body(children):
+        await children.apply({"default": plan()})
+        await until(lambda: answers(children))
+        pid = children.pid_of("default")
+        assert released == []
+        if removes_its_file:
+            (tmp_path / "default.ready").unlink()
+        os.kill(pid, signal.SIGKILL)
+        await until(lambda: released)
+        assert released == [("default", f"host_{pid}", False)]
+
+    run(tmp_path, body, release_lease=release)
+
+
 def test_ctrl_c_in_the_terminal_of_the_operator_does_not_reach_its_workers(tmp_path: Path) -> None:
     """They would take the operator's own request to end for a second one, and stop waiting for their binds."""
 

@@ -11,7 +11,7 @@ import pytest
 from stowplan_operator.api.call import Call, Reply, encode
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.errors import ApiError
-from stowplan_operator.handlers.group_leases import ABANDONED_SECONDS, AGAIN_SECONDS, GroupLeases
+from stowplan_operator.handlers.group_leases import ABANDONED_SECONDS, AGAIN_SECONDS, GroupLeases, release_lease
 
 
 class Server(ApiClient):
@@ -118,3 +118,33 @@ def test_a_refusal_is_an_error_and_is_tried_again() -> None:
     desk.server.refusing = 0
     assert desk.prune() == 0
     assert desk.server.deleted == ["stowplan-worker-a"]
+
+
+class OneLease:
+    """A Lease whose holder is `then` from the moment after its first read."""
+
+    def __init__(self, holder, then):
+        self.holder, self.then, self.version = holder, then, 1
+
+    async def call(self, call):
+        assert call.path.endswith("/namespaces/system/leases/stowplan-worker-a")
+        if call.method == "GET":
+            lease = {"metadata": {"resourceVersion": str(self.version)}, "spec": {"holderIdentity": self.holder}}
+            if self.then is not None:
+                self.holder, self.then, self.version = self.then, None, 2
+            return Reply(status=200, body=encode(lease))
+        lease = json.loads(call.body)
+        if lease["metadata"]["resourceVersion"] != str(self.version):
+            return Reply(status=409, reason="Conflict", message="changed")
+        self.holder = lease["spec"]["holderIdentity"]
+        return Reply(status=200, body=call.body)
+
+
+@pytest.mark.parametrize(
+    ("holder", "then", "expected"),
+    [("dead", None, ""), ("dead", "dead", ""), ("other", None, "other"), ("dead", "other", "other")],
+)
+def test_a_lease_is_released_only_while_the_dead_worker_holds_it(holder, then, expected):
+    lease = OneLease(holder, then)
+    asyncio.run(release_lease(lease, "system", "a", "dead"))
+    assert lease.holder == expected
