@@ -1581,7 +1581,7 @@ spec:
                     maxItems: 64
                     x-kubernetes-list-type: atomic
                   unroutedNamespaces:
-                    description: Up to 50 namespaces with the profile's label whose newest pod went to default-scheduler.
+                    description: Up to 50 namespaces with the profile's label whose new pods go to default-scheduler.
                     type: array
                     items:
                       type: string

@@ -276,7 +276,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, name: batch, profile: pakc}
       exp_annotations: {summary: A namespace label names no SchedulerProfile., description: Namespace batch has stowplan.io/profile=pakc.}
-- name: the pods of one profile miss it for good, and those of another only until the policy is installed
+- name: the pods of one profile miss it for good, and the condition of another ends before the alert is due
   interval: 1m
   input_series:
   - {series: 'stowplan_condition{kind="SchedulerProfile",name="pack",type="Unrouted"}', values: 1x20}

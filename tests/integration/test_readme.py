@@ -118,7 +118,8 @@ def test_the_file_of_the_readme_is_planned_applied_seen_and_undone(rig, reposito
             reader.apply(PATCHES)
         cluster.until(reader.has_current_status, "the status counts the pods and their nodes")
         assert reader.work()["namespaces"] == ["images"]
-        assert "unroutedNamespaces" not in reader.work()
+        # After a miss, the condition is held for longer than this test takes.
+        assert ("unroutedNamespaces" in reader.work()) == (not has_policy)
         table = reader.run("kubectl get sprof")
         row = dict(zip(*map(str.split, table.splitlines()), strict=True))
         assert (row["PLACED"], row["PENDING"], row["NODES"]) == ("3", "0", str(reader.work()["nodes"]))

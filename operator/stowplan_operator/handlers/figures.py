@@ -41,7 +41,7 @@ def figures_of(
     fresh = fresh_figures(running, leader)
     work = leader.work.get(running.compiled.scheduler_name)
     if work is not None and running.compiled.mode != Mode.SHADOW:
-        fresh["work"] = work_status(profile, running, work, exempt_namespaces)
+        fresh["work"] = work_status(profile, running, work, exempt_namespaces, now)
     due = figures_due_at(profile)
     # A figure that is not there at all is not waited for.
     is_new = fresh.keys() - held.keys() or mapping(fresh.get("shadow")).keys() - mapping(held.get("shadow")).keys()

@@ -8,6 +8,7 @@ from typing import Any, Final
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_operator.worker.profile_work import MOST_NAMESPACES, ProfileWork
 from stowplan_operator.worker.settings import Mode
+from stowplan_scheduler.timestamps import NANOSECONDS, format_time
 
 from .choosing import Running
 from .conditions import TRUE, Condition, condition, conditions_of
@@ -15,10 +16,14 @@ from .names import READY, UNROUTED
 from .observed import Observed, mapping, text
 
 PODS_NOT_ROUTED: Final = "PodsNotRouted"
+HOLD_MINUTES: Final = 30
+"""Where only some pods miss a profile, the condition must outlast the gaps between them, or its alert never fires."""
 _UNROUTED_FIELD: Final = "unroutedNamespaces"
 
 
-def work_status(profile: Observed, running: Running, work: ProfileWork, exempt: Collection[str]) -> dict[str, Any]:
+def work_status(
+    profile: Observed, running: Running, work: ProfileWork, exempt: Collection[str], now: int
+) -> dict[str, Any]:
     """Return status.work from the leader's report. The admission policy leaves the `exempt` namespaces alone."""
     status: dict[str, Any] = {"pods": work.pods, "nodes": work.nodes}
     if work.nodes:
@@ -26,27 +31,33 @@ def work_status(profile: Observed, running: Running, work: ProfileWork, exempt: 
     if work.namespaces:
         status["namespaces"] = list(work.namespaces)
     if running.mode == Mode.ACTIVE:
-        names = [name for name in _unrouted(profile, running, work) if name not in exempt]
+        names = [name for name in _unrouted(profile, running, work, now) if name not in exempt]
         if names:
             status[_UNROUTED_FIELD] = names[:MOST_NAMESPACES]
     return status
 
 
-def _unrouted(profile: Observed, running: Running, work: ProfileWork) -> list[str]:
-    """Return the labelled namespaces whose newest pod went to kube-scheduler while the profile was ready.
+def _unrouted(profile: Observed, running: Running, work: ProfileWork, now: int) -> list[str]:
+    """Return the labelled namespaces in which a pod went to kube-scheduler while the profile was ready.
 
-    A namespace stays listed until one of its pods reaches the profile, so a worker's restart clears nothing.
+    A namespace stays listed until its newest pod has reached the profile, and none has missed it for HOLD_MINUTES.
     """
     ready = conditions_of(profile.status).get(READY, {})
     is_routing = ready.get("status") == TRUE and mapping(profile.status.get("running")).get("mode") == Mode.ACTIVE
-    # Both times are RFC 3339 texts in whole seconds of UTC, which sort by time.
+    # All times are RFC 3339 texts in whole seconds of UTC, which sort by time.
     ready_since = text(ready.get("lastTransitionTime"))
+    held_since = format_time(now - now % NANOSECONDS - HOLD_MINUTES * 60 * NANOSECONDS)
     listed = _listed(profile.status)
     names = []
     for name, arrival in work.arrivals.items():
-        if arrival is not None and arrival.scheduler_name == running.compiled.scheduler_name:
-            continue
-        if name in listed or (arrival is not None and is_routing and arrival.created > ready_since):
+        last_miss = arrival.last_miss if arrival is not None else ""
+        if name in listed:
+            has_reached = arrival is not None and arrival.scheduler_name == running.compiled.scheduler_name
+            # A worker that was restarted does not know the misses before it became ready.
+            is_unrouted = not has_reached or (last_miss or ready_since) > held_since
+        else:
+            is_unrouted = is_routing and last_miss > max(ready_since, held_since)
+        if is_unrouted:
             names.append(name)
     return names
 
@@ -64,6 +75,7 @@ def unrouted_condition(status: Mapping[str, Any], running: Running, generation: 
     message = (
         f"New pods in {some_of(names)} go to default-scheduler, because no admission policy acts on the label "
         "stowplan.io/profile. On Kubernetes 1.36 or newer, set the Helm value namespaceProfiles.enabled=true. "
-        f"Otherwise set schedulerName: {running.compiled.scheduler_name} in the pod templates, and remove the label."
+        f"Otherwise set schedulerName: {running.compiled.scheduler_name} in the pod templates. "
+        f"This condition stays for {HOLD_MINUTES} minutes after the last such pod."
     )
     return condition(UNROUTED, True, PODS_NOT_ROUTED, message, generation)

@@ -59,7 +59,7 @@ class WorkStatus(Part):
     )
     namespaces: _Names = parts("Up to 50 namespaces that have such pods, or the profile's label.", max_length=64)
     unrouted_namespaces: _Names = parts(
-        "Up to 50 namespaces with the profile's label whose newest pod went to default-scheduler.", max_length=64
+        "Up to 50 namespaces with the profile's label whose new pods go to default-scheduler.", max_length=64
     )
 
 

@@ -339,7 +339,6 @@ class WorkerMachine:
                 self._story.tell(Moment.GONE, pod, now, self.epoch)
             self._others.pod_gone(uid, now)
             self._head_start.pod_gone(uid)
-            self._labelled.pod_ended(uid)
             known = self.scheduler.pods.of_uid(uid)
             self._receive(ObjectDeleted(pod) if new is None else ObjectUpdated(pod), now)
             if known is not None and known.spec.node_name and self._active:

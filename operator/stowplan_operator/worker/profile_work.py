@@ -26,10 +26,12 @@ _CRITICAL: Final = ("system-node-critical", "system-cluster-critical")
 
 
 class Arrival(msgspec.Struct, frozen=True, rename="camel"):
-    """The newest pod of a labelled namespace. `created` is an RFC 3339 text."""
+    """The newest pod of a labelled namespace. Times are RFC 3339 texts."""
 
     created: str
     scheduler_name: str
+    last_miss: str = ""
+    """When the newest pod was created that went to kube-scheduler, if there was one."""
 
 
 class ProfileWork(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
@@ -46,18 +48,11 @@ class ProfileWork(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
 
 
 class LabelledNamespaces:
-    """The namespaces with the label stowplan.io/profile, and the newest pod that each got while it had its label.
-
-    Where only some workloads set schedulerName, the newest pod would say yes and no in turn. So a stray, which is a pod
-    that misses the profile after another has reached it, stands for its namespace as long as it runs.
-    """
+    """The namespaces with the label stowplan.io/profile, and the newest pod that each got while it had its label."""
 
     def __init__(self) -> None:
         self._labels: dict[str, str] = {}
         self._arrivals: dict[str, Arrival] = {}
-        self._reached: set[str] = set()
-        self._strays: dict[str, tuple[str, Arrival]] = {}
-        """The namespace and the arrival of each stray, by its UID."""
 
     def namespace_changed(self, namespace: Namespace, *, is_gone: bool) -> None:
         """Take the newest state of a namespace."""
@@ -65,8 +60,6 @@ class LabelledNamespaces:
         label = "" if is_gone else namespace.metadata.labels.get(PROFILE_LABEL, "")
         if self._labels.pop(name, "") != label:
             self._arrivals.pop(name, None)
-            self._reached.discard(name)
-            self._strays = {uid: stray for uid, stray in self._strays.items() if stray[0] != name}
         if label:
             self._labels[name] = label
 
@@ -80,20 +73,15 @@ class LabelledNamespaces:
         own = [profile.scheduler_name for profile in active if profile.profile == label]
         if not own or scheduler not in (DEFAULT_SCHEDULER_NAME, *own):
             return
-        arrival = self._arrivals[namespace] = Arrival(pod.metadata.creation_timestamp or "", scheduler)
-        if scheduler in own:
-            self._reached.add(namespace)
-        elif namespace in self._reached:
-            self._strays[pod.metadata.uid] = namespace, arrival
-
-    def pod_ended(self, uid: str) -> None:
-        """Forget a pod that has finished or was deleted."""
-        self._strays.pop(uid, None)
+        created = pod.metadata.creation_timestamp or ""
+        last_miss = self._arrivals[namespace].last_miss if namespace in self._arrivals else ""
+        if scheduler not in own:
+            last_miss = max(last_miss, created)
+        self._arrivals[namespace] = Arrival(created, scheduler, last_miss)
 
     def arrivals(self, profile: str) -> dict[str, Arrival | None]:
-        """Return the newest stray, or else the newest pod, of each namespace whose label names a SchedulerProfile."""
-        newest = self._arrivals | dict(self._strays.values())
-        return {name: newest.get(name) for name, label in sorted(self._labels.items()) if label == profile}
+        """Return the newest pod of each namespace whose label names a SchedulerProfile."""
+        return {name: self._arrivals.get(name) for name, label in sorted(self._labels.items()) if label == profile}
 
 
 def _is_left_alone(pod: Pod) -> bool:

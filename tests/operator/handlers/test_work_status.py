@@ -1,16 +1,22 @@
 """A profile's status shows what it has placed, and says when the new pods of its namespaces miss it."""
 
+import json
+import subprocess
+
 import msgspec
 import pytest
 from msgspec.structs import replace
 
+from gitops.monitoring import MONITORING
 from stowplan_operator.handlers.observed import Health, WorkerReport, heard
+from stowplan_operator.handlers.work_status import HOLD_MINUTES
 from stowplan_operator.resources.profile_status import SchedulerProfileStatus
 from stowplan_operator.worker.settings import Mode
 from stowplan_scheduler.objects import Namespace, ObjectMeta, OwnerReference
 from stowplan_scheduler.timestamps import format_time
 from support import machines
 from support.machines import Desk, small, waiting
+from support.prometheus import program
 from support.situations import Cluster, profile
 
 DEFAULT = "default-scheduler"
@@ -79,18 +85,50 @@ def test_a_pod_that_misses_the_profile_is_reported_until_one_reaches_it():
     assert (site.report(), site.work["unroutedNamespaces"]) == ([], ["images"])
     site.create("b", "dense")
     site.report()
+    assert "Unrouted" in site.cluster.shown("dense"), "the new worker cannot know when a pod last missed"
+    site.report(after=HOLD_MINUTES * 60)
     assert "Unrouted" not in site.cluster.shown("dense")
 
 
-def test_a_namespace_that_is_half_patched_stays_reported_until_the_pod_that_missed_has_ended():
+def test_a_namespace_stays_reported_for_a_fixed_time_after_the_last_miss():
     site = Site(namespace("images"))
+    site.desk.lose(site.create("forgotten", DEFAULT))
     site.create("patched", "dense")
-    stray = site.create("forgotten", DEFAULT)
-    site.create("patched-again", "dense")
     assert site.report() == [("Warning", "PodsNotRouted")]
-    site.desk.lose(stray)
+    site.report(after=HOLD_MINUTES * 60 - 60)
+    assert "Unrouted" in site.cluster.shown("dense")
     site.report()
     assert "Unrouted" not in site.cluster.shown("dense")
+    assert site.report() == []
+
+
+def test_a_namespace_whose_newest_pod_missed_stays_reported():
+    site = Site(namespace("images"))
+    site.desk.lose(site.create("nightly", DEFAULT))
+    site.report()
+    site.report(after=24 * 3600)
+    assert "Unrouted" in site.cluster.shown("dense")
+
+
+@pytest.mark.parametrize(("every", "fires"), [(4, True), (1000, False)], ids=["a quarter", "none"])
+def test_the_alert_fires_and_stays_if_some_short_jobs_miss_the_profile(tmp_path, every, fires):
+    site, samples = Site(namespace("images")), []
+    for minute in range(1, 61):
+        site.desk.lose(site.create(f"job-{minute}", "dense" if minute % every else DEFAULT))
+        site.report(after=60)
+        samples.append("1" if "Unrouted" in site.cluster.shown("dense") else "stale")
+    series = 'stowplan_condition{kind="SchedulerProfile",name="dense",type="Unrouted"}'
+    firing = 'count(ALERTS{alertname="StowplanPodsNotRouted",alertstate="firing"})'
+    expected = [{"value": 1}] if fires else []
+    test = {
+        "interval": "1m",
+        "input_series": [{"series": series, "values": " ".join(samples)}],
+        "promql_expr_test": [{"expr": firing, "eval_time": f"{at}m", "exp_samples": expected} for at in range(15, 60)],
+    }
+    (tmp_path / "test.json").write_text(json.dumps({"rule_files": [str(MONITORING / "alerts.yaml")], "tests": [test]}))
+    command = [program("promtool"), "test", "rules", tmp_path / "test.json"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
 
 
 def test_a_pod_that_came_while_the_profile_was_a_shadow_is_not_reported():
