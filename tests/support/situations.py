@@ -53,6 +53,7 @@ class Cluster:
         self.writes: list[tuple[str, str]] = []
         self.urls: dict[str, UrlVerdict | None] = {}
         self.now = START
+        self.settings = SETTINGS
 
     # ---- what people do ----------------------------------------------------------------------
 
@@ -111,7 +112,7 @@ class Cluster:
         )
 
     def desired(self, reports: list[WorkerReport] | None = None) -> Desired:
-        return reconcile(self.situation(reports), COMPILER, SETTINGS, self.now)
+        return reconcile(self.situation(reports), COMPILER, self.settings, self.now)
 
     def carry_out(self, desired: Desired) -> Iterator[None]:
         """Do what should be, one write at a time: whoever stops iterating has crashed in between."""

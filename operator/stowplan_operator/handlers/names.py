@@ -31,6 +31,8 @@ UNSERVED: Final = "Unserved"
 """A profile has this condition only while it has pending pods that no worker schedules."""
 UNROUTED: Final = "Unrouted"
 """A profile has this condition only while new pods of a namespace with its label go to kube-scheduler."""
+STATUS_REFUSED: Final = "StatusRefused"
+"""An object has this condition only while the API server refuses its status. It is also the reason of a lost result."""
 
 PROFILE_CONDITIONS: Final = (READY, ACCEPTED, PROGRAMMED, DEGRADED, PAUSED)
 """In the order in which they are written. Degraded and Paused are good when False, the others when True."""

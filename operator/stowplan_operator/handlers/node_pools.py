@@ -24,7 +24,7 @@ from stowplan_operator.pools.view import KINDS, ClusterView
 from stowplan_operator.worker.informers import Informers
 
 from .conditions import conditions_of
-from .names import NODE_POOL
+from .names import NODE_POOL, STATUS_REFUSED
 from .objects import Objects
 from .observed import Observed, WorkerReport
 from .pool_metrics import PoolMetrics
@@ -172,7 +172,8 @@ class NodePools:
                 continue
             status = pool_status(pool, reports[pool.uid], time.time_ns())
             if conditions_of(status).items() <= conditions_of(pool.status).items():
-                if all(status.get(name) == pool.status.get(name) for name in _FIGURES):
+                was_refused = STATUS_REFUSED in conditions_of(pool.status)
+                if not was_refused and all(status.get(name) == pool.status.get(name) for name in _FIGURES):
                     continue
                 wait = self._written_at.get(pool.uid, 0.0) + _FIGURES_SECONDS - time.monotonic()
                 if wait > 0:

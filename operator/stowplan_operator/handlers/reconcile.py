@@ -22,7 +22,17 @@ from .choosing import Compiler, Hold, Verdict, choose
 from .figures import NAMES, figures_due_at
 from .groups import NO_RUNTIME, GroupPlan, GroupSettings, plan_groups
 from .model_status import ModelVerdict, VerdictKey
-from .names import FINISHED, HARMLESS, PROFILE, PROFILE_CONDITIONS, SIMULATION, SUCCEEDED, UNROUTED, UNSERVED
+from .names import (
+    FINISHED,
+    HARMLESS,
+    PROFILE,
+    PROFILE_CONDITIONS,
+    SIMULATION,
+    STATUS_REFUSED,
+    SUCCEEDED,
+    UNROUTED,
+    UNSERVED,
+)
 from .observed import Observed, WorkerReport, entries, mapping
 from .profile_status import Surroundings, profile_status, stopped_fields
 from .simulations.planning import SimulationPlan, Work
@@ -131,13 +141,13 @@ def reconcile(situation: Situation, compiler: Compiler, settings: GroupSettings,
             unserved.add(profile.scheduler_name)
         status = profile_status(verdict, around, now) | fields
         if differs(status, profile.status):
-            statuses.append(_write(PROFILE, profile, status))
+            statuses.append(status_write(PROFILE, profile, status))
         later = figures_due_at(profile)
         if later is not None and later > now and verdict.running is not None:
             due.append(later)
     for each, status in simulating.statuses(situation.verdicts):
         if differs(status, each.status):
-            statuses.append(_write(SIMULATION, each, status))
+            statuses.append(status_write(SIMULATION, each, status))
     return Desired(
         memory=_remembered(verdicts, situation.memory),
         groups=groups,
@@ -154,7 +164,7 @@ def shutdown_statuses(profiles: Sequence[Observed], child_groups: Collection[str
     for profile in profiles:
         if mapping(profile.status.get("running")).get("group") in child_groups:
             own = {name: profile.status[name] for name in _OWN_FIELDS if name in profile.status}
-            writes.append(_write(PROFILE, profile, own | stopped_fields(profile, now)))
+            writes.append(status_write(PROFILE, profile, own | stopped_fields(profile, now)))
     return writes
 
 
@@ -181,7 +191,8 @@ def _around(verdict: Verdict, groups: Mapping[str, GroupPlan], reports: Sequence
     )
 
 
-def _write(kind: str, about: Observed, status: dict[str, Any]) -> StatusWrite:
+def status_write(kind: str, about: Observed, status: dict[str, Any]) -> StatusWrite:
+    """Return the write of an object's new status, with the events about what changes."""
     told = tuple(happenings(kind, about.name, about.uid, about.status, status))
     return StatusWrite(kind=kind, name=about.name, uid=about.uid, status=status, happenings=told)
 
@@ -193,7 +204,7 @@ def differs(status: Mapping[str, Any], before: Mapping[str, Any]) -> bool:
     own = [
         entry
         for entry in entries(before.get("conditions"))
-        if entry.get("type") in (*PROFILE_CONDITIONS, SUCCEEDED, FINISHED, HARMLESS, UNSERVED, UNROUTED)
+        if entry.get("type") in (*PROFILE_CONDITIONS, SUCCEEDED, FINISHED, HARMLESS, UNSERVED, UNROUTED, STATUS_REFUSED)
     ]
     return _by_type(entries(status.get("conditions"))) != _by_type(own)
 

@@ -12,7 +12,18 @@ from typing import Any, Final
 from stowplan_operator.simulations.messages import COMPLETED, FAILED
 
 from .conditions import TRUE, conditions_of
-from .names import ACCEPTED, DEGRADED, HARMLESS, PAUSED, PROGRAMMED, READY, SUCCEEDED, UNROUTED, UNSERVED
+from .names import (
+    ACCEPTED,
+    DEGRADED,
+    HARMLESS,
+    PAUSED,
+    PROGRAMMED,
+    READY,
+    STATUS_REFUSED,
+    SUCCEEDED,
+    UNROUTED,
+    UNSERVED,
+)
 from .observed import mapping, text
 from .simulations.advice import advice_note
 from .simulations.status import failed_drills
@@ -20,8 +31,8 @@ from .simulations.status import failed_drills
 NORMAL: Final = "Normal"
 WARNING: Final = "Warning"
 
-_BAD_WHEN_TRUE: Final = frozenset({DEGRADED, UNSERVED, UNROUTED})
-_WORTH_TELLING: Final = (ACCEPTED, PROGRAMMED, PAUSED, DEGRADED, SUCCEEDED, READY, UNSERVED, UNROUTED)
+_BAD_WHEN_TRUE: Final = frozenset({DEGRADED, UNSERVED, UNROUTED, STATUS_REFUSED})
+_WORTH_TELLING: Final = (ACCEPTED, PROGRAMMED, PAUSED, DEGRADED, SUCCEEDED, READY, UNSERVED, UNROUTED, STATUS_REFUSED)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -105,7 +116,7 @@ def _is_news(type: str, old: Mapping[str, Any] | None, new: Mapping[str, Any]) -
         # The first status: what is as it should be, or not there yet, goes without saying.
         return (
             new.get("status") == TRUE
-            if type in {READY, PAUSED, UNSERVED, UNROUTED}
+            if type in {READY, PAUSED, UNSERVED, UNROUTED, STATUS_REFUSED}
             else type == ACCEPTED and new.get("status") != TRUE
         )
     if old.get("status") != new.get("status"):

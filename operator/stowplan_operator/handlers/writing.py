@@ -17,6 +17,7 @@ from .listing import OURS
 from .names import API_VERSION, STATUS_MANAGER
 from .objects import Objects
 from .reconcile import StatusWrite
+from .refused_status import is_refusal, replacements
 from .transitions import Happening
 from .write_budget import WriteBudget
 
@@ -61,7 +62,29 @@ class StatusWriter:
         return 0.0
 
     async def apply(self, write: StatusWrite) -> None:
-        """Write a status at once, whatever the rate limit says. Raises ApiError."""
+        """Write a status at once, whatever the rate limit says. A refused one is replaced. Raises ApiError."""
+        try:
+            await self._apply(write)
+        except ApiError as error:
+            if not is_refusal(error) or not await self._replace(write, error):
+                raise
+
+    async def _replace(self, refused: StatusWrite, refusal: ApiError) -> bool:
+        """Write a status that tells of a refusal, and return whether the server took one. Raises ApiError."""
+        about = next((found for found in self._objects.of(refused.kind) if found.uid == refused.uid), None)
+        if about is None:
+            return False
+        for write in replacements(refused, about, refusal, time.time_ns()):
+            try:
+                await self._apply(write)
+            except ApiError as error:
+                if not is_refusal(error):
+                    raise
+            else:
+                return True
+        return False
+
+    async def _apply(self, write: StatusWrite) -> None:
         try:
             found = await self._apply_declared(write, write.status)
         except NotFoundError:
@@ -79,6 +102,7 @@ class StatusWriter:
 
     async def _apply_declared(self, write: StatusWrite, status: Mapping[str, Any]) -> dict[str, Any]:
         """Apply a status without the fields that an older CRD lacks, and return the object. Raises ApiError."""
+        status = without_empty_parts(status)
         try:
             # By force: what we write there is ours, whoever edited it by hand. Conditions of others are not touched.
             return await apply_status(
@@ -96,6 +120,19 @@ class StatusWriter:
                 about = {"kind": write.kind, "field": f"status.{field}"}
                 log.warning("the CRD lacks a field of the status: apply the CRDs of this version", extra=about)
         return await self._apply_declared(write, declared)
+
+
+def without_empty_parts(status: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a status without nulls and empty mappings.
+
+    Server-side apply turns a mapping that loses its last field into null, and the CRD then refuses the whole status.
+    """
+    kept = {}
+    for name, value in status.items():
+        part = without_empty_parts(value) if isinstance(value, Mapping) else value
+        if part not in (None, {}):
+            kept[name] = part
+    return kept
 
 
 def _without(value: Mapping[str, Any], path: Sequence[str]) -> Mapping[str, Any]:

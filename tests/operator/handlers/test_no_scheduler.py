@@ -1,0 +1,49 @@
+"""An operator without a scheduler runs no profile, and says how to get one."""
+
+import pytest
+
+from stowplan_operator.handlers.groups import NO_RUNTIME, GroupSettings
+from support.situations import BAD, PACK, SETTINGS, Cluster, profile
+
+WITHOUT = GroupSettings(runtime=NO_RUNTIME)
+
+
+@pytest.mark.parametrize(
+    "spec",
+    [
+        PACK,
+        {"workers": {"runtime": "Child"}},
+        {"workers": {"runtime": "Deployment"}},
+        {"rollout": {"mode": "Shadow"}},
+        {"rollout": {"mode": "Paused"}},
+        {"rollout": {"gate": {"simulation": "check"}}},
+    ],
+    ids=str,
+)
+def test_a_profile_is_not_ready_and_gets_neither_workers_nor_a_run(spec):
+    cluster = Cluster(profile("dense", spec))
+    cluster.settings = WITHOUT
+    desired = cluster.step()
+    assert (desired.groups, desired.simulations.runs, cluster.status("dense")["running"]) == (
+        {},
+        [],
+        {"mode": "Stopped"},
+    )
+    ready = cluster.condition("dense", "Ready")
+    assert (ready["status"], ready["reason"]) == ("False", "NoScheduler")
+    assert "workers.runtime=child" in ready["message"]
+    assert [(event.type, event.reason) for event in desired.statuses[0].happenings] == [("Warning", "NoScheduler")]
+    assert cluster.desired().statuses == ()
+
+
+def test_a_running_profile_stops_and_its_last_good_spec_returns_with_the_scheduler():
+    cluster = Cluster(profile("dense", PACK))
+    cluster.settle()
+    cluster.edit("dense", **BAD)
+    cluster.settings = WITHOUT
+    cluster.settle()
+    assert (cluster.files, cluster.status("dense")["running"]) == ({}, {"mode": "Stopped"})
+    cluster.settings = SETTINGS
+    cluster.settle()
+    assert cluster.status("dense")["lastGood"]["generation"] == 1
+    assert cluster.status("dense")["running"]["mode"] == "Active"
