@@ -50,7 +50,6 @@ from .comparison import (
 )
 from .coverage import changes_of, coverage_of
 from .findings import explanations_of, findings_of
-from .idle_autoscaler import nodes_of_today
 from .idle_requests import with_idle_requests
 from .judging.case import case_of, rescaled
 from .judging.judge import Decision, judge
@@ -63,10 +62,10 @@ from .measuring import Measures, RunCurve
 from .monthly.seeds import median_transition, shrinkage, transition_gaps, with_settled_nodes
 from .plan import Plan
 from .pricing.choice import Prices
-from .quoting import with_quotes
 from .reviewing import rehearsal_gaps, review_of, rulings_of, with_rollouts
 from .settings import Settings, changes, effects_of, settings_of_all, settings_report
-from .today import findings_of_today
+from .today.findings import findings_of_today
+from .today.idle_autoscaler import nodes_of_today
 from .unknown_effects import UnknownEffects
 from .wording.sizes import requests_sentence
 from .wording.summary import verdict
@@ -455,7 +454,7 @@ def _candidate(
     if candidate.name == plan.baseline and plan.first.recording is None:
         findings = (*findings, *shrinkage(by_seed))
     if candidate.name == plan.baseline and plan.first.spec.recording is not None and runs:
-        findings = with_quotes(findings_of_today(findings, plan, by_seed), plan)
+        findings = findings_of_today(findings, plan, by_seed)
     return CandidateReport(
         name=candidate.name,
         description=candidate.description,

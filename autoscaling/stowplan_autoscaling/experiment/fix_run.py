@@ -17,10 +17,10 @@ from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.records import TABLES, PodRecord
 
 from .edit_effect import EditEffect, RunState, effect_on
-from .idle_autoscaler import is_idle_autoscaler
 from .run_tables import read_rows
 from .short_runs import EDITED, ShortRun, ShortRuns
 from .spare_replicas import spare_replica_findings
+from .today.idle_autoscaler import is_idle_autoscaler
 from .wording.answer import causes_of
 from .wording.growth import first_limits
 from .wording.narrowing import narrowed

@@ -28,7 +28,7 @@ from .pricing.recorded import RecordedCluster
 from .recorded_costs import Capacity, RecordedCosts
 from .runner import RunFailedError
 from .spare_replicas import spare_replica_findings
-from .today import NODE_KEPT
+from .today.findings import NODE_KEPT
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation

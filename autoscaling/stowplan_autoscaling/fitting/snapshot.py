@@ -12,15 +12,16 @@ from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.managed_schedulers.eks import as_object
 from stowplan_autoscaling.inputs.sources import STDIN, Progress, find_files, open_source
-from stowplan_autoscaling.loading.owners import controller_in, target_in
+from stowplan_autoscaling.loading.dump_fields import Object as Object  # noqa: PLC0414
+from stowplan_autoscaling.loading.dump_fields import controller_key as controller_key  # noqa: PLC0414
+from stowplan_autoscaling.loading.dump_fields import key_of as key_of  # noqa: PLC0414
+from stowplan_autoscaling.loading.dump_fields import seconds_of as seconds_of  # noqa: PLC0414
+from stowplan_autoscaling.loading.dump_fields import target_key as target_key  # noqa: PLC0414
 from stowplan_autoscaling.loading.owners import dig as dig  # noqa: PLC0414 - the fit imports it from here
 from stowplan_autoscaling.loading.paused import previews_in
 from stowplan_scheduler.quantity import NANOS, QuantityError, parse_quantity
-from stowplan_scheduler.timestamps import TimestampError, parse_time
 
 from .history import History, Series, Signal
-
-Object = dict[str, Any]
 
 
 def read_objects(path: str, stdin: BinaryIO | None = None, skip: Callable[[str], None] | None = None) -> list[Object]:
@@ -59,18 +60,6 @@ def _unpacked(value: Any, kind: str, version: str, source: str) -> Iterator[Obje
         yield {**value, "apiVersion": version, "kind": kind}
 
 
-def key_of(value: Object) -> Key:
-    """Return the key of an object."""
-    namespace = dig(value, "metadata", "namespace") or "default"
-    return Key.of(value["kind"], str(namespace), str(dig(value, "metadata", "name") or ""))
-
-
-def controller_key(value: Object) -> Key | None:
-    """Return the key of the object's controller, or None if it has none."""
-    owner = controller_in(value)
-    return Key.of(owner.get("kind", ""), key_of(value).namespace, owner.get("name", "")) if owner else None
-
-
 def containers_of(workload: Object) -> list[Object]:
     """Return the long-running containers of a workload's pods: the ordinary ones, then native sidecars."""
     pod = dig(workload, "spec", "template", "spec")
@@ -86,23 +75,9 @@ def amount_of(quantity: Any) -> float:
         return 0.0
 
 
-def seconds_of(text: Any) -> float | None:
-    """Return the Unix time of a timestamp, or None for any other value."""
-    try:
-        return parse_time(text) / NANOS if isinstance(text, str) else None
-    except TimestampError:
-        return None
-
-
 def created_at(value: Object) -> float:
     """Return the Unix time at which an object was created, or 0 if it does not say."""
     return seconds_of(dig(value, "metadata", "creationTimestamp")) or 0.0
-
-
-def target_key(scaler: Object) -> Key:
-    """Return the workload of an HPA or a ScaledObject."""
-    kind, name = target_in(scaler)
-    return Key.of(kind, key_of(scaler).namespace, name)
 
 
 class Owners:

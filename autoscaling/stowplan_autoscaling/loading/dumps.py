@@ -46,6 +46,7 @@ class _Outline(msgspec.Struct):
 def resumed(objects: Sequence[Manifest]) -> tuple[list[Manifest], list[str]]:
     """Return the unfinished objects with the priority classes that pods show, and warnings. Raises InputError."""
     left = _with_current_revisions(_with_unique_uids([each for each in objects if not _is_over(each)]))
+    left = list(map(_cordoned_if_deleted, left))
     for each in left:
         if each.kind in {"Pod", "Node"}:
             _times(each)
@@ -61,6 +62,13 @@ def resumed(objects: Sequence[Manifest]) -> tuple[list[Manifest], list[str]]:
         )
         left = [short.get(each.name, each) if each.kind == "Node" else each for each in left]
     return [*left, *_priority_classes(left)], warnings
+
+
+def _cordoned_if_deleted(manifest: Manifest) -> Manifest:
+    """Return a node that is being deleted as cordoned. Its taint would not last, as a run has no such deletion."""
+    if manifest.dumped and manifest.kind == "Node" and manifest.value["metadata"].get("deletionTimestamp"):
+        return changed(manifest, ("spec", "unschedulable"), True)
+    return manifest
 
 
 def _with_unique_uids(objects: list[Manifest]) -> list[Manifest]:

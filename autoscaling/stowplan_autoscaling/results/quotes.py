@@ -1,4 +1,4 @@
-"""What the controllers of a real cluster said about its objects, and the choice of one message as a quote."""
+"""What the controllers of a real cluster said about its objects, and the choice of a few messages as quotes."""
 
 from __future__ import annotations
 
@@ -11,11 +11,14 @@ import msgspec
 
 from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_STATUS
 
+from .event_reasons import Weight, weight_of
 from .report import ClusterQuote, ReportPart
 
 MESSAGES_FILE: Final = "data/messages.json"
 CLUSTER_AUTOSCALER: Final = f"ConfigMap {AUTOSCALER_STATUS}"
 """The Cluster Autoscaler's messages about its node groups are about this name, whatever its namespace is."""
+_MOST_QUOTES: Final = 3
+_OPENING_WORDS: Final = 3
 
 
 class Topic(StrEnum):
@@ -27,6 +30,10 @@ class Topic(StrEnum):
     """Why a pod with a node does not start, or is not ready."""
     FAILED_POD = "failed-pod"
     """Why a pod has ended for good. An evicted pod stays for days, and says nothing about its successors."""
+    GONE_POD = "gone-pod"
+    """What went wrong with a workload's pods that no longer exist."""
+    EVICTIONS = "evictions"
+    """Who evicted or preempted a workload's pods. The count is that of the pods."""
     TERMINATING = "terminating"
     """Why a deleted pod does not go."""
     WORKLOAD = "workload"
@@ -50,6 +57,8 @@ class ClusterMessage(ReportPart, frozen=True, kw_only=True):
     """The object, as findings name it, and then those that it speaks for, such as a pod's workload."""
     topic: Topic
     quote: ClusterQuote
+    span_seconds: float = 0.0
+    """The time between its first and its last occurrence."""
 
 
 def messages_about(
@@ -60,16 +69,32 @@ def messages_about(
     return [message for message in messages if message.topic in topics and not names.isdisjoint(message.about)]
 
 
-def quote_of(
+def quotes_of(
     messages: Iterable[ClusterMessage], objects: Sequence[str], topics: Collection[Topic] = tuple(Topic)
-) -> ClusterQuote | None:
-    """Return the quote of the first object that has one on these topics. The most telling messages come first."""
+) -> list[ClusterQuote]:
+    """Return up to three different quotes on these topics, by the order of the objects and then of the messages."""
     with_text = [message for message in messages_about(messages, objects, topics) if message.quote.text]
-    for name in objects:
-        for message in with_text:
-            if name in message.about:
-                return message.quote
-    return None
+    place = {name: index for index, name in reversed(list(enumerate(objects)))}
+    with_text.sort(key=lambda message: min(place[name] for name in message.about if name in place))
+    quotes: list[ClusterQuote] = []
+    for message in with_text:
+        if not quotes or _adds_to(message.quote, quotes):
+            quotes.append(message.quote)
+        if len(quotes) == _MOST_QUOTES:
+            break
+    return quotes
+
+
+def _adds_to(quote: ClusterQuote, earlier: Sequence[ClusterQuote]) -> bool:
+    if weight_of(quote.reason) is Weight.REPEATS_STATE:
+        return False
+    return not any(quote.text in other.text or opening_of(quote.text) == opening_of(other.text) for other in earlier)
+
+
+def opening_of(text: str) -> list[str]:
+    """Return the first words of a message, without those that have digits. Messages that share them say the same."""
+    words = text.removeprefix("(combined from similar events):").lower().split()
+    return [word for word in words if not any(map(str.isdigit, word))][:_OPENING_WORDS]
 
 
 def read_messages(source: str) -> tuple[ClusterMessage, ...]:

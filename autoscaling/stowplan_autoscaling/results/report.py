@@ -351,7 +351,7 @@ class ContentionReport(ReportPart, frozen=True, kw_only=True):
 
 
 class ClusterQuote(ReportPart, frozen=True, kw_only=True):
-    """A ClusterQuote is what a controller said about an object: an Event, a condition or a container's last state.
+    """A ClusterQuote is what a controller said about an object: an Event, a condition or a container's state.
 
     The text is shown and never parsed. It is private, so it never goes into Markdown, a status or an Event.
     """
@@ -363,6 +363,10 @@ class ClusterQuote(ReportPart, frozen=True, kw_only=True):
     count: int = 1
     age_seconds: float | None = None
     """How long before the snapshot it was last said, or None if that is not known."""
+    is_status: bool = False
+    """Whether it is from the object's status, and not from an Event."""
+    source: str = ""
+    """The controller that wrote the Event, such as `kubelet`."""
 
 
 class FindingCost(ReportPart, frozen=True, kw_only=True):
@@ -427,7 +431,9 @@ class Finding(ReportPart, frozen=True, kw_only=True):
     trial: FixTrialResult = "not-run"
     """What a run of `edits` on this cluster showed. Edits that failed are removed."""
     quote: ClusterQuote | None = None
-    """What the cluster itself says about the first of `objects` that it speaks of. No other field contains it."""
+    """What the cluster itself says about the first of `objects` that it speaks of. No sentence contains it."""
+    further_quotes: tuple[ClusterQuote, ...] = ()
+    """Up to two more messages, which say something else."""
     title: str = ""
     """What is wrong, as a sentence that stands alone and has no full stop."""
     where: str = ""

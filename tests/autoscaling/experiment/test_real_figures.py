@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.experiment.recorded_hpas import recorded_hpa_findings
+from stowplan_autoscaling.experiment.today.recorded_hpas import recorded_hpa_findings
 from stowplan_autoscaling.fitting import History, Signal
 from stowplan_autoscaling.fitting.history import Series
 from stowplan_autoscaling.fitting.incidents import incidents

@@ -9,7 +9,7 @@ from stowplan_autoscaling.fitting.events.event import LONGEST_TEXT, short_text
 from stowplan_autoscaling.fitting.events.keeping import MOST_FOR_AN_OBJECT, keeper_of
 from stowplan_autoscaling.fitting.events.messages import messages_of
 from stowplan_autoscaling.fitting.symptoms import symptoms_of
-from stowplan_autoscaling.results.quotes import CLUSTER_AUTOSCALER, Topic, quote_of
+from stowplan_autoscaling.results.quotes import CLUSTER_AUTOSCALER, Topic, quotes_of
 from stowplan_autoscaling.results.report import ClusterQuote
 from stowplan_operator.snapshot.redaction import redact_dump
 from support.broken_dumps import condition, dumped, event, failing, node, pending, workload
@@ -19,13 +19,17 @@ BACK_OFF = "Back-off restarting failed container app in pod api-5d8f7c-p0_shop"
 NO_ROOM = "0/1 nodes are available: 1 Insufficient cpu."
 
 
-def quote(*objects, about="Deployment shop/api", topics=tuple(Topic)):
-    """Return the quote of a dump, which must also be that of its snapshot, and of a snapshot of that."""
+def quotes(*objects, about="Deployment shop/api", topics=tuple(Topic)):
+    """Return the quotes of a dump, which must also be those of its snapshot, and of a snapshot of that."""
     dump = [node(), *objects]
     once = redact_dump(deepcopy(dump))
     versions = (dump, once, redact_dump(deepcopy(once)))
-    (found,) = {quote_of(messages_of(version), [about], topics) for version in versions}
+    (found,) = {tuple(quotes_of(messages_of(version), [about], topics)) for version in versions}
     return found
+
+
+def quote(*objects, **options):
+    return next(iter(quotes(*objects, **options)), None)
 
 
 def test_the_message_that_says_more_than_the_state_is_quoted_with_its_count_and_age():
@@ -80,10 +84,45 @@ def test_steps_that_a_pod_has_passed_are_not_quoted():
     assert quote(*owners, pod, *passed, event(pod, "BackOff", BACK_OFF, "11:00")).reason == "BackOff"
 
 
-def test_the_last_words_of_a_container_come_before_a_probe_that_fails_because_it_is_gone():
-    *owners, pod = workload(failing(message="exec /app: exec format error\n"))
+def test_the_error_of_the_runtime_comes_before_a_probe_that_fails_because_the_container_is_gone():
+    *owners, pod = workload(failing(reason="StartError", message="exec /app: exec format error\n"))
     found = quote(*owners, pod, event(pod, "Unhealthy", "Readiness probe failed: connection refused"))
     assert (found.text, found.age_seconds) == ("exec /app: exec format error", 120)
+
+
+@pytest.mark.parametrize("reason", ["Error", "OOMKilled", "Unknown", ""])
+def test_what_a_container_wrote_is_not_kept(reason):
+    dump = [node(), *workload(failing(reason=reason, message="mysql -phunter2 failed"))]
+    assert "hunter2" not in json.dumps(redact_dump(dump))
+
+
+@pytest.mark.parametrize(("reason", "time"), [("Error", None), ("OfAnotherRuntime", "2026-03-02T11:58:00Z")])
+def test_a_termination_message_in_an_older_snapshot_is_dropped(reason, time):
+    *owners, pod = workload(failing())
+    stored = event(pod, reason, "mysql -phunter2", source={"component": "stowplan.io/status"}, lastTimestamp=time)
+    assert "hunter2" not in json.dumps(redact_dump([node(), *owners, pod, stored]))
+
+
+def test_up_to_three_messages_that_begin_differently_are_quoted():
+    *owners, pod = workload(failing("ContainerCreating", "Pending", restarts=0), pods=2)
+    texts = ["MountVolume.SetUp failed for a", "Unable to attach volumes", "A third thing", "Yet another thing"]
+    events = [event(pod, "FailedMount", text, f"11:5{9 - minute}") for minute, text in enumerate(texts)]
+    same = event(owners[-1], "FailedMount", "MountVolume.SetUp failed for b", "11:58")
+    assert [found.text for found in quotes(*owners, pod, *events, same)] == texts[:3]
+
+
+def test_a_message_that_its_controller_has_replaced_is_not_quoted():
+    *owners, pod = workload(failing("ContainerCreating", "Pending", restarts=0))
+    events = event(pod, "FailedMount", "the secret is missing", "11:00"), event(pod, "FailedMount", "timed out")
+    assert [found.text for found in quotes(*owners, pod, *events)] == ["timed out"]
+
+
+def test_the_failed_launches_of_deleted_node_claims_are_summed_for_their_pool():
+    pool = dumped("NodePool", "default", "karpenter.sh/v1", "", spec={})
+    names = "default-abcde", "default-fghij", "default-gpu-klmno"
+    events = [event(dumped("NodeClaim", name, namespace=""), "InsufficientCapacityError", name) for name in names]
+    found = quote(pool, *events, about="NodePool default", topics=[Topic.SCALE_UP])
+    assert (found.reason, found.count) == ("InsufficientCapacityError", 2)
 
 
 def test_a_probe_is_not_blamed_for_an_oom_kill():
@@ -172,7 +211,7 @@ def test_only_a_few_messages_of_a_few_broken_pods_are_kept():
 @pytest.mark.parametrize("field", ["involvedObject", "metadata", "series", "source", "count", "message", "reason"])
 @pytest.mark.parametrize("value", [None, 10**30, "text", ["a"], {"name": ["a"], "kind": {}, "count": "many"}])
 def test_a_malformed_event_does_not_spoil_the_others(field, value):
-    *owners, pod = workload(failing(message="out of file handles"))
+    *owners, pod = workload(failing(reason="StartError", message="out of file handles"))
     malformed = event(pod, "Unhealthy", LIVENESS) | {field: value}
     assert quote(*owners, pod, malformed).text == "out of file handles"
 

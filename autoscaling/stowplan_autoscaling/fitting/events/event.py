@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -12,17 +13,19 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.kinds import is_event
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.one_line import one_line
-
-from .reasons import NORMAL_BUT_TELLING
+from stowplan_autoscaling.results.event_reasons import NORMAL_BUT_TELLING, OF_RUNTIME
 
 STATUS_SOURCE: Final = "stowplan.io/status"
 """A snapshot stores the message of a status as an Event from this source, so that no run can see it."""
 LONGEST_TEXT: Final = 300
 
+_SUMMED: Final = "SummedForOwner"
+"""A snapshot stores a sum of Events as one Event with this action."""
+_OF_ENDED_CONTAINERS: Final = frozenset({"", "Error", "OOMKilled", "Unknown", "ContainerStatusUnknown"})
 _CLUSTER_SCOPED: Final = frozenset({"Node", "NodeClaim", "NodePool"})
 _LONGEST_NAME: Final = 128
 _LONGEST_READ: Final = 4096
-"""The kubelet cuts the last words of a container at this length."""
+"""Of a longer message, only the beginning and the end are searched for credentials."""
 _MOST_COUNT: Final = 2**31 - 1
 _GAP: Final = " ... "
 _COLOUR: Final = re.compile(r"\x1b\[[0-9;]*m")
@@ -42,7 +45,7 @@ _CREDENTIALS: Final = (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Event:
-    """A message about one object. `last_seen` is a Unix time, or None if the message does not say."""
+    """A message about one object. Its times are Unix times, or None if the message does not say."""
 
     subject: Key
     uid: str = ""
@@ -51,7 +54,10 @@ class Event:
     source: str
     is_warning: bool = True
     count: int = 1
+    first_seen: float | None = None
     last_seen: float | None = None
+    is_sum: bool = False
+    """Whether it stands for all Events with this reason about the subject's pods or NodeClaims."""
 
     def as_object(self, number: int) -> Object:
         """Return the core/v1 Event that a snapshot stores. Its `number` makes the name unique."""
@@ -67,6 +73,10 @@ class Event:
             "source": {"component": self.source},
             "count": self.count,
         }
+        if self.is_sum:
+            value["action"] = _SUMMED
+        if self.first_seen is not None:
+            value["firstTimestamp"] = timestamp(int(self.first_seen))
         if self.last_seen is not None:
             value["lastTimestamp"] = timestamp(int(self.last_seen))
         return value
@@ -87,7 +97,7 @@ def subject_of(value: Object) -> Key:
 
 
 def read_event(value: Object) -> Event | None:
-    """Return an Event of core/v1 or events.k8s.io, or None if it is routine. Malformed fields count as unset."""
+    """Return an Event of core/v1 or events.k8s.io, or None if it is not kept. Malformed fields count as unset."""
     reason, is_warning = text_in(value, "reason"), value.get("type") != "Normal"
     if not is_event(value) or not (is_warning or reason in NORMAL_BUT_TELLING):
         return None
@@ -100,7 +110,8 @@ def read_event(value: Object) -> Event | None:
     counts = (series.get("count"), value.get("count"), value.get("deprecatedCount"))
     source = text_in(value, "reportingController", "reportingComponent")
     source = source or text_in(at(value, "source") or at(value, "deprecatedSource"), "component")
-    return Event(
+    first_times = (value.get(name) for name in ("firstTimestamp", "deprecatedFirstTimestamp", "eventTime"))
+    event = Event(
         subject=subject_of(value),
         uid=text_in(_reference(value), "uid"),
         reason=short_name(reason),
@@ -108,8 +119,23 @@ def read_event(value: Object) -> Event | None:
         source=short_name(source),
         is_warning=is_warning,
         count=next((count for count in counts if type(count) is int and 0 < count <= _MOST_COUNT), 1),
-        last_seen=next((time for time in map(seconds_of, times) if time is not None and time > 0), None),
+        first_seen=_first_time(first_times),
+        last_seen=_first_time(times),
+        is_sum=value.get("action") == _SUMMED,
     )
+    return None if _is_termination_message(event) else event
+
+
+def _first_time(timestamps: Iterable[object]) -> float | None:
+    return next((time for time in map(seconds_of, timestamps) if time is not None and time > 0), None)
+
+
+def _is_termination_message(event: Event) -> bool:
+    """Return whether an Event is a container's own output, as the snapshots of version 0.9 stored it."""
+    if event.source != STATUS_SOURCE or event.subject.kind != "Pod" or event.reason in OF_RUNTIME:
+        return False
+    # Of the messages of a pod's status, only those of ended containers were stored with a time.
+    return event.last_seen is not None or event.reason in _OF_ENDED_CONTAINERS
 
 
 def _reference(value: Object) -> Object:

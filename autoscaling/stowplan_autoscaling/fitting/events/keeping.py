@@ -2,26 +2,32 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final
 
 from stowplan_autoscaling.fitting.snapshot import Object, controller_key, created_at
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.dump_fields import container_statuses
 from stowplan_autoscaling.loading.kinds import is_event
 from stowplan_autoscaling.loading.owners import at, dig
 from stowplan_autoscaling.placement.order import MIRROR_ANNOTATION
+from stowplan_autoscaling.results import event_reasons as reasons
+from stowplan_autoscaling.results.event_reasons import Weight
+from stowplan_autoscaling.results.quotes import opening_of
 
-from . import reasons
-from .event import STATUS_SOURCE, Event, read_event, subject_key, subject_of, text_in
-from .reasons import Weight
-from .statuses import container_statuses, is_worth_hearing, status_events
+from .event import STATUS_SOURCE, Event, read_event, subject_key, text_in
+from .statuses import is_worth_hearing, status_events
+from .sums import SCALERS, EventSums
 
 MOST_FOR_AN_OBJECT: Final = 5
 MOST_MESSAGES: Final = 20_000
 _MOST_PODS: Final = 5
 """The pods of one controller that are in the same state say the same, so only this many are heard."""
+_LEAST_REPEATS: Final = 10
+"""The Warnings of an autoscaler whose status is good are kept only if there are this many."""
+_OUTDATED_AFTER: Final = 300
 
 
 @dataclass(slots=True, kw_only=True)
@@ -42,6 +48,9 @@ class EventKeeper:
         self._subjects: dict[Key, _Subject] = {}
         self._similar_pods: Counter[tuple[object, ...]] = Counter()
         self._count = 0
+        self._sums = EventSums()
+        self._existing: set[Key] = set()
+        """All pods and NodeClaims."""
 
     @property
     def is_full(self) -> bool:
@@ -50,6 +59,9 @@ class EventKeeper:
 
     def add_object(self, value: Object) -> None:
         """Note an object, and keep the messages of its status if it is broken."""
+        self._sums.add_object(value)
+        if value["kind"] in {"Pod", "NodeClaim"}:
+            self._existing.add(subject_key(value["kind"], at(value, "metadata")))
         if not is_worth_hearing(value):
             return
         if value["kind"] == "Pod" and (owner := controller_key(value)):
@@ -68,14 +80,46 @@ class EventKeeper:
             self._keep(event, subject)
 
     def add_event(self, value: Object) -> None:
-        """Keep an Event if it tells something about a noted object."""
-        subject = self._subjects.get(subject_of(value))
-        if subject is not None and (event := read_event(value)) and not _is_of_namesake(event, subject):
+        """Keep an Event if it tells something about a noted object, and sum it if it tells something in bulk."""
+        event = read_event(value)
+        if event is None:
+            return
+        subject = self._subjects.get(event.subject)
+        if subject is not None and not event.is_sum and not _is_of_namesake(event, subject):
             self._keep(event, subject)
+        if self._is_summed(event):
+            self._sums.add(event)
+
+    def _is_summed(self, event: Event) -> bool:
+        kind = event.subject.kind
+        if event.is_sum:
+            return True
+        if event.source == STATUS_SOURCE:
+            return False
+        if kind == "Pod" and event.reason in reasons.OF_EVICTIONS:
+            return True
+        if not event.is_warning:
+            return False
+        if kind in SCALERS:
+            return event.subject not in self._subjects
+        # The probes of every pod fail while it stops.
+        is_gone = kind in {"Pod", "NodeClaim"} and event.subject not in self._existing
+        return is_gone and event.reason != reasons.UNHEALTHY
+
+    def _kept_sums(self) -> list[Event]:
+        """Return the sums of pools and of broken owners, and those that may show a fault that no status shows."""
+        by_owner: dict[Key, list[Event]] = defaultdict(list)
+        for event in self._sums.events():
+            is_repeated = event.subject.kind in SCALERS and event.count >= _LEAST_REPEATS
+            if is_repeated or event.reason in reasons.OF_EVICTIONS or event.subject in self._subjects:
+                by_owner[event.subject].append(event)
+        kept = [event for own in by_owner.values() for _, event in _ranked(own)[:MOST_FOR_AN_OBJECT]]
+        return kept[: max(MOST_MESSAGES - self._count, 0)]
 
     def events(self) -> list[Event]:
         """Return the kept messages, the most telling first."""
         ranked = [pair for subject in self._subjects.values() for pair in _ranked(subject.events)]
+        ranked += _ranked(self._kept_sums())
         return [event for _, event in sorted(ranked, key=lambda pair: pair[0], reverse=True)]
 
     def objects(self) -> Iterator[Object]:
@@ -91,6 +135,7 @@ class EventKeeper:
         events = [kept for kept in subject.events if not _is_same(kept, event)]
         same = [kept for kept in subject.events if _is_same(kept, event)]
         events.append(_latest([*same, event]))
+        events = [kept for kept in events if not any(_is_replaced(kept, other) for other in events)]
         events = [kept for _, kept in _ranked(events)[:MOST_FOR_AN_OBJECT]]
         self._count += len(events) - len(subject.events)
         subject.events = events
@@ -142,8 +187,19 @@ def _is_same(one: Event, other: Event) -> bool:
     """Return whether two messages about an object are one, or the later one replaces the other."""
     if one.text and one.text == other.text:
         return True
+    if (one.reason, one.source) != (other.reason, other.source):
+        return False
     has_many_texts = one.reason in reasons.WITH_MANY_TEXTS and bool(one.text)
-    return (one.reason, one.source) == (other.reason, other.source) and not has_many_texts
+    return not has_many_texts and opening_of(one.text) == opening_of(other.text)
+
+
+def _is_replaced(one: Event, other: Event) -> bool:
+    """Return whether a controller stopped saying one thing minutes ago, and has since said another for that reason."""
+    if (one.reason, one.source) != (other.reason, other.source) or one.reason in reasons.WITH_MANY_TEXTS:
+        return False
+    if one.last_seen is None or other.last_seen is None:
+        return False
+    return one.last_seen < (other.first_seen or other.last_seen) and one.last_seen + _OUTDATED_AFTER < other.last_seen
 
 
 def _latest(same: Sequence[Event]) -> Event:

@@ -13,14 +13,14 @@ from stowplan_autoscaling.fitting.snapshot import Object, Owners, controller_key
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.kinds import is_event
 from stowplan_autoscaling.loading.owners import at, dig, entries
+from stowplan_autoscaling.results.event_reasons import OF_EVICTIONS, OF_SCALE_DOWN
 from stowplan_autoscaling.results.quotes import CLUSTER_AUTOSCALER, ClusterMessage, Topic
 from stowplan_autoscaling.results.report import ClusterQuote
 from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL
 from stowplan_scheduler.quantity import NANOS
 
-from .event import Event, subject_key, text_in
+from .event import STATUS_SOURCE, Event, subject_key, text_in
 from .keeping import keeper_of
-from .reasons import OF_SCALE_DOWN
 
 _TOPICS: Final = {
     "PersistentVolumeClaim": Topic.PENDING,
@@ -49,9 +49,18 @@ def messages_of(objects: Sequence[Object], history: History | None = None) -> li
     messages = []
     for event in events:
         age = None if now is None or event.last_seen is None else now - event.last_seen
-        quote = ClusterQuote(text=event.text, reason=event.reason, count=event.count, age_seconds=age)
+        is_status = event.source == STATUS_SOURCE
+        quote = ClusterQuote(
+            text=event.text,
+            reason=event.reason,
+            count=event.count,
+            age_seconds=age,
+            is_status=is_status,
+            source="" if is_status else event.source,
+        )
+        span = event.last_seen - event.first_seen if event.last_seen and event.first_seen else 0.0
         about = tuple(dict.fromkeys(relatives.names(event.subject)))
-        messages.append(ClusterMessage(about=about, topic=relatives.topic(event), quote=quote))
+        messages.append(ClusterMessage(about=about, topic=relatives.topic(event), quote=quote, span_seconds=span))
     return messages
 
 
@@ -73,6 +82,8 @@ class _Relatives:
     def topic(self, event: Event) -> Topic:
         if event.reason in OF_SCALE_DOWN:
             return Topic.SCALE_DOWN
+        if event.is_sum and event.subject.kind not in _TOPICS:
+            return Topic.EVICTIONS if event.reason in OF_EVICTIONS else Topic.GONE_POD
         if event.subject.kind == "Pod":
             pod = self._objects[event.subject]
             if dig(pod, "metadata", "deletionTimestamp"):

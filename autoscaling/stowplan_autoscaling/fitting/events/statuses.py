@@ -9,10 +9,11 @@ from stowplan_autoscaling.fitting.snapshot import Object, seconds_of
 from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_STATUS
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.yaml_reader import read_yaml
+from stowplan_autoscaling.loading.dump_fields import container_statuses, restarting_containers
 from stowplan_autoscaling.loading.owners import at, dig, entries
+from stowplan_autoscaling.results.event_reasons import OF_RUNTIME, SCALE_UP_FAILED
 
 from .event import STATUS_SOURCE, Event, short_name, short_text, subject_key, text_in
-from .reasons import SCALE_UP_FAILED
 
 _ALWAYS_HEARD: Final = frozenset({"Node", "NodeClaim", "NodePool", "CronJob"})
 """Only Events tell why a node stays, or why a CronJob starts no Job."""
@@ -68,12 +69,6 @@ def status_events(value: Object) -> Iterator[Event]:
             yield Event(subject=subject, reason=reason, text=text, source=STATUS_SOURCE, last_seen=ended)
 
 
-def container_statuses(pod: Object) -> list[Object]:
-    """Return the statuses of a pod's init containers and containers."""
-    status = at(pod, "status")
-    return [*entries(status, "initContainerStatuses"), *entries(status, "containerStatuses")]
-
-
 def _is_autoscaler_status(value: Object) -> bool:
     return value["kind"] == "ConfigMap" and bool(dig(value, "metadata", "name") == AUTOSCALER_STATUS)
 
@@ -82,7 +77,7 @@ def _is_broken_pod(pod: Object) -> bool:
     phase = dig(pod, "status", "phase")
     if phase == "Succeeded":
         return False
-    return phase != "Running" or any(_bad_conditions(pod))
+    return phase != "Running" or any(_bad_conditions(pod)) or bool(restarting_containers(pod))
 
 
 def _bad_conditions(value: Object) -> Iterator[Object]:
@@ -94,12 +89,15 @@ def _bad_conditions(value: Object) -> Iterator[Object]:
 
 
 def _failed_states(pod: Object) -> Iterator[Object]:
-    """Yield why each container that is not ready waits, and how it last failed."""
+    """Yield why each container that is not ready waits, and why the runtime could not start it.
+
+    A container's own termination message is left out, because it can hold any secret.
+    """
     for container in container_statuses(pod):
         if not container.get("ready"):
             yield at(container, "state", "waiting")
             ended = at(container, "state", "terminated") or at(container, "lastState", "terminated")
-            if ended.get("exitCode"):
+            if text_in(ended, "reason") in OF_RUNTIME:
                 yield ended
 
 

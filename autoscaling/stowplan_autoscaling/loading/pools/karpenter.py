@@ -14,6 +14,7 @@ from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.checks.node_labels import check_key, check_taints, check_value
 from stowplan_autoscaling.loading.checks.pool_use import pods_of, wants_windows
+from stowplan_autoscaling.loading.dump_fields import condition_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.errors import field_error, some_of
@@ -260,16 +261,23 @@ def launched_nodes(pool_objects: PoolObjects, objects: Sequence[Manifest]) -> tu
     nodes = [each for each in objects if each.kind == "Node"]
     taken = {each.name for each in nodes} | {_mapping(each.value, "spec").get("providerID") for each in nodes} - {None}
     found, waiting = [], []
+    not_registering = {pool.name for pool in pool_objects.of("NodePool", KARPENTER) if _fails_to_register(pool)}
     for claim in pool_objects.of(CLAIM, KARPENTER):
         status, meta = _mapping(claim.value, "status"), claim.value["metadata"]
         name, labels = str(status.get("nodeName") or claim.name), _mapping(meta, "labels")
         if name in taken or str(status.get("providerID")) in taken or meta.get("deletionTimestamp"):
+            continue
+        if labels.get(keys.NODE_POOL) in not_registering and not status.get("nodeName"):
             continue
         if keys.INSTANCE_TYPE in labels and _mapping(status, "allocatable"):
             found.append(_node(claim, name, labels, _mapping(status, "capacity"), status["allocatable"]))
         elif not (claim.dumped and keys.NODE_POOL in labels):
             waiting.append(claim)
     return found, waiting
+
+
+def _fails_to_register(pool: Manifest) -> bool:
+    return condition_of(pool.value, "NodeRegistrationHealthy").get("status") == "False"
 
 
 def _node(

@@ -8,12 +8,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
+from stowplan_autoscaling.results.quotes import Topic
+
 from . import symptoms
 from .causes import (
     admission,
     autoscalers,
     checks,
     eviction,
+    faults,
     jobs,
     needs,
     node_selection,
@@ -57,6 +60,7 @@ CODES: Final[Mapping[str, Code]] = {
         why=("the first was preempted by {by}, with a priority of {said}",),
         fix=f"{room.OUTRANK}. Pods older than a default PriorityClass get it only when recreated",
         traits=Trait.WAITED,
+        fault=faults.NO_NODE,
     ),
     "single-replica-moved": Code(
         when="The node autoscaler evicted the only replica of workloads that have no simulated requests.",
@@ -72,35 +76,41 @@ CODES: Final[Mapping[str, Code]] = {
         title="no node pool can run the pods of {object}",
         why=("{reasons:the pools refuse them (%)}", "{pods:pod} waited for up to {longest:duration}"),
         traits=Trait.LACKS_NODE | Trait.LIMITS_GROWTH,
+        fault=faults.NO_NODE,
     ),
     "pods-pending": Code(
         when="Pods have been without a node for ten minutes or more at the end of the run.",
         title="{object} has {pods:pod} still Pending at the end, for up to {longest:duration}",
         why=("{detail:the scheduler says: %}",),
         traits=Trait.LACKS_NODE | Trait.LIMITS_GROWTH | Trait.NORMAL_FOR_PLACEHOLDERS,
+        fault=faults.NO_NODE,
     ),
     "gang-waited": Code(
         when="A PodGroup had Pending pods and fewer than minMember bound ones for five minutes or more at a stretch.",
         title="{object} waited up to {longest:duration} for its minMember pods",
         causes=jobs.GANGS,
         traits=Trait.WAITED,
+        fault=faults.NO_NODE,
     ),
     "replicas-not-created": Code(
         when="Replicas have been without a pod for ten minutes or more at the end of the run.",
         title="{object} has {replicas:replica} without a pod at the end",
         why=("{detail:the API server says: %}",),
         traits=Trait.REFUSED | Trait.LIMITS_GROWTH,
+        fault=faults.NOT_CREATED,
     ),
     "rollout-stalled": Code(
         when="A Deployment was past its progressDeadlineSeconds, and still had pods of an earlier template.",
         title="the rollout of {object} was past its progress deadline for {seconds:duration}",
         why=("old pods kept running{detail: (%)}",),
+        fault=faults.ROLLOUT,
     ),
     "replicas-not-ready": Code(
         when="Replicas were not ready for ten minutes or more at a stretch, and no other finding says why.",
         title="{object} had replicas that were not ready for ten minutes or more",
         why=("in all, {seconds:duration} of replica time went missing",),
         traits=Trait.NOT_READY | Trait.LIMITS_GROWTH | Trait.NORMAL_FOR_PLACEHOLDERS,
+        fault=faults.CONTAINERS,
     ),
     "slow-image-pull": Code(
         when="The new pods of a workload spent two minutes or more on average on pulling images, and no other finding "
@@ -113,12 +123,14 @@ CODES: Final[Mapping[str, Code]] = {
         title="containers of {object} were OOM-killed {kills:time}",
         fix=resources.OOM.fix,
         traits=Trait.HARM | Trait.LACKS_MEMORY | Trait.LIMITS_GROWTH,
+        fault=faults.CONTAINERS,
     ),
     "pods-evicted": Code(
         when="The kubelet evicted pods because their node was short of memory.",
         title="the kubelet evicted {pods:pod} of {object}",
         fix=resources.RAISE_REQUEST,
         traits=Trait.HARM | Trait.LACKS_MEMORY,
+        fault=faults.EVICTED,
     ),
     "recorded-oom-kills": Code(
         when="Prometheus or the pods' container statuses show OOM kills in the real cluster. A candidate that "
@@ -128,6 +140,7 @@ CODES: Final[Mapping[str, Code]] = {
         fix=resources.MORE_MEMORY,
         is_collective=True,
         traits=Trait.BROKEN | Trait.RECORDED,
+        fault=faults.CRASHES,
     ),
     "recorded-throttling": Code(
         when="In the real cluster, a container was throttled in over 25% of its CFS periods for over 5% of the time. "
@@ -147,6 +160,7 @@ CODES: Final[Mapping[str, Code]] = {
         fix=resources.REQUEST_USAGE,
         is_collective=True,
         traits=Trait.HARM | Trait.RECORDED,
+        fault=faults.EVICTED,
     ),
     "recorded-warm-up": Code(
         when="In the real cluster, new pods used at least twice the usual CPU for a minute or more after they were "
@@ -172,12 +186,14 @@ CODES: Final[Mapping[str, Code]] = {
         causes=jobs.FRAGMENTS,
         is_collective=True,
         traits=Trait.WAITED,
+        fault=faults.NO_NODE,
     ),
     "jobs-failed": Code(
         when="Jobs failed, or their CronJob replaced them before they finished.",
         title="{jobs:Job} failed or got replaced before finishing{objects: (%)}",
         is_collective=True,
         traits=Trait.BROKEN | Trait.EXPLAINS_HARM,
+        fault=faults.quoting(Topic.FAILED_POD, Topic.WORKLOAD, Topic.GONE_POD),
     ),
     "pods-force-deleted": Code(
         when="Karpenter deleted pods that a PodDisruptionBudget or do-not-disrupt protected, because the "
@@ -200,6 +216,7 @@ CODES: Final[Mapping[str, Code]] = {
         title="{object} stayed at maxReplicas ({replicas}) for {seconds:duration}",
         causes=autoscalers.AT_MAXIMUM,
         traits=Trait.BROKEN | Trait.EXPLAINS_HARM | Trait.LIMITS_GROWTH,
+        fault=faults.AT_MAXIMUM,
     ),
     "replicas-reset": Code(
         when="A candidate lowers spec.replicas of a running workload that an HPA or a ScaledObject scales.",
@@ -213,6 +230,7 @@ CODES: Final[Mapping[str, Code]] = {
         why=("it adds no pods, whatever the load",),
         fix=autoscalers.RESUME,
         traits=Trait.NOT_SCALING,
+        fault=faults.NOT_SCALING,
     ),
     "hpa-inflated": Code(
         when="Start-up CPU is above an HPA's target, and the HPA scaled up to at least 2 replicas and 30% more than "
@@ -257,6 +275,7 @@ CODES: Final[Mapping[str, Code]] = {
         title="{object} failed in {failed} of {syncs:sync}",
         causes=autoscalers.FAILURES,
         traits=Trait.BROKEN | Trait.EXPLAINS_HARM | Trait.NOT_SCALING,
+        fault=faults.NOT_SCALING,
     ),
     "hpa-flapping": Code(
         when="An HPA reversed direction within 15 minutes at least 6 times, and 4 times an hour, by 15% or more of its "
@@ -280,6 +299,7 @@ CODES: Final[Mapping[str, Code]] = {
         why=("{seen:the % shows this, but not the snapshot}",),
         causes=eviction.KEPT | pod_rules.KEPT | nodes.KEPT,
         is_collective=True,
+        fault=faults.NODE_STAYS,
     ),
     "node-oversized": Code(
         when="At the end, several nodes of a smaller type of the same NodePool would hold the pods of a node that is "
@@ -291,6 +311,7 @@ CODES: Final[Mapping[str, Code]] = {
         ),
         brief="Karpenter runs {nodes:node} of type {type}, where {count} of type {smaller} would do for each",
         fix=nodes.DROP_TYPE,
+        traits=Trait.OF_ONE_MOMENT,
     ),
     "disruption-unbudgeted": Code(
         when="Karpenter disrupted two or more nodes with pods within a minute, while no budget applied to that reason.",
@@ -303,28 +324,33 @@ CODES: Final[Mapping[str, Code]] = {
         title="no node pool could launch an instance for {seconds:duration}, first at {first:duration} into the run",
         why=("up to {pods:pod} waited, for {waited:duration}",),
         traits=Trait.LIMITS_GROWTH,
+        fault=faults.POOL_FAILS,
     ),
     "nodes-never-register": Code(
         when="None of the instances that a pool launched registered as a node.",
         title="{object} launched {instances:instance} that did not register within {limit:duration}",
         why=("it got no new node for {seconds:duration}", "up to {pods:pod} waited"),
         fix="check the pool's image, bootstrap and network, and that its nodes boot within maxNodeProvisionTime",
+        fault=faults.POOL_FAILS,
     ),
     "group-at-maximum": Code(
         when="At the end, a node group is at its maximum, and one more of its nodes would take a Pending pod.",
         title="{object} is at its maximum of {nodes:node}, so pods of {waiting} stay Pending",
         fix=room.RAISE_LIMIT,
         traits=Trait.LIMITS_GROWTH,
+        fault=faults.POOL_FAILS,
     ),
     "pod-limit": Code(
         when="At the end, nodes use 90% of their pod slots with less than 60% of their CPU and memory requested.",
         title="the pod limit of {limit} fills {nodes:node}{object: of %}, with at most {share:percent} of CPU or "
         "memory requested",
+        traits=Trait.OF_ONE_MOMENT,
     ),
     "daemon-share": Code(
         when="At the end, DaemonSets request a quarter or more of the CPU or memory of a pool of three or more nodes.",
         title="DaemonSets request {share:percent} of the {resource} of {nodes:node}{object: of %}",
         where="{largest}",
+        traits=Trait.OF_ONE_MOMENT,
     ),
     "idle-requests": Code(
         when="In `stowplan plan`, what pods request and do not use costs a fifth of the bill or more.",
@@ -337,6 +363,8 @@ CODES: Final[Mapping[str, Code]] = {
         title="without any change, the simulated autoscaler lowers the cost from {before} to {after} a month "
         "within {seconds:duration}",
         fix="if the real nodes stay, read the node autoscaler's events and logs for what keeps them",
+        fault=faults.NODE_STAYS,
+        traits=Trait.SENDS_TO_EVENTS,
     ),
     "node-churn": Code(
         when="Six times or more, throughout the run, a pool removed a node and launched another within ten minutes.",
@@ -434,7 +462,7 @@ CODES: Final[Mapping[str, Code]] = {
         where="{objects}",
         causes=room.LOSSES,
         is_collective=True,
-        traits=Trait.RISK_OF_LOSS,
+        traits=Trait.OF_ONE_MOMENT | Trait.RISK_OF_LOSS,
     ),
     "spread-violated": Code(
         when="At the end of the run, the scheduler would refuse a running pod where it is, because of its "
@@ -443,7 +471,7 @@ CODES: Final[Mapping[str, Code]] = {
         why=("it has {counts} pods by {key}, against a maxSkew of {skew}", "scale-downs and new nodes do not heed it"),
         brief="the pods of {object} are spread unevenly over {key}",
         fix=pod_rules.SPREAD_ANEW,
-        traits=Trait.RISK,
+        traits=Trait.OF_ONE_MOMENT | Trait.RISK,
     ),
     "no-spare-replica": Code(
         when="In `stowplan plan --no-replay`, workloads have no more replicas than they need to serve.",
@@ -459,7 +487,7 @@ CODES: Final[Mapping[str, Code]] = {
         "although the cluster has others.",
         causes=pod_rules.NOT_SPREAD,
         is_collective=True,
-        traits=Trait.RISK_OF_LOSS,
+        traits=Trait.OF_ONE_MOMENT | Trait.RISK_OF_LOSS,
     ),
     # ---- explanations ------------------------------------------------------------------------
     "replicas-held": Code(

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from .causes import eviction, replicas
+from stowplan_autoscaling.results.quotes import Topic
+
+from .causes import eviction, faults, replicas
 from .causes.cause import Cause, Code, Next
 from .causes.traits import Trait
 from .symptom_code import SYMPTOM, TARGET_MISSING
@@ -14,80 +16,97 @@ _NO_DRAIN: Final = "Node {node} is cordoned and cannot be drained"
 _NO_EVICTION: Final = "{object} allows no eviction of {by}"
 _CONDITION: Final = "{many:its|their} condition {detail}"
 _DESCRIBE: Final = Next("read the Events of such a pod", "kubectl describe pod -n {namespace} {pod}")
+_LAST_LOG: Final = Next(
+    "read the log of the last attempt", "kubectl logs -n {namespace} {pod} -c {container} --previous"
+)
+_DRAINING: Final = "{names} {nodes:is|are} being deleted, and {nodes:has|have} been draining for {lasted:duration}"
 
 CODES: Final = {
     SYMPTOM: Code(
         when="The snapshot of `stowplan plan` shows a failing container, a pod that has been unready for 20 minutes, "
-        "or another of these states that has lasted ten minutes, and no run finds its cause. Only the "
-        "baseline has this finding.",
+        "or another of these states that has lasted ten minutes, and no run finds its cause. Events start it only "
+        "[with an effect](../snapshot.md#events). Only the baseline has this finding.",
         causes={
-            "pending": Cause(title=_PODS + " stuck in Pending"),
+            "pending": Cause(title=_PODS + " stuck in Pending", fault=faults.NO_NODE),
             "no-scale-up": Cause(
                 ("a new node of {pool} would take {pods:it|them}", "the node autoscaler has added none"),
                 "read the log of the node autoscaler",
                 title=_PODS + " stuck in Pending",
                 traits=Trait.AUTOSCALER_IDLE,
+                fault=faults.NO_NEW_NODE,
             ),
             "scheduler": Cause(
                 "{pods:the pod has|the pods have} the schedulerName {detail}",
                 "check that a scheduler of that name is running",
                 title=_PODS + " stuck in Pending",
+                fault=faults.NO_NODE,
             ),
             "gated": Cause(
                 "{pods:the pod waits|the pods wait} behind the scheduling gate {detail}",
                 "check the controller that should remove it from schedulingGates",
                 title=_PODS + " stuck in Pending",
+                fault=faults.quoting(Topic.PENDING),
             ),
             "claim": Cause(
                 "the PersistentVolumeClaim {detail} is not bound",
                 title=_PODS + " stuck in Pending",
+                fault=faults.NO_NODE,
             ),
             "image": Cause(
                 fix="check the image's name and the pull secret",
                 title=_PODS + " whose image cannot be pulled ({detail})",
+                fault=faults.CONTAINERS,
             ),
             "crash": Cause(
-                fix=Next(
-                    "read the log of the last attempt", "kubectl logs -n {namespace} {pod} -c {container} --previous"
-                ),
+                fix=_LAST_LOG,
                 title=_PODS + " with a failing container ({detail})",
                 if_known=("that container has restarted {restarts:time}", "its last exit code was {exit_code}"),
+                fault=faults.CRASHES,
             ),
             "container-not-created": Cause(
                 title=_PODS + " with a container that cannot be created ({detail})",
                 fix=_DESCRIBE,
+                fault=faults.CONTAINERS,
+                traits=Trait.SENDS_TO_EVENTS,
             ),
             "readiness-gate": Cause(
                 "the containers are ready, but a readiness gate is not{detail: (%)}",
                 "check the controller that sets the gate's condition, such as that of a load balancer",
                 title=_PODS + " stuck without becoming Ready",
+                fault=faults.CONTAINERS,
             ),
             "stuck-terminating": Cause(
                 "it creates a new pod only when the old one has gone",
                 _DESCRIBE,
                 title=_PODS + " stuck in Terminating",
                 if_known=("the pod's node {node} is not ready",),
+                fault=faults.quoting(Topic.TERMINATING),
+                traits=Trait.SENDS_TO_EVENTS,
             ),
             "unready": Cause(
                 fix=Next("read the log of such a pod", "kubectl logs -n {namespace} {pod} --all-containers"),
                 title=_PODS + " stuck without becoming Ready",
+                fault=faults.CONTAINERS,
             ),
             "not-started": Cause(
                 "{pods:it has a node|they have nodes}, but the kubelet has started no container",
                 _DESCRIBE,
                 title=_PODS + " stuck before the first start",
+                fault=faults.CONTAINERS,
+                traits=Trait.SENDS_TO_EVENTS,
             ),
             "refused": Cause(
                 "it has fewer pods than it wants, and Events with the reason FailedCreate",
                 title="the API server refuses the pods of {object}",
+                fault=faults.NOT_CREATED,
             ),
-            "not-created": Cause(_CONDITION, title="the API server refuses the pods of {object}"),
-            "rollout": Cause(
-                title="the rollout of {object} is past its progress deadline",
+            "not-created": Cause(
+                _CONDITION, title="the API server refuses the pods of {object}", fault=faults.NOT_CREATED
             ),
-            "autoscaler": Cause("its condition {detail}", title="{object} does not scale"),
-            "no-request": Cause("{detail}", title="{object} cannot compute a utilization"),
-            "at-max": Cause(title="{object} asks for more than its maxReplicas"),
+            "rollout": Cause(title="the rollout of {object} is past its progress deadline", fault=faults.ROLLOUT),
+            "autoscaler": Cause("its condition {detail}", title="{object} does not scale", fault=faults.NOT_SCALING),
+            "no-request": Cause("{detail}", title="{object} cannot compute a utilization", fault=faults.NOT_SCALING),
+            "at-max": Cause(title="{object} asks for more than its maxReplicas", fault=faults.AT_MAXIMUM),
             "budget": Cause(_CONDITION, title="{object} cannot count its pods, and so allows no eviction"),
             "pool": Cause(_CONDITION, title="{objects} cannot launch nodes"),
             "launch": Cause(_CONDITION, title="{objects} did not become {many:a usable node|usable nodes}"),
@@ -96,20 +115,51 @@ CODES: Final = {
                 "a pod of {by} has that volume on another node",
                 replicas.FREE_VOLUME,
                 title=_PODS + " waiting for the ReadWriteOnce volume of {detail}",
+                fault=faults.HELD_UP,
             ),
-            "drain": Cause(_NO_EVICTION, eviction.OPEN_BUDGET, title=_NO_DRAIN),
+            "drain": Cause(_NO_EVICTION, eviction.OPEN_BUDGET, title=_NO_DRAIN, fault=faults.DRAIN),
             "drain-unhealthy": Cause(
                 (_NO_EVICTION, "only {healthy} of its {pods:pod} {healthy:is|are} healthy"),
                 "get the other pods of {by} ready, and keep the budget, which protects those that are left",
                 title=_NO_DRAIN,
+                fault=faults.DRAIN,
+            ),
+            "deleting": Cause(title=_DRAINING, fault=faults.DRAIN),
+            "deleting-budget": Cause(_NO_EVICTION, eviction.OPEN_BUDGET, title=_DRAINING, fault=faults.DRAIN),
+            "shared-selector": Cause(
+                (
+                    "the selector of its workload also matches the pods of {by}",
+                    "the HPA counts those pods as its own",
+                ),
+                "find a label that only its own pods have, for a new workload with that selector",
+                title="{object} stays at its maxReplicas, although its metrics are below their targets",
+                traits=Trait.CONCLUSIVE,
+                fault=faults.AT_MAXIMUM,
+            ),
+            "evictions": Cause(
+                title="{object} lost {pods:pod} to evictions in the last {window:duration}, and has {ready} of "
+                "{replicas} ready",
+                fault=faults.EVICTED,
+            ),
+            "restarts": Cause(
+                "the last restart was {ago:duration} ago{exit_code:, with the exit code %}",
+                _LAST_LOG,
+                title="the container {container} of {object} has restarted {restarts:time}",
+                fault=faults.CRASHES,
+            ),
+            "autoscaler-warns": Cause(
+                title="{object} has warned {warnings:time} in the last {window:duration}",
+                fault=faults.NOT_SCALING,
             ),
             "cordoned": Cause(
                 "{many:it is|they are} cordoned: spec.unschedulable is true",
                 "run `kubectl uncordon` if the maintenance is over",
                 title="{objects} cannot take new pods",
+                fault=faults.DRAIN,
             ),
         },
         traits=Trait.BROKEN,
+        fault=faults.BAD_STATUS,
     ),
     TARGET_MISSING: Code(
         when="The scaleTargetRef of an HPA or a ScaledObject names a workload that the cluster does not have.",
@@ -132,5 +182,6 @@ CODES: Final = {
             ),
         },
         traits=Trait.BROKEN | Trait.NOT_SCALING,
+        fault=faults.NOT_SCALING,
     ),
 }

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from .faults import Fault
 from .traits import Trait
 
 if TYPE_CHECKING:
@@ -49,6 +50,7 @@ class Cause:
     out if the evidence lacks one of its fields.
 
     `shortage` is the cause under which a drill stores a rule that keeps pods Pending.
+    `fault` replaces that of the code.
     """
 
     def __init__(
@@ -60,6 +62,7 @@ class Cause:
         if_known: tuple[str, ...] = (),
         traits: Trait = Trait.NONE,
         shortage: str = "no-node",
+        fault: Fault | None = None,
     ) -> None:
         self.why = (why,) if isinstance(why, str) else why
         self.fix = Fix(fix) if isinstance(fix, str) else fix
@@ -67,6 +70,7 @@ class Cause:
         self.if_known = if_known
         self.traits = traits
         self.shortage = shortage
+        self.fault = fault
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -94,6 +98,7 @@ class Code:
     tells_need: bool = False
     for_need: ForNeed | None = None
     traits: Trait = Trait.NONE
+    fault: Fault = field(default_factory=Fault)
 
     def cause_named(self, name: str) -> Cause:
         """Return one of its causes. A code without causes has one of the name "", with its fix."""

@@ -23,7 +23,7 @@ from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 from stowplan_scheduler.names import ZONE_LABEL
 
-from . import needs, resources, room
+from . import faults, needs, resources, room
 from .autoscalers import RAISE_MAXIMUM, bounds_of
 from .cause import Cause, Fix
 from .pod_rules import selector_of, spread
@@ -210,12 +210,13 @@ OUTAGES: Final = {
         _keeping_replicas(ROLL_GENTLY),
         traits=Trait.PLANNED,
     ),
-    "unschedulable": Cause("its pods were Pending{detail: (%)}", traits=Trait.LACKS_NODE),
-    "not-created": Cause("no pod could be created{detail: (%)}", traits=Trait.REFUSED),
+    "unschedulable": Cause("its pods were Pending{detail: (%)}", traits=Trait.LACKS_NODE, fault=faults.NO_NODE),
+    "not-created": Cause("no pod could be created{detail: (%)}", traits=Trait.REFUSED, fault=faults.NOT_CREATED),
     "not-started": Cause(
         "its pods did not finish starting{detail: (%)}",
         "check the image, the init containers and the start-up time",
         traits=Trait.NOT_READY | Trait.CRASH,
+        fault=faults.CONTAINERS,
     ),
 }
 

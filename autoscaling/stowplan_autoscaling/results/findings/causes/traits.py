@@ -29,6 +29,12 @@ class Trait(Flag):
     """It would matter only after the loss of a node or a zone."""
     RECORDED = auto()
     """The history of the real cluster shows it."""
+    OF_ONE_MOMENT = auto()
+    """It describes where pods are, or a setting. For today, only the survey of the snapshot may find it."""
+    CONCLUSIVE = auto()
+    """The snapshot shows the cause itself, so a run's finding of the same fault does not replace it."""
+    SENDS_TO_EVENTS = auto()
+    """Its next step is to read Events, which is needless if the finding quotes them."""
 
     # ---- what is missing ----
     LACKS_NODE = auto()

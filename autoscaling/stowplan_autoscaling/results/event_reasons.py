@@ -58,8 +58,15 @@ OF_STARTING_PODS: Final = frozenset(
 )
 """These are out of date once the pod runs."""
 
+OF_EVICTIONS: Final = frozenset({"Evicted", "EvictedByVPA", "Preempted"})
+"""The kubelet, Karpenter, the VPA's updater or the scheduler has ended a pod."""
+
+OF_RUNTIME: Final = frozenset({"StartError", "ContainerCannotRun"})
+"""The container never ran, so the message of its terminated state is the runtime's, and not its own output."""
+
 NORMAL_BUT_TELLING: Final = frozenset(
     {
+        *OF_EVICTIONS,
         *OF_PENDING_PODS,
         *OF_SCALE_DOWN,
         KILLING,
@@ -106,10 +113,8 @@ _WEIGHTS: Final = {
         "Nominated",
     ),
     Weight.ROOT_CAUSE: (
-        # The last words of a container, or of the runtime that could not start it
-        "Error",
-        "StartError",
-        "ContainerCannotRun",
+        *OF_RUNTIME,
+        *OF_EVICTIONS,
         "ProvisioningFailed",
         NOT_TRIGGER_SCALE_UP,
         "FailedScaleUp",

@@ -1,18 +1,20 @@
-"""Find the objects of a snapshot that hold another one up: a budget a drain, or a pod the volume of another."""
+"""Find the objects of a snapshot that hold another one up: a budget a drain, a pod a volume, a workload an HPA."""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from msgspec.structs import replace
 
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.owners import at, entries, selects
+from stowplan_autoscaling.loading.dump_fields import Object, controller_key, key_of, target_key
+from stowplan_autoscaling.loading.owners import at, dig, entries, selects
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.report import Finding
 
-from .snapshot import Object, controller_key, dig, key_of
+from .dump import Dump
 
 Pods = Mapping[Key, Sequence[Object]]
 """The pods of a snapshot, by workload."""
@@ -26,7 +28,7 @@ def blocked_drain(node: str, pods: Pods, budgets: Iterable[Object]) -> list[Find
         owner = controller_key(pod)
         if dig(pod, "spec", "nodeName") != node or (owner and owner.kind in {"DaemonSet", "Node"}):
             continue
-        budget = next((budget for budget in closed if _covers(budget, pod)), None)
+        budget = next((budget for budget in closed if covers(budget, pod)), None)
         if budget is None:
             return []
         healthy, expected = (_count(budget, field) for field in ("currentHealthy", "expectedPods"))
@@ -55,11 +57,42 @@ def volume_holder(waiting: Object, pods: Pods, claims: Iterable[Object]) -> tupl
     return None
 
 
+def selector_sharer(hpa: Object, dump: Dump) -> Key | None:
+    """Return the other workload whose pods an HPA counts, if its metrics alone do not explain its maximum."""
+    target = target_key(hpa)
+    selector = next((dig(value, "spec", "selector") for value in dump.of(target.kind) if key_of(value) == target), None)
+    if not selector:
+        return None
+    matched = Counter(
+        workload
+        for workload, pod in _running(dump.pods)
+        if workload != target and workload.namespace == target.namespace
+        if selects(selector, at(pod, "metadata", "labels"))
+    )
+    return matched.most_common(1)[0][0] if matched and _is_below_target(hpa) else None
+
+
+def _is_below_target(hpa: Object) -> bool:
+    """Return whether no utilization in an HPA's status is above its target, and it has no other kind of metric."""
+    readings = {
+        dig(metric, "resource", "name"): dig(metric, "resource", "current", "averageUtilization")
+        for metric in entries(at(hpa, "status"), "currentMetrics")
+    }
+    metrics = entries(at(hpa, "spec"), "metrics")
+    for metric in metrics:
+        reading = readings.get(dig(metric, "resource", "name"))
+        target = dig(metric, "resource", "target", "averageUtilization")
+        if not isinstance(reading, int) or not isinstance(target, int) or reading > target:
+            return False
+    return bool(metrics)
+
+
 def _running(pods: Pods) -> Iterator[tuple[Key, Object]]:
     return ((key, pod) for key in sorted(pods) for pod in pods[key] if dig(pod, "status", "phase") == "Running")
 
 
-def _covers(budget: Object, pod: Object) -> bool:
+def covers(budget: Object, pod: Object) -> bool:
+    """Return whether a PodDisruptionBudget selects a pod."""
     is_neighbour = key_of(budget).namespace == key_of(pod).namespace
     return is_neighbour and selects(dig(budget, "spec", "selector"), at(pod, "metadata", "labels"))
 

@@ -7,6 +7,11 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.experiment.pricing.placement import CPU, MEMORY, Placement
+from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
+from stowplan_autoscaling.experiment.recorded_costs import RecordedCosts
+from stowplan_autoscaling.experiment.recorded_usage import RecordedUsage, UsageSeries
+from stowplan_autoscaling.experiment.run_tables import Floats, Held
 from stowplan_autoscaling.hpa.defaults import default_hpa
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of
@@ -24,12 +29,6 @@ from stowplan_autoscaling.results.hpa_history import (
 )
 from stowplan_autoscaling.results.report import Finding, FindingCost
 from stowplan_autoscaling.spec.timeline import Rollout
-
-from .pricing.placement import CPU, MEMORY, Placement
-from .pricing.recorded import RecordedCluster
-from .recorded_costs import RecordedCosts
-from .recorded_usage import RecordedUsage, UsageSeries
-from .run_tables import Floats, Held
 
 _TOLERANCE: Final = 1.1
 _LEAST_IDLE: Final = 4

@@ -8,22 +8,21 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from msgspec.structs import replace
 
+from stowplan_autoscaling.experiment.pricing.placement import COMPUTE, Placement
+from stowplan_autoscaling.experiment.pricing.pool_use import runs_on_every_node
+from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
+from stowplan_autoscaling.experiment.run_tables import Floats
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.results.findings import merged
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.findings.wording import cause_has, has_trait
+from stowplan_autoscaling.results.quotes import ClusterMessage, Topic, messages_about
 from stowplan_autoscaling.results.survey import NodeBlocker, SurveyedNode, read_survey
 
-from .pricing.placement import COMPUTE, Placement
-from .pricing.pool_use import runs_on_every_node
-from .pricing.recorded import RecordedCluster
-from .run_tables import Floats
-
 if TYPE_CHECKING:
+    from stowplan_autoscaling.experiment.plan import Plan
     from stowplan_autoscaling.results.report import Finding
-
-    from .plan import Plan
 
 _LEAST_WAIT: Final = 1800.0
 """This is twice the time for which either autoscaler waits for a new node, by default."""
@@ -36,14 +35,23 @@ def is_idle_autoscaler(found: Finding) -> bool:
     return has_trait(found, Trait.AUTOSCALER_IDLE)
 
 
-def with_missing_scale_up(symptom: Finding, explanations: Sequence[Finding]) -> Finding:
-    """Return the symptom of pods that have long been Pending with its cause, if a run launched a node for them."""
-    if (symptom.code, symptom.cause) != (SYMPTOM, "pending") or float(symptom.evidence.get("lasted", 0)) < _LEAST_WAIT:
+def with_missing_scale_up(
+    symptom: Finding, explanations: Sequence[Finding], messages: Sequence[ClusterMessage]
+) -> Finding:
+    """Return the symptom of Pending pods with its cause, if a run launched a node for them and the cluster does not.
+
+    That shows in a long wait, or in a launch of that pool that failed while the pods waited.
+    """
+    if (symptom.code, symptom.cause) != (SYMPTOM, "pending"):
         return symptom
+    waited = float(symptom.evidence.get("lasted", 0))
     for launch in explanations:
         if launch.code == "node-chosen" and symptom.objects[0] in launch.objects:
-            evidence = {**symptom.evidence, "pool": launch.objects[0]}
-            return merged([replace(symptom, cause="no-scale-up", evidence=evidence)])
+            failures = messages_about(messages, launch.objects[:1], [Topic.SCALE_UP])
+            ages = (message.quote.age_seconds for message in failures)
+            if waited >= _LEAST_WAIT or any(age is not None and age <= waited for age in ages):
+                evidence = {**symptom.evidence, "pool": launch.objects[0]}
+                return merged([replace(symptom, cause="no-scale-up", evidence=evidence)])
     return symptom
 
 

@@ -1,0 +1,69 @@
+"""Find the nodes whose deletion has outlasted its timer."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.dump_fields import Object, key_of
+from stowplan_autoscaling.loading.owners import dig
+from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
+from stowplan_autoscaling.results.report import Finding, FindingCost
+from stowplan_autoscaling.results.supply_findings import STUCK
+from stowplan_autoscaling.spec.errors import some_of
+
+from .dump import Dump
+from .holders import covers
+
+
+def deleted_node_findings(dump: Dump) -> Iterator[Finding]:
+    """Yield one finding for the nodes that each PodDisruptionBudget holds, and one for the others."""
+    stuck: dict[tuple[str, str] | None, list[Object]] = defaultdict(list)
+    for node in dump.deleted:
+        if node["kind"] != "Node" or dump.now is None:
+            continue
+        pods = _pods_on(key_of(node).name, dump)
+        if dump.has_lasted(node["metadata"]["deletionTimestamp"], STUCK + _longest_grace(pods)):
+            stuck[_closed_budget(pods, dump)].append(node)
+    for holder, nodes in stuck.items():
+        names = sorted(f"Node {key_of(node).name}" for node in nodes)
+        evidence: dict[str, float | str] = {"nodes": len(names), "names": some_of(names)}
+        evidence |= dump.lasted((node["metadata"]["deletionTimestamp"] for node in nodes), min)
+        if holder is None:
+            yield finding(SYMPTOM, names, FindingCost(), cause="deleting", **evidence)
+        else:
+            budget, workload = holder
+            held = finding(SYMPTOM, [budget, *names], FindingCost(), cause="deleting-budget", by=workload, **evidence)
+            yield replace(held, involved=(workload,))
+
+
+def _pods_on(node: str, dump: Dump) -> list[tuple[Key, Object]]:
+    """Return the running and the terminating pods of a node, each with its workload."""
+    return [
+        (workload, pod)
+        for pods in (dump.pods, dump.terminating)
+        for workload, own in pods.items()
+        for pod in own
+        if dig(pod, "spec", "nodeName") == node and dig(pod, "status", "phase") == "Running"
+    ]
+
+
+def _longest_grace(pods: Sequence[tuple[Key, Object]]) -> int:
+    periods = (dig(pod, "spec", "terminationGracePeriodSeconds") for _, pod in pods)
+    return max((seconds for seconds in periods if isinstance(seconds, int)), default=0)
+
+
+def _closed_budget(pods: Sequence[tuple[Key, Object]], dump: Dump) -> tuple[str, str] | None:
+    """Return a budget that allows no eviction of one of these pods although all are healthy, and the pod's workload."""
+    for budget in dump.of("PodDisruptionBudget"):
+        status = budget.get("status")
+        if dig(status, "disruptionsAllowed") != 0 or dig(status, "currentHealthy") != dig(status, "expectedPods"):
+            continue
+        for workload, pod in pods:
+            if covers(budget, pod) and not dig(pod, "metadata", "deletionTimestamp"):
+                return str(key_of(budget)), str(workload)
+    return None

@@ -1,0 +1,17 @@
+"""Run the detectors that read a snapshot's objects and Events. They need no engine and no history."""
+
+from __future__ import annotations
+
+from stowplan_autoscaling.results.report import Finding
+
+from .deleted_nodes import deleted_node_findings
+from .dump import Dump
+from .repeated_events import repeated_event_findings
+from .symptoms import status_findings
+
+
+def dump_findings(dump: Dump) -> list[Finding]:
+    """Return what a snapshot shows as broken."""
+    found = [*status_findings(dump), *deleted_node_findings(dump)]
+    explained = {name for symptom in found for name in symptom.objects}
+    return [*found, *repeated_event_findings(dump, explained)]

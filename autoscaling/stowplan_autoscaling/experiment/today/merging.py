@@ -1,0 +1,70 @@
+"""Keep one finding for each object and fault. This is the only place where findings about today are merged."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec.structs import asdict, replace
+
+from stowplan_autoscaling.experiment.comparison import Finding
+from stowplan_autoscaling.results import report
+from stowplan_autoscaling.results.findings import merged, sentence
+from stowplan_autoscaling.results.findings.causes import faults
+from stowplan_autoscaling.results.findings.causes.traits import Trait
+from stowplan_autoscaling.results.findings.wording import all_codes, has_trait
+
+
+def fault_of(found: report.Finding) -> faults.Fault:
+    """Return the fault that a finding describes."""
+    code = all_codes().get(found.code)
+    if code is None:
+        return faults.Fault()
+    if has_trait(found, Trait.NOT_READY) and "reason" in found.evidence:
+        # The run knows what the pods wait for.
+        return faults.HELD_UP
+    cause = code.causes.get(found.cause)
+    return cause.fault if cause is not None and cause.fault is not None else code.fault
+
+
+def one_for_each_fault(read: Sequence[Finding], simulated: Sequence[Finding]) -> list[Finding]:
+    """Return the findings that were read from the cluster and those of its runs, with each fault once.
+
+    A run knows the cause, so its finding stays, and takes the real figures. A conclusive finding stays instead.
+    """
+    concluded = {subject for found in read if has_trait(found, Trait.CONCLUSIVE) for subject in _subjects(found)}
+    simulated = [found for found in simulated if concluded.isdisjoint(_subjects(found))]
+    caused = {subject for found in simulated for subject in _subjects(found)}
+    shown = {subject: found for found in read for subject in _subjects(found)}
+    with_facts = [
+        _with_facts(found, [shown[subject] for subject in _subjects(found) if subject in shown]) for found in simulated
+    ]
+    return [*(found for found in read if caused.isdisjoint(_subjects(found))), *with_facts]
+
+
+def _subjects(found: Finding) -> list[tuple[str, str]]:
+    """Return each object of a finding with the name of its fault."""
+    name = fault_of(found).name or found.code
+    return [(subject, name) for subject in found.objects]
+
+
+def _with_facts(found: Finding, symptoms: Sequence[report.Finding]) -> Finding:
+    """Return a run's finding with the real cluster's duration and count of pods, and with the workload that is down."""
+    evidence = dict(found.evidence)
+    for symptom in symptoms:
+        is_down = "down" in symptom.evidence
+        is_unready = has_trait(found, Trait.NOT_READY) and not found.cost.outage_seconds
+        if is_down and (is_unready or found.code == "no-ready-pod" or has_trait(found, Trait.RECORDED)):
+            evidence["down"] = symptom.evidence["down"]
+        # An outage, or a count of kills, has the duration of a symptom only if no pod is spared.
+        needs_all_pods = found.cost.outage_seconds or has_trait(found, Trait.RECORDED)
+        if "lasted" in symptom.evidence and (is_down or not needs_all_pods):
+            evidence["lasted"] = max(float(symptom.evidence["lasted"]), float(evidence.get("lasted", 0)))
+        if "pods" in evidence and "pods" in symptom.evidence and has_trait(found, Trait.LACKS_NODE):
+            evidence["pods"] = symptom.evidence["pods"]
+    return found if evidence == found.evidence else restated(found, evidence)
+
+
+def restated(found: Finding, evidence: dict[str, int | float | str]) -> Finding:
+    """Return a finding with other evidence, and with the sentences that follow from it."""
+    stated = merged([replace(found, evidence=evidence)])
+    return replace(found, **asdict(stated) | {"text": sentence(stated)})
