@@ -65,12 +65,6 @@ def predictions_for(name, folder, results):
         yield Prediction(name, folder.name, arm, noise_of(truth), status_of(answer), *figures)
 
 
-def title_of(recording):
-    """Return "Jobs under Karpenter, load 5" for "jobs-5"."""
-    trial, _, seed = recording.rpartition("-")
-    return f"{TITLES[trial]}, load {seed}"
-
-
 def span(values, unit="", sign=""):
     least, most = (f"{value:{sign}.1f}{unit}" for value in (min(values), max(values)))
     return least if least == most else f"{least} to {most}"
@@ -85,7 +79,7 @@ def headline(predictions):
         f"- **A predicted change of cost was {errors} percentage points off**, for {len(predictions)} changes that "
         f"were really made, {held_out or 'none'} of them held out. Two unchanged clusters differ by "
         f"{span([row.noise for row in predictions], '%')}. The predictions used eight seeds, while the default is two. "
-        f'{undecided} of the {len(predictions)} verdicts were "no difference" or "inconclusive".'
+        f"For {undecided} of the {len(predictions)} changes, the answer found no clear difference."
     )
     packed = {}
     for row in predictions:
@@ -96,26 +90,26 @@ def headline(predictions):
     return f"{accuracy}\n- Bin-packing alone changed the real cost {', and '.join(effects)}.\n"
 
 
-def table_of_recordings(predictions):
-    lines = [("Trial", "Held out", "Error, points", "Noise", "Backtest of the cost")]
-    for recording in dict.fromkeys(row.recording for row in predictions):
-        rows = [row for row in predictions if row.recording == recording]
-        first = rows[0]
-        errors = span([row.error for row in rows])
-        backtest = span([row.cost.backtest for row in rows], "%", "+")
-        held_out = "Yes" if first.is_held_out else "No"
-        lines.append((title_of(recording), held_out, errors, f"{first.noise:.1f}%", backtest))
-    return markdown(lines)
+def trial_cell(rows):
+    """Return the title of a recording, with its noise and its backtest."""
+    first = rows[0]
+    backtest = span([row.cost.backtest for row in rows], "%", "+")
+    held_out = ", held out" if first.is_held_out else ""
+    return f"{TITLES[first.trial]}{held_out} (noise {first.noise:.1f}%, backtest {backtest})"
 
 
 def table_of_changes(predictions):
+    """Return a row for each change. Only the first row of a recording names its trial."""
+
     def cells(figure):
         return (f"{figure.predicted:+.1f}%", f"{figure.real:+.1f}%") if figure else ("", "")
 
-    lines = [("Trial", "Change", "Verdict", "Cost, predicted", "Real", "Replica-hours, predicted", "Real")]
-    for row in predictions:
-        change = CHANGES[row.trial, row.change]
-        lines.append((title_of(row.recording), change, row.verdict, *cells(row.cost), *cells(row.replica_hours)))
+    lines = [("Trial", "Change", "Cost, predicted", "Real", "Replica-hours, predicted", "Real")]
+    for recording in dict.fromkeys(row.recording for row in predictions):
+        rows = [row for row in predictions if row.recording == recording]
+        for row in rows:
+            trial = trial_cell(rows) if row is rows[0] else ""
+            lines.append((trial, CHANGES[row.trial, row.change], *cells(row.cost), *cells(row.replica_hours)))
     return markdown(lines)
 
 
@@ -132,12 +126,7 @@ def main():
         for folder in sorted(KEPT.glob(f"{name}-*")):
             predictions.extend(predictions_for(name, folder, REPOSITORY / "build/accuracy"))
     rewrite(REPOSITORY / "README.md", accuracy=headline(predictions))
-    rewrite(
-        REPOSITORY / "docs/accuracy.md",
-        accuracy=headline(predictions),
-        recordings=table_of_recordings(predictions),
-        changes=table_of_changes(predictions),
-    )
+    rewrite(REPOSITORY / "docs/accuracy.md", accuracy=headline(predictions), changes=table_of_changes(predictions))
 
 
 if __name__ == "__main__":

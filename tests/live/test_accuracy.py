@@ -2,7 +2,7 @@
 
 import statistics
 
-from live.accuracy import CHANGES, Prediction, headline, title_of
+from live.accuracy import CHANGES, Prediction, headline
 from live.savings import KEPT, TRIALS, Figure, keep_recording, read_truth
 
 
@@ -15,22 +15,22 @@ def test_the_headline_gives_the_whole_range_and_counts_what_is_held_out():
     )
     assert "0.5 to 7.0 percentage points off" in text
     assert "1 of them held out" in text
-    assert '1 of the 2 verdicts were "no difference"' in text
+    assert "For 1 of the 2 changes, the answer found no clear difference" in text
     assert "by +0.5% for Deployments, and by -26.0% for Jobs" in text
 
 
 def test_the_page_has_the_real_cost_of_every_kept_change_and_of_no_other(repository):
     table = (repository / "docs/accuracy.md").read_text(encoding="utf-8").split("<!-- changes -->")[1]
     rows = [[cell.strip(" `") for cell in line.split("|")[1:]] for line in table.strip().splitlines()[2:]]
-    real = {}
+    real = []
     for folder in KEPT.iterdir():
         name, _, seed = folder.name.rpartition("-")
         trial = TRIALS[name](int(seed))
         truth = read_truth(trial, folder)
         unchanged = statistics.mean([truth["current"]["cost"], truth["again"]["cost"]])
         for arm in trial.changes:
-            real[title_of(folder.name), CHANGES[name, arm]] = f"{truth[arm]['cost'] / unchanged - 1:+.1%}"
-    assert {(row[0], row[1]): row[4] for row in rows} == real
+            real.append((CHANGES[name, arm], f"{truth[arm]['cost'] / unchanged - 1:+.1%}"))
+    assert sorted((row[1], row[3]) for row in rows) == sorted(real)
 
 
 def test_a_kept_recording_has_all_that_a_prediction_needs(tmp_path):
