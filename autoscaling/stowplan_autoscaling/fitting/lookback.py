@@ -12,9 +12,9 @@ import numpy as np
 from msgspec.structs import replace
 
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.tuning.sizing import OFTEN
 from stowplan_autoscaling.tuning.usage import (
     DAY,
+    USUAL,
     WHOLE_DAY,
     ContainerUse,
     Lookback,
@@ -25,21 +25,23 @@ from stowplan_autoscaling.tuning.usage import (
     peak_cores,
 )
 
-from .current_release import Releases, daily_percentiles, every_sample
 from .history import Floats, History, Series, Signal
 from .last_changes import LastChanges, created_at
 from .memory import still_grows
 from .pod_names import PodNames, lacks_owners
 from .snapshot import Object, Owners, amount_of, containers_of, controller_key, dig, key_of, owner_key, target_key
+from .usual_level import ReplicaSets, comes_back, level_for_a_raise
 from .workloads import by_container
 
 _KINDS: Final = frozenset({"Deployment", "StatefulSet", "DaemonSet", "CronJob"})
-_BY_OWNER: Final = (Signal.REQUESTS, Signal.EVICTIONS, Signal.MEMORY_PEAKS, Signal.REVISIONS)
+_BY_OWNER: Final = (Signal.REQUESTS, Signal.EVICTIONS, Signal.MEMORY_PEAKS)
 _HEAVY: Final = 0.25
 """A container that is throttled in this share of its CFS periods is throttled heavily."""
 _AT_LIMIT: Final = 0.95
 _REACHED: Final = 0.98
 """A sample of this share of a level has reached it."""
+_WARM_UP: Final = 900
+"""The CPU use in so many first seconds of a ReplicaSet is that of its starts."""
 _WHOLE_DAY: Final = 0.9
 _TYPICAL: Final = 0.1
 """A day is typical if its mean CPU use is within this share of the median day's."""
@@ -51,7 +53,7 @@ class LongHistory(NamedTuple):
     The last value is at the end of the history, and may be in a series of its own with the same labels.
     `busiest` and `total` are the cores of the busiest pod and of all pods. `limits` has the lowest limit of each
     resource. `owners` is a History with the owners of ReplicaSets and Jobs, and with the requests, HPA settings,
-    evictions, rollouts and page cache at each coarse step.
+    evictions and page cache at each coarse step.
     """
 
     busiest: Sequence[Series]
@@ -106,19 +108,17 @@ def lookback_of(objects: Sequence[Object], history: LongHistory, resolution: int
     scaled = {target_key(each) for each in objects if dig(each, "spec", "scaleTargetRef")}
     changes = LastChanges(objects, history.owners, history.limits, owners)
     evictions, caches = (owners.grouped(history.owners.of(name)) for name in (Signal.EVICTIONS, Signal.MEMORY_PEAKS))
-    rollouts = _rollouts(history.owners)
-    replicas: dict[Key, dict[str, int]] = defaultdict(dict)
-    for value in objects:
-        if value["kind"] == "ReplicaSet" and isinstance(count := dig(value, "spec", "replicas"), int):
-            replicas[owners.top(key_of(value))][key_of(value).name] = count
+    with_replicas = {
+        key_of(value) for value in objects if value["kind"] == "ReplicaSet" and dig(value, "spec", "replicas")
+    }
     workloads = {}
     for key, each in _workloads(objects).items():
         if key in grouped[0] or key in grouped[2]:
             own = LongHistory._make([*(found.get(key, ()) for found in grouped), history.owners])
             evicted = max((float(series.times[-1]) for series in evictions.get(key, ())), default=None)
-            releases = Releases(own.busiest or own.memory, rollouts.get(key, ()), replicas[key])
+            replica_sets = ReplicaSets([own.busiest, own.memory], with_replicas)
             workloads[str(key)] = replace(
-                _use(key, each, own, changes, caches.get(key, ()), releases, is_scaled=key in scaled),
+                _use(key, each, own, changes, caches.get(key, ()), replica_sets, is_scaled=key in scaled),
                 hpa_change=changes.of_hpa(key),
                 shows_changes=changes.are_known(key, created_at(each)),
                 evicted_ago=None if evicted is None else history.owners.end - evicted,
@@ -137,23 +137,9 @@ def _workloads(objects: Sequence[Object]) -> dict[Key, Object]:
     return found
 
 
-def _rollouts(history: History) -> dict[Key, list[float]]:
-    """Return the Unix times at which StatefulSets and DaemonSets got a new revision."""
-    times: dict[Key, list[float]] = defaultdict(list)
-    for series in history.of(Signal.REVISIONS):
-        key = owner_key(series)
-        for kind in ("StatefulSet", "DaemonSet"):
-            if name := series.label(kind.lower()):
-                key = Key(kind, series.label("namespace"), name)
-        if key.kind in {"StatefulSet", "DaemonSet"}:
-            # The samples after a rollout in the last step are still to come.
-            times[key] += series.times[series.times < history.end].tolist()
-    return times
-
-
 def _use(
     key: Key, workload: Object, history: LongHistory, changes: LastChanges, caches: Sequence[Series],
-    releases: Releases, *, is_scaled: bool,
+    replica_sets: ReplicaSets, *, is_scaled: bool,
 ) -> WorkloadUse:  # fmt: skip
     specs = {spec.get("name"): spec for spec in containers_of(dig(workload, "spec", "jobTemplate") or workload)}
     replicas = 0 if is_scaled else dig(workload, "spec", "replicas") or 0
@@ -173,8 +159,9 @@ def _use(
         needed = (
             own.memory if _has_memory_volume(workload, spec) else _without_cache(own.memory, cache_of.get(name, ()))
         )
-        evidence = _for_a_raise(own._replace(memory=needed), releases)
-        current = summary(evidence)
+        evidence = _for_a_raise(own._replace(memory=needed), replica_sets)
+        is_all_evidence = all(part is whole for part, whole in zip(evidence, own, strict=True))
+        current = use if is_all_evidence else summary(evidence)
         is_cache = _joined(needed, np.maximum)[1].max(initial=0.0) <= current.memory.peak < use.memory.peak
         containers[name] = replace(
             use,
@@ -182,32 +169,58 @@ def _use(
             memory=replace(_with_current(use.memory, current.memory), is_cache=bool(is_cache)),
             seconds=_length(own, is_batch=key.kind == "CronJob"),
             memory_with_cache=_with_cache(cache_of.get(name, ()), use.memory.peak),
+            mapped_cache=_mapped(cache_of.get(name, ())),
             cpu_change=cpu,
             memory_change=memory,
         )
     times, cores = _joined(history.total, np.add)
     seconds = float(times[-1] - times[0]) + history.owners.step if len(times) else 0.0
-    capped = [part for found in grouped[1].values() for part in releases.capped(found, daily_percentiles)]
+    capped = [part for found in grouped[1].values() for part in _capped(found, replica_sets, USUAL, np.add)]
     current_peak = peak_cores(_joined(capped, np.add)[1])
     return WorkloadUse(
         seconds=seconds, peak_cores=peak_cores(cores), containers=containers, current_peak_cores=current_peak
     )
 
 
-def _for_a_raise(history: LongHistory, releases: Releases) -> LongHistory:
-    """Return a container's history without the usage, kills and throttling that only replaced releases had."""
-    throttled, kills = history.throttled, history.oom_kills
-    steps = len(_joined(releases.current(history.memory), np.maximum)[0])
-    heavy = int((_joined(releases.current(throttled), np.maximum)[1] > _HEAVY).sum())
-    # A young release that is throttled too confirms the throttling before it. One step may be only that of its start.
-    is_confirmed = heavy > max(OFTEN * steps, 1) or heavy == steps or releases.recurs(throttled, _HEAVY)
+def _for_a_raise(history: LongHistory, replica_sets: ReplicaSets) -> LongHistory:
+    """Return a container's history without the usage, kills and throttling of its incidents."""
+
+    def lasting_harm(found: Sequence[Series], above: float) -> Sequence[Series]:
+        todays = [series for series in found if replica_sets.is_todays(series)]
+        times, values = _joined(found, np.maximum)
+        goes_on = comes_back(times[values > above], history.owners.end, replica_sets.rolled_out_at)
+        return found if goes_on or len(todays) == len(found) else todays
+
     return history._replace(
-        busiest=releases.capped(history.busiest, daily_percentiles),
-        total=releases.capped(history.total, daily_percentiles),
-        memory=releases.capped(history.memory, every_sample),
-        throttled=throttled if is_confirmed else releases.current(throttled),
-        oom_kills=kills if releases.recurs(kills) else releases.current(kills),
+        busiest=_capped(history.busiest, replica_sets, USUAL, np.maximum),
+        total=_capped(history.total, replica_sets, USUAL, np.add),
+        memory=_capped(history.memory, replica_sets, 1.0, np.maximum),
+        throttled=lasting_harm(history.throttled, _HEAVY),
+        oom_kills=lasting_harm(history.oom_kills, 0.0),
     )
+
+
+def _capped(found: Sequence[Series], replica_sets: ReplicaSets, quantile: float, combine: np.ufunc) -> Sequence[Series]:
+    """Return the samples, cut off at the highest level that a request is raised for. A day's level is a `quantile`."""
+    level = level_for_a_raise(*_joined(found, combine), quantile, replica_sets.rolled_out_at)
+    if level == np.inf:
+        return found
+    if level is not None:
+        return [_at_most(series, level) for series in found]
+    todays = [series for series in found if replica_sets.is_todays(series)]
+    if len(todays) == len(found):
+        return found
+    # No level is usual yet, so the replaced ReplicaSets count only up to what today's have used.
+    times, values = _joined(todays, combine)
+    if quantile < 1 and len(times):
+        is_warm = times > times[0] + _WARM_UP
+        values = values[is_warm] if is_warm.any() else values.min(keepdims=True)
+    level = float(np.quantile(values, quantile)) if len(values) else 0.0
+    return [series if replica_sets.is_todays(series) else _at_most(series, level) for series in found]
+
+
+def _at_most(series: Series, level: float) -> Series:
+    return series._replace(values=np.minimum(series.values, level))
 
 
 def _with_current(use: ResourceUse, current: ResourceUse) -> ResourceUse:
@@ -270,6 +283,15 @@ def _with_cache(found: Sequence[Series], working_set: float) -> float:
     parts = [Series({}, *_joined(part, np.maximum)) for part in (cache, rss)]
     # The working set includes the active part of the cache, so without the RSS that part counts twice.
     return float(_joined(parts, np.add)[1].max()) + (0.0 if rss else working_set)
+
+
+def _mapped(found: Sequence[Series]) -> float:
+    """Return the most bytes of page cache that a container had mapped, or 0 unless that is most of its cache."""
+    mapped, cache = (
+        max((float(series.values.max()) for series in found if series.label("fact") == fact), default=0.0)
+        for fact in ("mapped", "cache")
+    )
+    return mapped if mapped > cache / 2 else 0.0
 
 
 def _container(

@@ -19,7 +19,7 @@ from stowplan_scheduler.timestamps import TimestampError, parse_time
 
 from .cluster import has_autoscaler, unknown_autoscaler
 from .floors import container_specs, start_of
-from .holds import Hold, Holds
+from .holds import NOT_USUAL, Hold, Holds
 from .rules import CPU, MEMORY, Rules
 from .settings import Amount, Size, quantity
 from .sizing import OFTEN, ago, least_for_cut, needed, rounded
@@ -39,6 +39,9 @@ _UNIT: Final = {CPU: 1000, MEMORY: 1}
 _MORE_TIME: Final = "A probe that allows four times its start would lift this"
 _PROBE_SLACK: Final = 2
 """A probe takes a moment to answer, and timestamps have whole seconds."""
+_PROGRAM_FILES: Final = 256 * 2**20
+"""So many mapped bytes may be only a program and its libraries."""
+_SHARED: Final = "most of its page cache is mapped, so that may be shared memory, which the kernel cannot reclaim"
 _PERSISTENT: Final = ("persistentVolumeClaim", "ephemeral", "nfs")
 
 
@@ -73,7 +76,7 @@ class Evidence:
                     cuts[size.container, resource] = max(found, key=lambda hold: hold.amount)
                 if earlier := self._before_harm(size, own, resource):
                     before_harm[size.container, resource] = earlier
-                if against_raise := _against_raise(own.of_resource(resource)):
+                if against_raise := _against_raise(own, resource):
                     unproven[size.container, resource] = against_raise
             if self._is_too_short_to_raise(size.container, own):
                 raises[size.container] = self._short_history(size.container)
@@ -180,12 +183,14 @@ class Evidence:
             yield Hold("slow-start", f"{reason}. Restart a pod, and ask again with --history 1h --lookback 14d")
 
     def _for_unseen_memory(self, size: Size, own: ContainerUse) -> Iterator[Hold]:
-        """Yield holds for memory that the samples lack: a peak that ended a pod, or a volume that is not full yet."""
+        """Yield holds for memory that the samples lack: a peak that ended a pod, or room that is not full yet."""
         if own.memory.strain or self.use.evicted_ago is not None:
             ending = "it was OOM-killed" if own.memory.strain else "a pod was evicted"
             yield Hold(
                 "failing", f"{ending}, so the samples may lack its peak. Ask again when that has left the lookback"
             )
+        if own.mapped_cache > max(_PROGRAM_FILES, own.memory.peak / 4):
+            yield Hold("shared-memory", f"{_SHARED}. Size it by the program's own settings, such as shared_buffers")
         if room := _memory_volumes(self.workload, size.container):
             reason = f"its emptyDir in memory may grow to {quantity(MEMORY, room)}. A lower sizeLimit would allow a cut"
             yield Hold("memory-volume", reason, rounded(MEMORY, own.memory.peak + room))
@@ -221,16 +226,21 @@ class Evidence:
         return earlier if was_cut and is_harmed else None
 
 
-def _against_raise(use: ResourceUse) -> Hold | None:
+def _against_raise(container: ContainerUse, resource: str) -> Hold | None:
     """Return why a part of the usage is no reason for a raise, or None if all of it is one."""
+    use = container.of_resource(resource)
     if use.current is None:
         return None
     if use.current.strain < use.strain:
         return Hold("replaced-release", "only a replaced release hit its limit. It is raised if today's pods do")
+    amount = quantity(resource, rounded(resource, use.level * _UNIT[resource]))
+    if use.is_cache and container.mapped_cache:
+        return Hold("shared-memory", f"it uses {amount}, and {_SHARED}. If it is, raise the request by hand")
     if use.is_cache:
         return Hold("only-cache", "only its page cache needs more. It is raised if its RSS grows, or after an OOM kill")
-    when = "" if use.reached_ago is None else f", {ago(use.reached_ago)}"
-    return Hold("replaced-release", f"only a replaced release needed more{when}. It is raised if today's pods do")
+    when = "" if use.reached_ago is None else f" {ago(use.reached_ago)}"
+    reason = f"it used {amount} of {'CPU' if resource == CPU else 'memory'}{when}, but that is not usual"
+    return Hold(NOT_USUAL, f"{reason}. It is raised for a level that has come on three days, and still comes")
 
 
 def _without_waiting(took: float, container: Mapping[str, Any]) -> float:

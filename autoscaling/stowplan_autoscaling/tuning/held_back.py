@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from .holds import Hold, Holds, joined
+from .holds import NOT_USUAL, Hold, Holds, joined
 from .result import HeldBack
 from .rules import CPU, HPA, MEMORY, Rules
 from .settings import quantity
@@ -35,7 +35,9 @@ def held_back(workload: Workload, use: WorkloadUse, sizing: Sizing, rules: Rules
             hold: Hold | None = holds.cuts.get((today.container, resource))
             if wanted > request or free.of_resource(resource).limit > max(advised.of_resource(resource).limit, limit):
                 is_repaired = request > today.of_resource(resource).request
-                unproven = None if is_repaired else holds.unproven.get((today.container, resource))
+                unproven = holds.unproven.get((today.container, resource))
+                if is_repaired and unproven is not None and unproven.code != NOT_USUAL:
+                    unproven = None
                 hold = holds.raises.get(today.container, unproven)
             elif resource == CPU and workload.hpa is not None:
                 # The screen sizes this request, so there is no other value to compare with.

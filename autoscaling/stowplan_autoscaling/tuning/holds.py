@@ -5,11 +5,14 @@ from __future__ import annotations
 import sys
 from collections.abc import Mapping
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from stowplan_autoscaling.answers.clauses import capitalized
 
 from .settings import Amount
+
+NOT_USUAL: Final = "not-usual"
+"""The code for a peak that no request is raised for. It is named even beside a repair for a lower level."""
 
 
 class Hold(NamedTuple):

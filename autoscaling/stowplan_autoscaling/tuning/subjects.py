@@ -145,7 +145,10 @@ def _doubts(
         run_time = each.task.run_time.median / 1e9 if each.task else math.inf
         if each.is_guaranteed and run_time < _FEW_SCRAPES:
             yield name, {CPU, MEMORY}, "its Jobs end too soon for scrapes to show the peak that its limits must cover"
-        elif len(each.today.sizes) > 1 and run_time < _FEW_RATES:
+            continue
+        if run_time < _FEW_SCRAPES:
+            yield name, {MEMORY}, "its Jobs end too soon for scrapes to show their peak of memory"
+        if len(each.today.sizes) > 1 and run_time < _FEW_RATES:
             yield name, {CPU}, "its Jobs end too soon for rates to show the CPU use of each container"
 
 

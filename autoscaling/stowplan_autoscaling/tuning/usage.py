@@ -56,9 +56,9 @@ class ResourceUse(ReportPart, frozen=True, kw_only=True):
     reached_ago: float | None = None
     """The seconds since the usage last reached `level`. None: not known."""
     current: ResourceUse | None = None
-    """The part that is evidence for a raise: that of the current release, without page cache. None: all of it."""
+    """The part that is evidence for a raise: what is usual, without page cache. None: all of it."""
     is_cache: bool = False
-    """Whether page cache, and no replaced release, is what `current` lacks of `level`."""
+    """Whether page cache, and no incident, is what `current` lacks of `level`."""
 
     def covering(self, risk: float) -> float:
         """Return the smallest request that leaves at most this share of the CPU use above it."""
@@ -84,6 +84,8 @@ class ContainerUse(ReportPart, frozen=True, kw_only=True):
     """The length of its own history, over all pods. None: that of its workload."""
     memory_with_cache: float = 0.0
     """The most bytes that it held with all of its page cache. 0: not recorded."""
+    mapped_cache: float = 0.0
+    """The most bytes of page cache that it had mapped, as shared memory is. 0: less than half of its cache."""
     cpu_change: LastChange | None = None
     memory_change: LastChange | None = None
 

@@ -24,7 +24,7 @@ _MOST_POINTS: Final = 5_000_000
 """CPU rates are read less often than every minute if a query would return more points than this."""
 _SCRAPES_PER_RATE: Final = 4
 _RATE_WINDOW: Final = 300
-_STATEFUL: Final = 'owner_kind="StatefulSet"'
+_MAPPED: Final = "container_memory_mapped_file"
 _FEWEST_COARSE: Final = 24
 _RETRY_SPANS: Final = (48 * HOUR, 6 * HOUR)
 """After a warning, a query is asked again in requests of at most so many seconds."""
@@ -67,19 +67,12 @@ class _LookbackQueries(Queries):
         """Return the queries for the evidence. For what changes seldom, the last `window` seconds of a step do."""
         spans = {"rss": step, "cache": window}
         parts = {fact: self._containers("max_over_time", _MEMORY_PEAKS[fact], span) for fact, span in spans.items()}
+        parts["mapped"] = self._containers("max_over_time", _MAPPED, window)
         return {
             Signal.REQUESTS: self._by_container("max", self._requests(window), window, ", resource"),
             Signal.HPA_SETTINGS: self._hpa_settings(window),
             Signal.MEMORY_PEAKS: self._by_container("max", _union("fact", parts), step, ", fact"),
-            Signal.REVISIONS: f"{self._revisions(step)} or {self._new_images(step)}",
         }
-
-    def _new_images(self, step: int) -> str:
-        """Return the query for the owners of pods that kept their name and got another image, as in a StatefulSet."""
-        info = self.series("kube_pod_container_info")
-        now, before = (f"max by (namespace, pod, image) ({info}{shift})" for shift in ("", f" offset {step}s"))
-        pods = f"max by (namespace, pod) (({now} unless {before}) and on (namespace, pod) {before})"
-        return f"max by ({_OWNER}) ({self._owned(pods, _RATE_WINDOW, _STATEFUL)})"
 
 
 class _Reader:

@@ -95,7 +95,7 @@ def test_the_margin_of_a_cut_is_one_over_the_days(inventory, days, requests):
 
 def test_a_short_history_is_named_with_the_time_to_ask_again(inventory):
     advised = Advised(inventory, "web", 3 / 24)
-    said = "only 3 h of history; ask again tomorrow (this holds back cpu, memory)"
+    said = "only 3 h of history. Ask again tomorrow (this holds back cpu, memory)"
     assert why_held(advised.workload, advised.held) == said
 
 
@@ -142,7 +142,7 @@ def test_the_cpu_request_and_the_hpa_wait_for_each_other(inventory, more):
     assert advised.codes == {"cpu": "recent-change", "hpa": "recent-change"}
     assert "hpa" not in advised.workload.shrinkable
     assert advised.workload.floor("app", "cpu").amount == 1000
-    assert "1 day ago; ask again in 6 days" in advised.held[0].reason
+    assert "1 day ago. Ask again in 6 days" in advised.held[0].reason
 
 
 def test_on_fixed_nodes_no_hpa_gets_riskier_unless_the_user_names_a_target(inventory):
@@ -161,7 +161,7 @@ def test_a_repair_after_a_cut_is_at_least_the_earlier_value(inventory):
         memory_change=LastChange(seconds_ago=DAY, request=2048 * MI, limit=3072 * MI),
     )
     assert (advised.size.cpu, advised.size.memory) == (Amount(250, 2000), Amount(2048 * MI, 3072 * MI))
-    assert "it had a memory request of 2Gi before a cut" in advised.sizing.faults[1]
+    assert "It had a memory request of 2Gi before a cut" in advised.sizing.faults[1]
 
 
 @pytest.mark.parametrize(("evicted_ago", "memory"), [(HOUR, 4096), (3 * DAY, 2048), (None, 2048)])
@@ -217,18 +217,30 @@ def test_usage_that_hides_the_need_is_no_evidence(inventory, name, more, request
     assert Advised(inventory, name, **more).requests == requests
 
 
-@pytest.mark.parametrize(("is_cache", "code"), [(False, "replaced-release"), (True, "only-cache")])
+@pytest.mark.parametrize(("is_cache", "code"), [(False, "not-usual"), (True, "only-cache")])
 def test_usage_that_is_no_evidence_for_a_raise_only_holds_back_a_cut(inventory, is_cache, code):
     memory = ResourceUse(level=6000 * MI, peak=6000 * MI, current=MEMORY, is_cache=is_cache)
     advised = Advised(inventory, "web", memory=memory)
     assert (advised.requests[1], advised.codes, advised.sizing.faults) == (TODAY[1], {"memory": code}, ())
 
 
-def test_a_repair_covers_the_current_release_and_says_when_its_peak_was(inventory):
+def test_a_repair_covers_what_is_usual_and_a_higher_peak_is_named(inventory):
     memory = ResourceUse(level=6000 * MI, peak=6000 * MI, current=changed(MEMORY, reached_ago=3 * DAY))
     advised = Advised(inventory, "small", memory=memory)
-    assert (advised.requests[1], advised.codes) == (CUT[1], {})
+    assert (advised.requests[1], advised.codes) == (CUT[1], {"memory": "not-usual"})
     assert advised.sizing.faults[-1].endswith("requests 256Mi (latest peak 3 days ago)")
+
+
+@pytest.mark.parametrize(("mapped", "codes"), [(300 * MI, {"memory": "shared-memory"}), (100 * MI, {})])
+def test_shared_memory_holds_back_a_cut_and_a_mapped_program_does_not(inventory, mapped, codes):
+    advised = Advised(inventory, "web", mapped_cache=mapped)
+    assert (advised.requests[1], advised.codes) == (TODAY[1] if codes else CUT[1], codes)
+
+
+def test_mapped_cache_above_the_request_is_named_as_shared_memory(inventory):
+    memory = ResourceUse(level=6000 * MI, peak=6000 * MI, current=MEMORY, is_cache=True)
+    advised = Advised(inventory, "web", memory=memory, mapped_cache=5000 * MI)
+    assert (advised.requests[1], advised.codes) == (TODAY[1], {"memory": "shared-memory"})
 
 
 def test_a_kill_of_a_replaced_release_raises_no_limit(inventory):

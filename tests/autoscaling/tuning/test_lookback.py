@@ -114,28 +114,47 @@ def released(*days, gigabytes=(), kills=(), cores=(), throttled=(), rss=None, ob
 @pytest.mark.parametrize(
     ("releases", "days", "counts"),
     [
-        ((3, 4), [3], False),
-        ((3, 4, 5), [3, 4], False),
-        ((8,), [0, 7], False),
-        ((3,), [5], True),
-        (range(1, 14), [3, 10], True),
-        (range(1, 14), [0, 7], True),
-        (range(1, 14), range(8), False),
-        (range(1, 14), range(12), True),
+        pytest.param((3, 4), [3], False, id="a release that was rolled back"),
+        pytest.param((), [7], False, id="one incident, and no release since"),
+        pytest.param(range(1, 14), [3, 10], False, id="a weekly peak that came twice"),
+        pytest.param(range(1, 14), [1, 7, 12], True, id="a peak that came three times"),
+        pytest.param((), range(12), False, id="a level without a break, which has gone"),
+        pytest.param((), [5, 7, 9, 11], True, id="one missed return"),
+        pytest.param((12,), [5, 7, 9, 11], False, id="one missed return after a rollout"),
+        pytest.param((13,), [6, 8, 10, 12], True, id="a rollout, and no return was due yet"),
+        pytest.param((), [3, 5, 7, 9], False, id="two days longer than ever"),
     ],
 )
-def test_only_the_current_release_or_a_level_that_comes_back_is_evidence_for_a_raise(releases, days, counts):
-    twice = [(day, 2) for day in days]
-    found = released(*releases, gigabytes=twice, cores=twice, kills=days)
-    assert (found.memory.level, found.cpu.level, found.memory.strain) == (2 * 2**30, 2, len(days))
+def test_only_a_usual_level_is_evidence_for_a_raise(releases, days, counts):
+    peaks = [(day, 2) for day in days]
+    found = released(*releases, gigabytes=peaks, cores=peaks)
+    assert (found.memory.level, found.cpu.level) == (2 * 2**30, 2)
     memory, cpu = found.memory.current or found.memory, found.cpu.current or found.cpu
-    assert (memory.level / 2**30, cpu.level, memory.strain) == ((2, 2, len(days)) if counts else (0.25, 0.1, 0))
+    assert (memory.level / 2**30, cpu.level) == ((2, 2) if counts else (0.25, 0.1))
     assert found.memory.reached_ago == (13 - days[-1]) * DAY
+
+
+def test_a_day_of_up_to_twice_the_usual_level_counts():
+    assert released(gigabytes=[(3, 0.45), (8, 2)]).memory.current.level == 0.45 * 2**30
+
+
+@pytest.mark.parametrize(("days", "counted"), [([3], 0), ([2, 4], 0), ([3, 10], 2), ([2, 13], 2), ([13], 1)])
+def test_kills_count_if_todays_pods_had_them_or_they_came_twice_and_have_not_ended(days, counted):
+    memory = released(*range(1, 14), kills=days).memory
+    assert (memory.current or memory).strain == counted
+
+
+def test_without_a_usual_level_only_what_todays_replica_set_used_counts():
+    replaced, todays = series(900 * MI, times=HOURS[-9:-4]), series(300 * MI, "web-new", HOURS[-4:])
+    owner = {"kind": "Deployment", "name": "web", "controller": True}
+    new = {"kind": "ReplicaSet", "metadata": {"namespace": "shop", "name": "web-new", "ownerReferences": [owner]}}
+    memory = use(deployment("web"), new, memory=[replaced, todays]).memory
+    assert (memory.level, memory.current.level) == (900 * MI, 300 * MI)
 
 
 @pytest.mark.parametrize(("rss", "current"), [(200 * MI, 200 * MI), (0, None), (None, None)])
 def test_page_cache_is_no_evidence_for_a_raise_where_the_rss_is_recorded(rss, current):
-    memory = released(gigabytes=[(13, 2)], rss=rss).memory
+    memory = released(gigabytes=[(day, 2) for day in range(14)], rss=rss).memory
     assert (memory.current and memory.current.level, memory.is_cache) == (current, current is not None)
 
 
@@ -151,11 +170,9 @@ def test_the_kills_of_a_replica_set_that_still_has_replicas_count_although_its_p
     assert (memory.strain, memory.current) == (1, None)
 
 
-def test_a_rollout_of_a_stateful_set_begins_a_release():
+def test_a_stateful_set_has_a_usual_level_too():
     labels = {"namespace": "shop", "owner_kind": "StatefulSet", "owner_name": "db", "container": "app"}
     memory = Series(labels, HOURS, np.where(HOURS <= DAY, 900.0, 300.0))
-    rollout = Series({"namespace": "shop", "statefulset": "db"}, np.array([float(DAY)]), np.ones(1))
-    signals = {Signal.REVISIONS: [rollout]}
-    history = History(start=0, end=END, step=HOUR, coarse_step=HOUR, rate_window=300, signals=signals)
+    history = History(start=0, end=END, step=HOUR, coarse_step=HOUR, rate_window=300)
     found = lookback_of([deployment("db", kind="StatefulSet")], LongHistory([], [], [memory], [], [], [], history))
     assert found.workloads["StatefulSet shop/db"].containers["app"].memory.current.level == 300
