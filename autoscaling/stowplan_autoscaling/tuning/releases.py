@@ -11,7 +11,8 @@ from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.loading.managers import HELM, HELM_RELEASE, managers_of
 
 from .changes import Change
-from .result import Note
+from .result import Edit, Note
+from .rules import CPU, MEMORY
 
 
 class Release(NamedTuple):
@@ -41,11 +42,16 @@ def release_of(value: Object) -> Release | None:
     return None
 
 
+def _field_name(edit: Edit) -> str:
+    """Return the name of an edited field. In values, a bare "memory" would be taken for the limit."""
+    return f"{edit.field} request" if edit.field.endswith((CPU, MEMORY)) else edit.field
+
+
 def release_notes(changes: Sequence[Change]) -> Iterator[Note]:
     """Say for each release what to set in it."""
     values: dict[Release, list[str]] = defaultdict(list)
     for change in changes:
-        edits = ", ".join(f"{each.field} {each.after}" for each in change.edits)
+        edits = ", ".join(f"{_field_name(edit)} {edit.after}" for edit in change.edits)
         for release in dict.fromkeys(release_of(each.latest) for each in change.patches):
             if release is not None:
                 values[release].append(f"{edits} for {change.subject}")
