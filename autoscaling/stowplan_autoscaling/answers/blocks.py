@@ -151,6 +151,8 @@ class FindingList:
     _: KW_ONLY
     title: str = ""
     most: int | None = None
+    least: int | None = None
+    """If it is set, the terminal goes down to so many to fit a screen."""
     is_folded: bool = False
     first_number: int = 1
 

@@ -16,3 +16,8 @@ def capitalized(clause: str) -> str:
 def sentence(*clauses: str) -> str:
     """Return each clause as a sentence, with a space between them. Empty clauses are left out."""
     return " ".join(f"{capitalized(clause).removesuffix('.')}." for clause in clauses if clause)
+
+
+def continued(first: str, *clauses: str) -> str:
+    """Return clauses as one text that a template can embed: it lacks the first capital and the last full stop."""
+    return ". ".join([first, *map(capitalized, clauses)])

@@ -31,7 +31,7 @@ from stowplan_scheduler import __version__
 from stowplan_scheduler.timestamps import format_time
 
 from .allocation import allocation_of
-from .assumptions import assumptions_of, premises_of
+from .assumptions import notes_of
 from .cell import Cell
 from .change_assumptions import change_assumptions
 from .changed_curves import changed_curves
@@ -151,7 +151,7 @@ def report_of(
     }
     footprints = {name: [run.footprints or {} for run in own] for name, own in runs.items()}
     coverage = coverage_of(whole, changed, backtest, saving, of_runs, footprints=footprints)
-    of_changes = list(change_assumptions(whole, changed, bands, runs))
+    notes = notes_of(whole, bands, change_assumptions(whole, changed, bands, runs), is_estimate=is_estimate)
     nodes = nodes_of_today(plan) if spec.recording else ()
     report = ComparisonReport(
         schema=SCHEMA,
@@ -197,8 +197,9 @@ def report_of(
         ),
         backtest=backtest,
         is_estimate=is_estimate,
-        assumptions=tuple(assumptions_of(whole, bands, is_estimate=is_estimate, of_changes=of_changes)),
-        premises=premises_of(whole, of_changes),
+        notes=notes,
+        assumptions=tuple(note.text for note in notes),
+        premises=tuple(note.text for note in notes if note.is_decisive),
         coverage=coverage,
         review=review and replace(review, undo=read_undo(plan.source)),
         has_own_goals=bool(own),
@@ -234,8 +235,8 @@ def _with_freed_requests(report: ComparisonReport) -> ComparisonReport:
     if report.review is None or FOOTPRINT not in gains or gains.intersection(COSTS):
         return report
     best = next(candidate for candidate in report.candidates if candidate.name == name)
-    summary = f"{report.verdict.summary} {requests_sentence(report, best)}".strip()
-    return replace(report, verdict=replace(report.verdict, summary=summary))
+    sentences = tuple(filter(None, (*report.verdict.sentences, requests_sentence(report, best))))
+    return replace(report, verdict=replace(report.verdict, summary=" ".join(sentences), sentences=sentences))
 
 
 def _listed_workloads(plan: Plan, changes: Mapping[str, Changes], found: Found) -> set[str]:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import replace
+
 from stowplan_autoscaling.changes.memory_metrics import off_memory
 from stowplan_autoscaling.changes.other_controllers import owner_assumptions, sidecar_assumptions
 from stowplan_autoscaling.inputs.keys import Key
@@ -12,13 +14,14 @@ from stowplan_autoscaling.loading.owners import at, entries, template_of
 from stowplan_autoscaling.loading.pools.group_objects import group_objects, is_fixed_group
 from stowplan_autoscaling.loading.run_times import RUN_TIME, without_run_time
 from stowplan_autoscaling.prices.hardware import traits_of_name
+from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.group_edits import GroupEdit
 from stowplan_scheduler.config import default_configuration
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 from .monthly.weekdays import days_seen
-from .wording import sentence, share_of
+from .wording import share_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.changes.effects import Changes
@@ -34,21 +37,18 @@ _NOTICEABLE: Final = 0.05
 
 def change_assumptions(
     plan: Plan, changes: Mapping[str, Changes], bands: Bands, runs: Mapping[str, Sequence[Measures]]
-) -> list[str]:
+) -> list[Note]:
     """Return each assumption once, with the candidates that it is about if there are several."""
-    about: dict[str, list[str]] = {}
+    about: dict[Note, list[str]] = {}
     for name, change in changes.items():
         loaded = plan.loaded[name]
-        for text in (
-            *owner_assumptions(change),
-            *sidecar_assumptions(change, loaded),
+        costs = (gap for gap in loaded.gaps if gap.code == "cost-incomplete" and not change.is_affected_by(gap))
+        for found in (
+            *(note("owner", text) for text in owner_assumptions(change)),
+            *(note("sidecars", text) for text in sidecar_assumptions(change, loaded)),
             *_of_groups(plan.first, loaded),
-            *(
-                sentence(gap.reason)
-                for gap in loaded.gaps
-                if gap.code == "cost-incomplete" and not change.is_affected_by(gap)
-            ),
-            *days_seen(change, loaded),
+            *(note(gap.code, gap.reason) for gap in costs),
+            *(note("weekdays", text) for text in days_seen(change, loaded)),
             *_scheduler(plan.first, loaded),
             *_skipped_rollouts(plan, name),
             *_spot(
@@ -58,31 +58,41 @@ def change_assumptions(
             *_processors(*(_cost_by_processor(plan.loaded[who], runs[who]) for who in (plan.baseline, name))),
             *_of_workloads(change, loaded),
         ):
-            about.setdefault(text, []).append(name)
-    return [f"{some_of(names)}: " * (len(changes) > 1) + text for text, names in about.items()]
+            about.setdefault(found, []).append(name)
+    return [
+        replace(found, is_decisive=True, candidates=tuple(names) if len(changes) > 1 else ())
+        for found, names in about.items()
+    ]
 
 
-def _of_groups(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[str]:
+def _of_groups(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Note]:
     """Yield what is assumed of the node groups that a change adds, resizes or allows more pods."""
     if after.spec.group_edits is None or after.spec.group_edits == before.spec.group_edits:
         return
     edits = after.spec.group_edits.groups
     fixed = {value["metadata"]["name"] for value in group_objects(before.written) if is_fixed_group(value)}
     if resized := [name for name, edit in edits.items() if name in fixed and edit.max]:
-        yield f"No autoscaler scales {some_of(resized, 2)}, since the snapshot shows none: the change sets its size."
+        yield note(
+            "fixed-group",
+            f"no autoscaler scales {some_of(resized, 2)}, since the snapshot shows none: the change sets its size",
+        )
     for pool in after.pools:
         edit = edits.get(pool.name, GroupEdit())
         if edit.add:
             zones = f" in {some_of(pool.spec.zones)}" if pool.spec.zones else ""
-            yield f"The node group {pool.name} is new{zones}, and has no labels or taints but its provider's and yours."
+            yield note(
+                "new-group",
+                f"the node group {pool.name} is new{zones}, and has no labels or taints but its provider's and yours",
+            )
         if edit.kubelet.max_pods:
-            yield (
-                f"Each of the {edit.kubelet.max_pods} pods on a node of {pool.name} gets an IP address; the network "
-                "may allow fewer, as the VPC CNI does without prefix delegation."
+            yield note(
+                "addresses",
+                f"each of the {edit.kubelet.max_pods} pods on a node of {pool.name} gets an IP address",
+                "the network may allow fewer, as the VPC CNI does without prefix delegation",
             )
 
 
-def _scheduler(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[str]:
+def _scheduler(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Note]:
     """Yield the assumptions of a change to the profiles of a real cluster, or to the pods that they take."""
     rerouted = sorted(
         name for name in {*before.routes, *after.routes} if before.routes.get(name) != after.routes.get(name)
@@ -90,43 +100,59 @@ def _scheduler(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[st
     is_changed = bool(rerouted) or before.scheduler.profiles != after.scheduler.profiles
     is_assumed = not before.knows_scheduler and default_configuration().profiles[0] in before.scheduler.profiles
     if is_changed and is_assumed and before.spec.recording is not None:
-        yield "kube-scheduler runs its default profile; if not, pass --scheduler-config."
+        yield note("scheduler", "kube-scheduler runs its default profile", remedy="if not, pass --scheduler-config")
     old, new = (
         {candidate.scheduler_name for candidate in side.spec.candidates if candidate.name == side.candidate}
         for side in (before, after)
     )
     if before.spec.recording is not None:
         for name in new - old - {""}:
-            yield f"Workloads are given schedulerName: {name}; the profile alone moves no pod."
+            yield note("routing", f"workloads are given schedulerName: {name}", "the profile alone moves no pod")
     if rerouted:
         namespaces = "namespace" if len(rerouted) == 1 else "namespaces"
         if not before.has_routing_policy:
-            yield "The label routes pods only with the Helm value namespaceProfiles.enabled=true, on Kubernetes 1.36+."
-        yield f"Only new pods in the {namespaces} {some_of(rerouted)} change their scheduler. Running pods stay."
+            yield note(
+                "routing",
+                "the label routes pods only with the Helm value namespaceProfiles.enabled=true, on Kubernetes 1.36+",
+            )
+        yield note(
+            "routing",
+            f"only new pods in the {namespaces} {some_of(rerouted)} change their scheduler. Running pods stay",
+        )
 
 
-def _skipped_rollouts(plan: Plan, candidate: str) -> Iterator[str]:
+def _skipped_rollouts(plan: Plan, candidate: str) -> Iterator[Note]:
     rollouts = plan.rehearsed.get((plan.first.digest, plan.loaded[candidate].digest, candidate))
     if rollouts is not None and rollouts.skipped:
-        yield f"{some_of(rollouts.skipped, 1)} can still roll out; too many workloads are affected to rehearse all."
+        yield note(
+            "rollouts",
+            f"{some_of(rollouts.skipped, 1)} can still roll out",
+            "too many workloads are affected to rehearse all",
+        )
 
 
-def _of_workloads(change: Changes, loaded: LoadedSimulation) -> Iterator[str]:
+def _of_workloads(change: Changes, loaded: LoadedSimulation) -> Iterator[Note]:
     recorded = {str(entry.target) for entry in loaded.spec.demand if entry.usage is not None}
     if stopped := [name for name in change.stopped if name in recorded]:
-        yield f"Stopping {some_of(stopped)} is taken to be on purpose: the load is not served, and moves nowhere else."
+        yield note(
+            "stopped",
+            f"stopping {some_of(stopped)} is taken to be on purpose: the load is not served, and moves nowhere else",
+        )
     guessed = [name for name in without_run_time(loaded.spec, loaded.objects) if name in change.affected]
     if guessed and loaded.spec.recording is not None:
-        yield (
-            f"The pods of {some_of(guessed)} are assumed to run for a minute, and the cost depends on that; "
-            f"state the real time with the annotation {RUN_TIME}."
-        )
+        assumed = f"the pods of {some_of(guessed)} are assumed to run for a minute, and the cost depends on that"
+        yield note("run-time", assumed, remedy=f"state the real time with the annotation {RUN_TIME}")
     if flat := [name for gap in loaded.gaps for name in off_memory(gap, change, loaded)]:
-        yield f"Each pod of {some_of(flat)} uses as much memory as today, however many replicas share the load."
+        yield note(
+            "memory", f"each pod of {some_of(flat)} uses as much memory as today, however many replicas share the load"
+        )
     if unsized := _without_requests(change, loaded):
-        yield f"The new pods of {some_of(unsized)} have no requests, so they take no room and cost nothing in the run."
+        yield note(
+            "requests",
+            f"the new pods of {some_of(unsized)} have no requests, so they take no room and cost nothing in the run",
+        )
     if change.releases and loaded.spec.recording is not None:
-        yield "Usage stays as recorded, whatever new code or configuration does."
+        yield note("release", "usage stays as recorded, whatever new code or configuration does")
 
 
 def _without_requests(change: Changes, loaded: LoadedSimulation) -> list[str]:
@@ -144,17 +170,18 @@ def _without_requests(change: Changes, loaded: LoadedSimulation) -> list[str]:
     return names
 
 
-def _spot(loaded: LoadedSimulation, before: Mapping[str, float], after: Mapping[str, float]) -> Iterator[str]:
+def _spot(loaded: LoadedSimulation, before: Mapping[str, float], after: Mapping[str, float]) -> Iterator[Note]:
     share = after.get("spotShare", 0.0)
     is_calm = not (loaded.spec.provider.spot.interruptions_per_hour or after.get("interrupted"))
     if is_calm and share > before.get("spotShare", 0.0) + _NOTICEABLE:
-        yield (
-            f"Spot instances make up {share_of(share)} of the cost, and the run has no interruptions; "
-            "set spec.provider.spot.interruptionsPerHour, or lose them with `stowplan drill`."
+        yield note(
+            "spot-interruptions",
+            f"spot instances make up {share_of(share)} of the cost, and the run has no interruptions",
+            remedy="set spec.provider.spot.interruptionsPerHour, or lose them with `stowplan drill`",
         )
 
 
-def _addresses(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[str]:
+def _addresses(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Note]:
     """Yield an assumption if a changed EC2NodeClass lets nodes run more pods than any of their type could before."""
     old, new = (
         {
@@ -171,9 +198,10 @@ def _addresses(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[st
     if raised:
         name, limit = min(raised, key=lambda each: had.get(each[0], each[1]))
         earlier = f" instead of {had[name]}" if name in had else ""
-        yield (
-            f"maxPods allows {limit} pods on {name}{earlier}, and each is assumed to get an IP address; above the "
-            "limit of its network interfaces, the VPC CNI needs prefix delegation."
+        yield note(
+            "addresses",
+            f"maxPods allows {limit} pods on {name}{earlier}, and each is assumed to get an IP address",
+            "above the limit of its network interfaces, the VPC CNI needs prefix delegation",
         )
 
 
@@ -199,10 +227,13 @@ def _cost_by_processor(loaded: LoadedSimulation, runs: Sequence[Measures]) -> di
     return shares
 
 
-def _processors(before: Mapping[str, float], after: Mapping[str, float]) -> Iterator[str]:
+def _processors(before: Mapping[str, float], after: Mapping[str, float]) -> Iterator[Note]:
     more = [name for name, share in sorted(after.items()) if share > before.get(name, 0.0) + 4 * _NOTICEABLE]
     more += [name for name, share in sorted(after.items()) if share > _NOTICEABLE and name not in (*before, *more)]
     if more and before:
         is_ported = any(Key.parse(name).kind not in {Key.parse(each).kind for each in before} for name in more)
         images = ", and the images to run on that architecture" * is_ported
-        yield f"Work moves to other processors ({some_of(more)}): their cores are assumed to be as fast{images}."
+        yield note(
+            "processors",
+            f"work moves to other processors ({some_of(more)}): their cores are assumed to be as fast{images}",
+        )

@@ -15,6 +15,7 @@ from stowplan_autoscaling.results.allocation import Allocation
 from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.results.coverage import Coverage
 from stowplan_autoscaling.results.node_map import AskedObjects
+from stowplan_autoscaling.results.notes import Note
 from stowplan_autoscaling.results.report import Finding as RunFinding
 from stowplan_autoscaling.results.report import ReportPart
 from stowplan_autoscaling.results.review import Review
@@ -233,6 +234,9 @@ class Ruling(ReportPart, frozen=True, kw_only=True):
     after: float | None = None
     blocks: bool = False
     check: str = ""
+    title: str = ""
+    """If a check found it, `text` without its reasons, as a sentence that has no full stop. `why` has the reasons."""
+    why: tuple[str, ...] = ()
 
 
 class GoalOutcome(ReportPart, frozen=True, kw_only=True):
@@ -279,6 +283,8 @@ class VerdictReport(ReportPart, frozen=True, kw_only=True):
     summary: str
     lines: tuple[str, ...]
     ranking: tuple[Rank, ...] = ()
+    sentences: tuple[str, ...] = ()
+    """The sentences of `summary`. Results of earlier releases have none."""
 
 
 class SettingEffect(ReportPart, frozen=True, kw_only=True):
@@ -376,6 +382,8 @@ class ComparisonReport(ReportPart, frozen=True, kw_only=True):
     scope: Scope = Scope()
     asked: AskedObjects | None = None
     """The nodes and pods among `only`."""
+    notes: tuple[Note, ...] = ()
+    """The records that `assumptions` are made from. The decisive ones are the `premises`."""
 
     def selects(self, name: str) -> bool:
         """Return whether the answer is about an object, such as "Deployment shop/web"."""

@@ -125,10 +125,10 @@ def _stating(found: Finding, result: _Result) -> Finding:
         found = replace(found, edits=result.larger, fix=result.larger_fix)
     elif result.helpers:
         together = (found, *result.helpers)
-        fix = "; also ".join(dict.fromkeys(one.fix for one in together))
+        fix = ". Also ".join(dict.fromkeys(one.fix for one in together))
         found = replace(found, edits=_edits_of(together), fix=fix)
     if result.trial == "harmless" and result.lack:
-        found = replace(found, fix=f"{found.fix}; applying it together with the other edits {result.lack}")
+        found = replace(found, fix=f"{found.fix}. Applying it together with the other edits {result.lack}")
     found = with_action(replace(found, trial=trial))
     return replace(found, text=sentence(found))
 

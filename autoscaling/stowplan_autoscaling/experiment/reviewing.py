@@ -106,7 +106,15 @@ def rehearsal_gaps(plan: Plan, candidate: str) -> list[Gap]:
 def rulings_of(review: Review) -> list[Ruling]:
     """Return harm for each failed check, and a side effect for each slower rollout and each later cost."""
     side_effects = [
-        Ruling(candidate=slow.candidate, kind="price", text=slow.message, workload=slow.workload, check=slow.check)
+        Ruling(
+            candidate=slow.candidate,
+            kind="price",
+            text=slow.message,
+            workload=slow.workload,
+            check=slow.check,
+            title=slow.title,
+            why=slow.why,
+        )
         for slow in review.slowed
     ]
     return [*static_rulings(review.findings), *cost_rulings(review.rebuilt), *side_effects]

@@ -45,7 +45,7 @@ from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.results.findings.causes.admission import quota_evidence, refusal_evidence
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint, Evidence, Shortfall
 from stowplan_autoscaling.results.findings.edits import Fixes
-from stowplan_autoscaling.results.findings.wording import kept_by, reason_clause
+from stowplan_autoscaling.results.findings.wording import kept_by, reason_clauses
 from stowplan_autoscaling.results.report import Finding
 from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, node_of
@@ -58,6 +58,7 @@ from stowplan_scheduler.tolerations import find_untolerated_taint
 from .static_dependencies import Dependencies, Dependency
 from .static_references import lost_node_classes, lost_references, may_be_off, replica_bounds
 from .static_updates import refused_updates
+from .static_wording import stated_check
 from .wording import counted
 
 if TYPE_CHECKING:
@@ -141,13 +142,9 @@ def _unknown_flags(before: LoadedSimulation, after: LoadedSimulation) -> Iterato
     earlier = set(_premature_flags(before))
     for workload, flag, release in _premature_flags(after):
         if (workload, flag, release) not in earlier:
-            yield StaticFinding(
-                candidate=after.candidate,
-                check="reference",
-                workload=workload,
-                message=f"{workload} cannot start: its image lacks the flag --{flag}",
-                fix=f"remove the flag, or run Cluster Autoscaler {release} or newer",
-            )
+            clauses = f"{workload} cannot start", f"its image lacks the flag --{flag}"
+            fix = f"remove the flag, or run Cluster Autoscaler {release} or newer"
+            yield stated_check(after.candidate, "reference", workload, clauses, Finding(fix=fix))
 
 
 def _premature_flags(loaded: LoadedSimulation) -> Iterator[tuple[str, str, str]]:
@@ -228,23 +225,16 @@ class _Checks:
 
     def worded(self, name: str, failure: _Failure) -> StaticFinding:
         """Return a failure with the clause and the fix that a run would give for the same cause."""
-        cause, clause, fixed = "", "", Finding()
+        cause, fixed = "", Finding()
+        why: list[str] = []
         if found := failure.found:
             cause, fixed = str(found.evidence.get("reason", found.cause)), self._fixes.added_to(found)
-            clause = reason_clause(found.evidence) if found.evidence else kept_by(found.cause, found.objects, "")
+            why = reason_clauses(found.evidence) if found.evidence else [kept_by(found.cause, found.objects, "")]
         elif constraint := self._trial.placement.why_pending(name, self._pods[name]):
             cause, fixed = constraint.rule, self._trial.fix_for(name, constraint.evidence, self._pods[name])
-            clause = reason_clause(constraint.evidence)
-        message = f"{name} {failure.clause}: {clause}" if clause else f"{name} {failure.clause}"
-        return StaticFinding(
-            candidate=self._loaded.candidate,
-            check=failure.check,
-            workload=name,
-            message=message,
-            fix=fixed.fix,
-            cause=cause,
-            edits=fixed.edits,
-        )
+            why = reason_clauses(constraint.evidence)
+        clauses = f"{name} {failure.clause}", *why
+        return stated_check(self._loaded.candidate, failure.check, name, clauses, replace(fixed, cause=cause))
 
     @cached_property
     def _fixes(self) -> Fixes:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint
 from stowplan_autoscaling.results.findings.templates import as_sentence, capitalized
 from stowplan_autoscaling.results.findings.wording import reason_clauses, usual_fix
@@ -12,15 +14,21 @@ from stowplan_autoscaling.results.review import Check, StaticFinding
 def failed_check(candidate: str, check: Check, workload: str, cause: Constraint, symptom: str = "") -> StaticFinding:
     """Return the finding for a cause. Its clause follows the `symptom`, or else is the whole message."""
     found = Finding(objects=(workload,), evidence=cause.evidence)
-    clauses = reason_clauses(found.evidence, workload)
-    title, *why = [symptom, *clauses] if symptom else clauses
+    clauses = [*filter(None, [symptom]), *reason_clauses(found.evidence, workload)]
+    return stated_check(candidate, check, workload, clauses, Finding(cause=cause.rule, fix=usual_fix(found)))
+
+
+def stated_check(candidate: str, check: Check, workload: str, clauses: Sequence[str], remedy: Finding) -> StaticFinding:
+    """Return a failed check from its symptom and reasons. `remedy` has its cause, its fix and its edits."""
+    title, *why = clauses
     return StaticFinding(
         candidate=candidate,
         check=check,
         workload=workload,
-        message=f"{symptom}: {'; '.join(clauses)}" if symptom else "; ".join(clauses),
-        fix=usual_fix(found),
-        cause=cause.rule,
+        message=f"{title}: {'; '.join(why)}" if why else title,
+        fix=remedy.fix,
+        cause=remedy.cause,
+        edits=remedy.edits,
         title=capitalized(title),
         why=tuple(map(as_sentence, why)),
     )

@@ -62,7 +62,7 @@ def _growth_gaps(plan: Plan, candidate: str, runs: Mapping[Cell, Measures]) -> I
 
 def unplaced_gap(workloads: Sequence[str], provider: Gap) -> Gap:
     """Return the gap for workloads that lack a node. `provider` is the gap that says who may create one."""
-    reason = f"no simulated node or pool takes all pods of {some_of(workloads, 2)}; {provider.reason}"
+    reason = f"no simulated node or pool takes all pods of {some_of(workloads, 2)}, and {provider.reason}"
     return new_gap("node-not-simulated", reason, workloads=workloads)
 
 

@@ -116,7 +116,7 @@ def _edits(
     ]
     text = ", ".join(f"{each.title} {_shown(each, old)} to {_shown(each, each.today)}" for each, old in was)
     out.warn(
-        "history: the backtest uses the settings of the time, and the candidates today's; edited were {}",
+        "history: the backtest uses the settings of the time, and the candidates today's. Edited were {}",
         f"{key} {when} ({text})",
     )
 

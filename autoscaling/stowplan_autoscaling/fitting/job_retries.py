@@ -38,5 +38,5 @@ class JobRetries:
         if similar := self._similar.get(group) or self._similar.get(run.kin):
             self._out.assume_like_others(name)
             return similar
-        self._out.assume("Jobs of {} are assumed to retry a killed pod; take the snapshot while one exists", name)
+        self._out.assume("Jobs of {} are assumed to retry a killed pod. Take the snapshot while one exists", name)
         return {}

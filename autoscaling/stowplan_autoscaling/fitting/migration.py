@@ -94,8 +94,8 @@ def migrated(
                 "selector-not-migrated", f"no NodePool can have the label {label}, which {{}} selects", about=workload
             )
     if any(offering_of(each).capacity_type == SPOT for pool in pools for each in pool.members):
-        out.warn("migration: the run assumes that Karpenter hears spot notices; on AWS, give it an interruption queue")
-    out.warn(f"migration: {some_of(hosts)} stay to run Karpenter; the move itself is not simulated")
+        out.warn("migration: the run assumes that Karpenter hears spot notices. On AWS, give it an interruption queue")
+    out.warn(f"migration: {some_of(hosts)} stay to run Karpenter. The move itself is not simulated")
     if claims := _local_claims(loaded, retired):
         out.warn(f"migration: the data of {some_of(claims)} is on the disks of nodes that the move removes")
     if exposed := _exposed(loaded):

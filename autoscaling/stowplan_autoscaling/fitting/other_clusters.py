@@ -46,5 +46,5 @@ def check_one_cluster(objects: Sequence[Object], history: History, out: Output) 
     if count >= _MANY * (count + len(names)):
         out.warn(
             f"history: {found}: if Prometheus holds several clusters their load is added up, so choose one with "
-            "--cluster-label; otherwise choose an --end nearer to the snapshot"
+            "--cluster-label. Otherwise choose an --end nearer to the snapshot"
         )

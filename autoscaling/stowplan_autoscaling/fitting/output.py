@@ -12,7 +12,6 @@ from typing import Any, Final
 
 import numpy as np
 
-from stowplan_autoscaling.experiment.wording import OF_DELETED_PODS
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import BearsOn, Gap, Replayed
@@ -50,7 +49,11 @@ class Output:
 
     def assume_like_others(self, group: str) -> None:
         """State that the deleted pods of a group get what no series shows from other objects."""
-        self.assume(f"deleted pods of {{}} {OF_DELETED_PODS}", group)
+        self.assume(
+            "deleted pods of {} take their placement, their protection from eviction and their retries from similar "
+            "objects in the snapshot, or from the nodes that they ran on, where no series shows them",
+            group,
+        )
 
     def inherit(self, warnings: Iterable[str], gaps: Sequence[Gap]) -> None:
         """Add what was found before the fit. A warning that only repeats a gap is left out."""

@@ -171,12 +171,12 @@ class PodSpecs:
         return spec
 
     def _assumed_annotations(self, run: PodRun, name: str) -> dict[str, str]:
-        remedy = "record do-not-disrupt and safe-to-evict in kube_pod_annotations to be sure"
+        remedy = "Record do-not-disrupt and safe-to-evict in kube_pod_annotations to be sure"
         if run.kin in self._spared:
             reason = "are assumed to forbid eviction, since their nodes were removed only when empty"
-            self._out.warn(f"history: pods of {{}} {reason}; {remedy}", name)
+            self._out.warn(f"history: pods of {{}} {reason}. {remedy}", name)
             return PROTECTION
-        self._out.assume(f"pods of {{}} are assumed to allow eviction; {remedy}", name)
+        self._out.assume(f"pods of {{}} are assumed to allow eviction. {remedy}", name)
         return {}
 
     def _recorded_spec(self, traits: PodTraits, name: str) -> Object:
@@ -193,7 +193,7 @@ class PodSpecs:
             keys = self._label_keys
             spec["nodeSelector"] = {keys[key]: value for key, value in traits.selector if key in keys}
             if len(spec["nodeSelector"]) < len(traits.selector):
-                self._out.warn("history: pods of {} select labels that no node has today; those are ignored", name)
+                self._out.warn("history: pods of {} select labels that no node has today. Those are ignored", name)
         return spec
 
     def _admissible(self, spec: Object, claims: Sequence[str], namespace: str, name: str) -> Object:

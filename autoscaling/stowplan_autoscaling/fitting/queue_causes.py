@@ -68,7 +68,7 @@ _NO_EXPORTER: Final = {
 _OTHER_QUEUES: Final = {
     Broker.RABBITMQ: "check the queue's name, and that its broker and virtual host are scraped",
     Broker.KAFKA: "check the exporter's --group.filter and --topic.filter, and that the group has committed an offset",
-    Broker.SQS: "check the exporter's regions, searchTags or aws_dimension_select; YACE finds only tagged queues",
+    Broker.SQS: "check the exporter's regions, searchTags or aws_dimension_select. YACE finds only tagged queues",
 }
 _ONLY_TOTALS: Final = {
     Broker.RABBITMQ: Cause("Prometheus has RabbitMQ's series only as totals over all queues", _PER_QUEUE),
@@ -79,7 +79,7 @@ _ONLY_TOTALS: Final = {
 }
 _NO_ARRIVALS: Final = {
     Broker.RABBITMQ: f"scrape /metrics/detailed with the family {_ARRIVALS_FAMILY} too, and keep its series "
-    "*_messages_published_total; they exist only once a message is published",
+    "*_messages_published_total. They exist only once a message is published",
     Broker.KAFKA: "keep kafka_topic_partition_current_offset in the scrape of kafka_exporter",
     Broker.SQS: "export NumberOfMessagesSent with the statistic Sum",
 }

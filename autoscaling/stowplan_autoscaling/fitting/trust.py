@@ -71,7 +71,7 @@ def check_history(workloads: Sequence[Workload], history: History, owners: Owner
                 key,
             )
     if history.of(Signal.DOUBLE_SCRAPES):
-        out.warn("history: containers are scraped by more than one job; each is counted once")
+        out.warn("history: containers are scraped by more than one job. Each is counted once")
     return capped
 
 

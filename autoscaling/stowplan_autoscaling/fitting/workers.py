@@ -70,7 +70,7 @@ class Workers:
             if queue.assumed_period:
                 out.warn(
                     f"history: CloudWatch's period for the queue of {{}} is taken to be {queue.assumed_period} s, "
-                    "although its data points have another spacing; any other period makes the waits wrong",
+                    "although its data points have another spacing. Any other period makes the waits wrong",
                     workload.key,
                 )
         if len(queues) > 1:
@@ -103,8 +103,8 @@ class Workers:
         if math.isfinite(ceiling := queue.speed.ceiling):
             limits["quota"] = {"limit": quantity(ceiling)}
             self._out.warn(
-                "history: the pods of {} got slower as more were added, which points to a limit downstream; "
-                f"no run lets them finish more than the recorded {ceiling:,.1f} messages a second",
+                "history: the pods of {} got slower as more were added, which points to a limit downstream. "
+                f"No run lets them finish more than the recorded {ceiling:,.1f} messages a second",
                 workload.key,
             )
         names = {kind: self._out.name(name, kind) for kind in limits}

@@ -86,8 +86,8 @@ def read_gaps(old: Manifest, new: Manifest) -> Iterator[Gap]:
             is_lower = read.value_of(after) < read.value_of(before)
         if is_lower:
             reason = (
-                f"in {new.described} ({read.container}), {read.text} and falls to {read.value_of(after):,}; "
-                "what the program does with it is not simulated"
+                f"in {new.described} ({read.container}), {read.text} and falls to {read.value_of(after):,}. "
+                "What the program does with it is not simulated"
             )
             yield new_gap("resource-read", reason, workloads=[new.described])
 

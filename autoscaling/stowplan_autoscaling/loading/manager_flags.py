@@ -58,7 +58,7 @@ def manager_settings(objects: Iterable[Mapping[str, Any]]) -> tuple[dict[str, An
     replicas = [manager_arguments(container) for container in containers if container.get("name") == _NAME]
     warnings = []
     if len({frozenset(arguments) for arguments in replicas}) > 1:
-        warnings.append(f"snapshot: the pods of {_NAME} have different flags; those of the first one are used")
+        warnings.append(f"snapshot: the pods of {_NAME} have different flags. Those of the first one are used")
     settings: dict[str, Any] = {}
     for argument in replicas[0] if replicas else ():
         flag, _, text = argument.partition("=")

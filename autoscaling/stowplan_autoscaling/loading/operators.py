@@ -40,8 +40,8 @@ OPERATORS: Final = {
             group="postgresql.cnpg.io",
             kind="Cluster",
             role_labels=("cnpg.io/instanceRole", "role"),
-            unblock="run at least 2 instances and cordon the primary's node, so that CloudNativePG switches over; "
-            "with enablePDB: false, the Cluster has downtime",
+            unblock="run at least 2 instances and cordon the primary's node, so that CloudNativePG switches over. "
+            "With enablePDB: false, the Cluster has downtime",
             protect="run at least 2 instances, and spread them with spec.affinity of the Cluster",
         ),
         Operator(

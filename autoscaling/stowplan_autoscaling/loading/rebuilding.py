@@ -21,7 +21,7 @@ from .manifests import Manifest
 from .owners import at, changed, controller_ref, owner_of, put, template_of
 
 LACKING: Final = (
-    "the snapshot lacks {}: rebuilt from their pods and ReplicaSets; `stowplan snapshot` writes a whole one"
+    "the snapshot lacks {}: rebuilt from their pods and ReplicaSets. `stowplan snapshot` writes a whole one"
 )
 _OF_ONE_POD: Final = ("nodeName", "priority", "preemptionPolicy", "ephemeralContainers")
 

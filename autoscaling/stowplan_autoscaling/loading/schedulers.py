@@ -126,7 +126,7 @@ def idle_profiles(
         name = profile.scheduler_name
         if used and name not in {*used, DEFAULT_SCHEDULER_NAME} and not (has_work and profile in base.profiles):
             yield (
-                f"the profile {shown(name)} takes no pods and changes nothing: no workload has that schedulerName; "
+                f"the profile {shown(name)} takes no pods and changes nothing: no workload has that schedulerName. "
                 f"`schedulerName: {name}` in a candidate points the workloads at it"
             )
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from stowplan_autoscaling.answers.clauses import sentence
+from stowplan_autoscaling.spec.errors import some_of
 
 from .report import ReportPart
 
@@ -18,16 +19,21 @@ class Note(ReportPart, frozen=True, kw_only=True):
     remedy: str = ""
     is_decisive: bool = False
     """Whether it could change the reader's decision. An answer shows the others only with --details."""
+    candidates: tuple[str, ...] = ()
+    """The candidates that it is about, if there are several."""
 
     @property
     def sentences(self) -> str:
         """Return the note as an answer shows it."""
-        return sentence(*self.clauses, self.remedy)
+        return self._of_candidates(sentence(*self.clauses, self.remedy))
 
     @property
     def text(self) -> str:
         """Return the note as one sentence, for the lists of strings in a stored result."""
-        return sentence("; ".join(filter(None, (*self.clauses, self.remedy))))
+        return self._of_candidates(sentence("; ".join(filter(None, (*self.clauses, self.remedy)))))
+
+    def _of_candidates(self, text: str) -> str:
+        return f"{some_of(self.candidates)}: {text}" if self.candidates else text
 
 
 def note(code: str, *clauses: str, remedy: str = "", is_decisive: bool = False) -> Note:

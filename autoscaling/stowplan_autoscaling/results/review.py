@@ -7,7 +7,9 @@ from typing import Final, Literal
 
 import msgspec
 
-from .report import FixEdit, ReportPart
+from stowplan_autoscaling.answers.clauses import sentence
+
+from .report import Finding, FindingAction, FixEdit, ReportPart
 from .undo import UndoReport
 
 Bearing = Literal["none", "release", "capacity", "unknown"]
@@ -80,6 +82,20 @@ class StaticFinding(ReportPart, frozen=True, kw_only=True):
     why: tuple[str, ...] = ()
     edits: tuple[FixEdit, ...] = ()
     """The edits that `fix` describes, if it has any."""
+
+    @property
+    def finding(self) -> Finding:
+        """Return it as a finding of a run. Results of earlier releases may have only a message."""
+        return Finding(
+            cause=self.cause,
+            objects=(self.workload,),
+            title=self.title,
+            why=self.why,
+            message=self.message,
+            fix=self.fix,
+            edits=self.edits,
+            action=FindingAction(label="Try", text=sentence(self.fix)) if self.fix else None,
+        )
 
 
 class RolloutCourse(ReportPart, frozen=True, kw_only=True):

@@ -148,7 +148,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     ),
     "page-cache-reclaimed": GapCode(
         "The change sets a memory limit that holds the container's own memory, but not its active page cache",
-        remedy="try it on one pod first; tmpfs and shared memory count as cache, but cannot be reclaimed",
+        remedy="try it on one pod first. tmpfs and shared memory count as cache, but cannot be reclaimed",
         bears_on="Always",
     ),
     "usage-unknown": GapCode(

@@ -65,7 +65,7 @@ class SchedulerChange:
         self._serves_application = not scheduler_for and self._comes_with_application()
         if self._serves_application and not self._old:
             self.notes += [
-                f"the scheduler {name} takes only the pods that name it; try it on others with --scheduler-for"
+                f"the scheduler {name} takes only the pods that name it. Try it on others with --scheduler-for"
                 for name in self._profiles
                 if name != DEFAULT_SCHEDULER_NAME
             ]

@@ -45,7 +45,7 @@ from .question import DEFAULT_LOOKBACK
 from .scheduler_baseline import read_scheduler_config, with_scheduler_config
 from .scheduler_documents import SchedulerDocument
 
-NOT_FOUND: Final = "no Prometheus was found; name it with --prometheus-url or --prometheus-service"
+NOT_FOUND: Final = "no Prometheus was found. Name it with --prometheus-url or --prometheus-service"
 SHORTEST_HISTORY: Final = 300
 LONGEST_HISTORY: Final = 31 * 86_400
 DEFAULT_HISTORY: Final = 86_400

@@ -118,7 +118,7 @@ class _Reading:
         notices = Notices([])
         if unusable := [_title(each) for each in self._signals if each in self._unusable]:
             notices.warn(
-                f"history: NaN, infinite or negative values of {some_of(unusable)} count as gaps; check the exporter"
+                f"history: NaN, infinite or negative values of {some_of(unusable)} count as gaps. Check the exporter"
             )
         if not self._queries.has_owners:
             notices.warn(

@@ -92,8 +92,8 @@ class Recording:
         if days < _OLD_DAYS or self._index.generated:
             return None
         return (
-            f"the recording is {days:,} days old (taken at {timestamp(self.taken)}) and lacks what has changed since; "
-            "record again with `stowplan snapshot --history`"
+            f"the recording is {days:,} days old (taken at {timestamp(self.taken)}) and lacks what has changed since. "
+            "Record again with `stowplan snapshot --history`"
         )
 
     def history(self, start: int, end: int) -> History:

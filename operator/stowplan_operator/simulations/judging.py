@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment import ComparisonReport, Plan
 from stowplan_autoscaling.experiment.cell import folder_of
 from stowplan_autoscaling.experiment.run_tables import read_rows
@@ -126,9 +127,8 @@ def _objection(report: ComparisonReport, trial: Trial, backtest_error: int | Non
 
 def _warnings(report: ComparisonReport) -> list[str]:
     """Return the coverage lines and then the other warnings, because status keeps only the first entries."""
-    lines = coverage_lines(report.coverage)
-    told = "\n".join(lines).lower()
-    return [*lines, *(each for each in warnings(report) if each.rstrip(".").lower() not in told)]
+    of_history = report.coverage.warnings if report.coverage else ()
+    return [*coverage_lines(report.coverage), *map(sentence, of_history), *warnings(report)]
 
 
 def _predicted(report: ComparisonReport, candidate: str) -> dict[str, float]:

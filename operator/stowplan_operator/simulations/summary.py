@@ -6,15 +6,16 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from stowplan_autoscaling.answers.blocks import Paragraph
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference, Finding
-from stowplan_autoscaling.experiment.wording import money, sentence
+from stowplan_autoscaling.experiment.wording import money
 from stowplan_autoscaling.experiment.wording.answer import answer_of, causes_of
 from stowplan_autoscaling.experiment.wording.changes import change_lines
 from stowplan_autoscaling.experiment.wording.cluster_answer import cluster_findings, is_about_cluster
-from stowplan_autoscaling.experiment.wording.headline import cost_doubt
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY
 from stowplan_autoscaling.experiment.wording.subject import Subject
+from stowplan_autoscaling.experiment.wording.verdict import cost_doubt
 from stowplan_autoscaling.one_line import one_line
 from stowplan_autoscaling.results.findings.edits import set_argument
 from stowplan_operator.planning.gate import HARM, NOT_EVALUATED, statuses_of, tripped
@@ -108,7 +109,7 @@ def _cost(report: ComparisonReport, name: str) -> Difference:
 
 def _doubt(report: ComparisonReport, name: str) -> str:
     """Return why a candidate's saving may not be real, or "" if there is no saving or no doubt."""
-    return cost_doubt(report, _cost(report, name)).removeprefix("but ") if _saving(report, name) else ""
+    return cost_doubt(report, _cost(report, name)) if _saving(report, name) else ""
 
 
 def _side_effects(report: ComparisonReport, candidate: CandidateReport) -> Iterator[dict[str, Any]]:

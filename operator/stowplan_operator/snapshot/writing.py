@@ -52,8 +52,8 @@ class SnapshotResult:
             lines.append(f"the API server failed to list {resource}, so a run will not see them ({answer})")
         if self.forbidden:
             lines.append(
-                f"RBAC forbids listing {', '.join(self.forbidden)}: a run will not see these objects; "
-                "ask for the list permission on them"
+                f"RBAC forbids listing {', '.join(self.forbidden)}: a run will not see these objects. "
+                "Ask for the list permission on them"
             )
         return lines
 

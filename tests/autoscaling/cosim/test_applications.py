@@ -89,7 +89,7 @@ def test_containers_are_checked_on_loading(tmp_path):
         load(container="mian")
     with pytest.raises(InputError, match=r"web\.sidecars: their memory adds up to 1024: must be at most memory"):
         load(sidecars=[{"name": "proxy", "memory": "1Ki"}])
-    assert "its use is counted for the main container" in load(sidecars=[{"name": "envoy"}]).warnings[0]
+    assert "Its use is counted for the main container" in load(sidecars=[{"name": "envoy"}]).warnings[0]
     assert 'scales on container "proxy", which uses nothing' in load(container_hpa("proxy")).warnings[0]
     assert "timeout: shorter than a request takes" in load(waitPerRequest="2m").warnings[0]
 

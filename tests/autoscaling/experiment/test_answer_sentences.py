@@ -1,32 +1,22 @@
-"""Clauses become whole sentences, and a fix is planned together with the change that it corrects."""
+"""A headline takes two lines, and a fix is planned together with the change that it corrects."""
 
 import pytest
 
-from stowplan_autoscaling.answers.sentences import as_sentences, headline_and_rest
+from stowplan_autoscaling.answers.blocks import Cell
 from stowplan_autoscaling.experiment.wording.repeating import GivenChange, command_with_change
+from stowplan_autoscaling.experiment.wording.verdict import Verdict
 from stowplan_autoscaling.inputs.leaves import changed_leaves
 from stowplan_autoscaling.loading.showing import shown_value
 from stowplan_autoscaling.results.report import Finding, FixEdit
 
 
-@pytest.mark.parametrize(
-    ("clauses", "sentences"),
-    [
-        ("", ""),
-        ("no load is known; pass --history", "No load is known. Pass --history."),
-        ("maxReplicas is 8; shop/web waits.", "maxReplicas is 8. shop/web waits."),
-        ("kube-scheduler runs; if not, say so", "kube-scheduler runs. If not, say so."),
-        ('it said "a; b" (c; d)', 'It said "a; b" (c; d).'),
-    ],
-)
-def test_each_clause_is_a_sentence_and_names_and_quotes_stay(clauses, sentences):
-    assert as_sentences(clauses) == sentences
-
-
 def test_a_headline_has_at_most_two_sentences_on_two_lines():
-    assert headline_and_rest("No harm found. Saves 1.5 USD. More.") == ("No harm found. Saves 1.5 USD.", "More.")
+    def paragraphs(*sentences):
+        return [paragraph.text for paragraph in Verdict(sentences, Cell("")).paragraphs]
+
+    assert paragraphs("No harm found.", "", "Saves 1.5 USD.", "More.") == ["No harm found. Saves 1.5 USD.", "More."]
     long = f"It is {'very ' * 30}long."
-    assert headline_and_rest(f"Keep today. {long}") == ("Keep today.", long)
+    assert paragraphs("Keep today.", long) == ["Keep today.", long]
 
 
 @pytest.mark.parametrize(

@@ -78,7 +78,7 @@ def test_better_at_one_and_worse_at_another_is_a_trade_off() -> None:
     found, _ = judged({"today": run(50, 30), "packed": run(40, 60)}, COST, WAIT)
     assert found.recommended == "today"
     assert found.summary == (
-        "Trade-off: packed cuts cost by 20%, but raises waiting p95 from 30 s to 60 s; "
+        "Trade-off: packed cuts cost by 20%, but raises waiting p95 from 30 s to 60 s. "
         "today remains the recommendation."
     )
     several, _ = judged({"today": run(50, 30), "packed": run(40, 60), "full": run(40, 70)}, COST, WAIT)
@@ -151,7 +151,7 @@ def test_where_nobody_keeps_the_limits_nobody_is_recommended() -> None:
     found, _ = judged({"today": run(40, 90), "wide": run(50, 70)}, Goal(metric="waiting.p95", limit="60s"))
     assert (found.recommended, found.passes) == ("", False)
     assert found.summary == (
-        "No candidate meets all limits: wide has waiting p95 70 s (limit 60 s); "
+        "No candidate meets all limits: wide has waiting p95 70 s (limit 60 s). "
         "today has waiting p95 90 s (limit 60 s)."
     )
 

@@ -141,7 +141,7 @@ def test_what_is_missing_is_said(page: Page) -> None:
 def test_the_verdict_has_goals_findings_and_changes(page: Page) -> None:
     """What a person decides by."""
     verdict = page.sections["verdict"]
-    for words in ("recommended", "packed is cheaper", "Goals", "at most 2 min", "Findings", "in 2 of 3 seeds, "):
+    for words in ("recommended", "packed is cheaper", "Goals", "at most 2 min", "Findings", "in 2 of 3 seeds."):
         assert words in verdict, words
     assert "MostAllocated" in page.sections["settings"]
 

@@ -41,7 +41,7 @@ def test_instance_types_that_are_nowhere_are_named(tmp_path: Path) -> None:
         'spec.prices.file: instance types that the simulation does not use: "M"'
     ]
     named = '"x0", "x1", "x2", "x3", "x4" and 2 more'
-    paid = "; committed instances are still billed"
+    paid = ". Committed instances are still billed"
     rows = "".join(f"x{number},1,{number}\n" for number in range(7))
     assert warnings(tmp_path, f"type,price,committed\n{rows}") == [
         f"spec.prices.file: instance types that the simulation does not use: {named}{paid}"

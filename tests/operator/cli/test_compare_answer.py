@@ -80,7 +80,7 @@ def test_the_answer_has_at_most_30_lines_of_80_columns(monkeypatch, columns, cou
 
 def test_what_is_left_out_is_counted_and_estimates_are_labelled():
     text = shown(crowd("short"))
-    for words in ("and 12 more", "Findings (3 of 20, --details shows all)", "Costs are estimates.", "12,345 +50.0%"):
+    for words in ("and 12 more", " of 20, --details shows all)\n1. ", "Costs are estimates.", "12,345 +50.0%"):
         assert words in text
 
 
@@ -97,7 +97,7 @@ def test_the_explanations_of_a_change_have_no_title_without_room_for_one(other_l
 def test_a_finding_of_all_candidates_is_shown_once():
     findings = (Finding(text="node churn", seeds=(4, 5)),)
     text = shown(comparison(candidate("today", findings=findings), candidate("lean", findings=findings)))
-    assert text.count("node churn") == text.count("\n- node churn\n") == 1
+    assert text.lower().count("node churn") == text.count("\n1. Node churn\n") == 1
 
 
 @pytest.mark.parametrize("printer", [print_short, print_comparison])

@@ -44,7 +44,7 @@ def test_the_scheduler_of_an_application_takes_no_other_pods(tmp_path):
     """JupyterHub names its scheduler only in the pods that it creates later."""
     text = install(tmp_path, [*scheduler(), deployment("hub")])
     assert TRIED not in text
-    assert "try it on others with --scheduler-for" in text
+    assert "Try it on others with --scheduler-for" in text
     assert "leaderElection" not in text
 
 

@@ -159,7 +159,7 @@ def test_each_doubt_about_the_history_names_its_workload(url):
     expected = [
         "negative values of memory",
         "pods of Deployment shop/throttled, Deployment shop/capped were throttled",
-        "edited were Deployment shop/resized",
+        "Edited were Deployment shop/resized",
         "counters of Deployment shop/restarted were reset",
         "usage of Deployment shop/holes has gaps",
         "is replayed for Deployment shop/by-hand",

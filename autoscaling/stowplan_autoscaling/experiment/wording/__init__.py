@@ -8,11 +8,6 @@ from typing import Final
 from stowplan_autoscaling.answers.durations import seconds as seconds
 from stowplan_autoscaling.experiment.comparison import Difference, MetricReport
 
-OF_DELETED_PODS: Final = (
-    "take their placement, their protection from eviction and their retries from similar objects in the snapshot, "
-    "or from the nodes that they ran on, where no series shows them"
-)
-"""The end of an assumption that most clusters with Jobs have, and that the first screen leaves out."""
 _NINES: Final = 0.99
 """Beyond this share, objectives differ in places that others do not need."""
 _SMALL: Final = 0.01
@@ -112,13 +107,3 @@ def counted(number: int, word: str) -> str:
 
 def _plain(value: float) -> str:
     return f"{value:,.0f}" if value == int(value) else f"{value:,.1f}"
-
-
-def sentence(clause: str) -> str:
-    """Return a warning as a sentence."""
-    return f"{clause[:1].upper()}{clause[1:].rstrip('.')}."
-
-
-def extrapolation(duration: float) -> str:
-    """Return the assumption behind the monthly cost of a run that is shorter than a day."""
-    return f"Monthly costs are extrapolated from {seconds(duration)}; simulate a whole day to check them."

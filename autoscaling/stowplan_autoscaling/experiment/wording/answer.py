@@ -9,7 +9,7 @@ from itertools import filterfalse
 from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, FindingCard, FindingList, Listing, Paragraph
-from stowplan_autoscaling.answers.sentences import as_sentences, headline_and_rest
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding, Ruling
 from stowplan_autoscaling.inputs.keys import Key
@@ -18,16 +18,15 @@ from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.findings.wording import has_trait, kept_by
 
-from . import cost_tables, counted, parts, sentence
+from . import cost_tables, counted, parts
 from .changes import change_blocks
 from .checked import checked_blocks
 from .cluster_answer import cluster_answer, is_about_cluster
 from .effect import mean_nodes
 from .explanations import change_explanations
 from .finding_cards import Patches, finding_card
-from .growth import first_limits, growth_headline, limit_blocks
+from .growth import first_limits, growth_verdict, limit_blocks
 from .harm_cards import CommandOf, gap_card, harm_cards, of_candidates
-from .headline import headline, rulings_to_list
 from .jobs import job_table
 from .labels import labels_of, with_group_names, with_labels
 from .narrowing import narrowed
@@ -36,6 +35,7 @@ from .repeating import GivenChange, command_with_change
 from .sizes import alternative_blocks, comparison_blocks
 from .subject import Subject
 from .transitions import transition_blocks
+from .verdict import Verdict, rulings_to_list, verdict_of
 
 _LINES: Final = 30
 _LINES_OF_CHANGE: Final = 40
@@ -63,23 +63,20 @@ def answer_of(
             cluster_answer(narrowed(report), options, with_costs=with_costs, patches=patches, details=details),
             report.node_groups,
         )
-    verdict = growth_headline(report) or headline(report)
-    # A verdict may begin with the name of a candidate, which keeps its first letter.
-    first, rest = headline_and_rest(verdict.text[:1] + as_sentences(verdict.text)[1:])
-    blocks: list[Block] = [parts.incomplete(report), replace(verdict, text=first), Paragraph(rest, is_apart=True)]
+    verdict = growth_verdict(report) or verdict_of(report)
+    blocks: list[Block] = [parts.incomplete(report), *verdict.paragraphs]
     told: list[Finding] = []
     lines = _LINES
     if report.review is None:
         blocks += _ranking(report)
     else:
         command_of = partial(command_with_change, options=options, change=change)
-        of_change, told = _change_blocks(report, verdict.text, command_of, details=details)
+        of_change, told = _change_blocks(report, verdict, command_of, details=details)
         blocks += of_change
         lines = _LINES_OF_CHANGE
     if report.seeds:
         blocks += _background(narrowed(report), told, with_costs=with_costs)
-    warnings = [text for text in parts.warnings(report) if sentence(text) not in report.assumptions]
-    blocks.append(Listing("Warnings", warnings, is_folded=True))
+    blocks.append(Listing("Warnings", parts.warnings(report), is_folded=True))
     if report.review and report.review.undo and len(report.candidates) == 2:
         blocks = payback_blocks(report, report.review.undo, blocks)
         lines += _PAYBACK_LINES
@@ -88,7 +85,7 @@ def answer_of(
 
 
 def _change_blocks(
-    report: ComparisonReport, verdict: str, command_of: CommandOf, *, details: bool
+    report: ComparisonReport, verdict: Verdict, command_of: CommandOf, *, details: bool
 ) -> tuple[list[Block], list[Finding]]:
     """Return the blocks below the headline about a change of a real cluster, and the findings that they tell."""
     subjects = [Subject(report, candidate) for candidate in report.candidates if not candidate.is_baseline]
@@ -113,7 +110,7 @@ def _change_blocks(
     ]
     if len(subjects) == 1 and not causes[subjects[0].candidate.name]:
         blocks.append(change_explanations(subjects[0].candidate, subjects[0].objects))
-    return [*blocks, *checked_blocks(report, subjects, verdict)], told
+    return [*blocks, *checked_blocks(report, subjects, verdict.sentences)], told
 
 
 def _cards(findings: Mapping[str, Sequence[Finding]], command_of: CommandOf) -> list[FindingCard]:
@@ -164,7 +161,7 @@ def _harm(report: ComparisonReport, causes: dict[str, list[Finding]], command_of
     return [*limit_blocks(report, limits, limit_cards), FindingList(of_candidates(cards), title=title, most=_CARDS)]
 
 
-def _open_questions(report: ComparisonReport, verdict: str, subjects: Sequence[Subject]) -> list[Block]:
+def _open_questions(report: ComparisonReport, verdict: Verdict, subjects: Sequence[Subject]) -> list[Block]:
     """Return what the seeds leave open, and what could not be evaluated."""
     undecided, gaps = {}, {}
     for subject in subjects:
@@ -181,7 +178,7 @@ def _open_questions(report: ComparisonReport, verdict: str, subjects: Sequence[S
     ]
 
 
-def _side_effects(report: ComparisonReport, verdict: str, subjects: Sequence[Subject]) -> list[Listing]:
+def _side_effects(report: ComparisonReport, verdict: Verdict, subjects: Sequence[Subject]) -> list[Listing]:
     """Return what gets worse without counting as harm."""
     prices, by_chance = {}, {}
     for subject in subjects:
@@ -198,22 +195,22 @@ def _all_do_harm(subjects: Sequence[Subject]) -> bool:
     return all(subject.report.rulings_of(subject.candidate.name, "harm") for subject in subjects)
 
 
-def _ruling_lines(rulings: Iterable[Ruling], verdict: str) -> list[str]:
-    """Return rulings as sentences, without those that the verdict states. A reason after a colon gets its own."""
-    texts = (ruling.text for ruling in rulings_to_list(list(rulings)) if ruling.text not in verdict)
-    return [" ".join(map(as_sentences, f"it {text}".split(": ", 1))) for text in texts]
+def _ruling_lines(rulings: Iterable[Ruling], verdict: Verdict) -> list[str]:
+    """Return rulings as sentences, without those that the verdict states."""
+    untold = (ruling for ruling in rulings_to_list(list(rulings)) if ruling not in verdict.told)
+    return [sentence(ruling.title or f"it {ruling.text}", *ruling.why) for ruling in untold]
 
 
 def _fixed_line(subject: Subject, found: Finding) -> str:
     """Return a problem that a change ends. The cost of its spare capacity is left out, as it is not the saving."""
     if found.code != "node-kept":
-        return as_sentences(finding_card(found).title)
+        return sentence(finding_card(found).title)
     kept, freed = int(found.evidence["nodes"]), round(mean_nodes(subject.baseline) - mean_nodes(subject.candidate))
     cause = kept_by(found.cause, found.objects, str(found.evidence.get("detail", "")))
     if kept > freed:
-        return as_sentences(f"the change removes one reason why nodes stay; today they stay because {cause}")
+        return sentence("the change removes one reason why nodes stay", f"today they stay because {cause}")
     stay = "it stays" if kept == 1 else "they stay"
-    return as_sentences(f"the change frees {counted(kept, 'node')}; today {stay} because {cause}")
+    return sentence(f"the change frees {counted(kept, 'node')}", f"today {stay} because {cause}")
 
 
 def _remaining(subject: Subject, told: Sequence[Finding]) -> list[Finding]:
@@ -246,7 +243,7 @@ def _background(report: ComparisonReport, told: Sequence[Finding], *, with_costs
     """Return what is not about the change. It is folded, except for a Simulation that describes no real cluster."""
     is_folded = report.review is not None
     costs = cost_tables.blocks_of(report) if with_costs else []
-    assumptions = parts.assumptions(report)
+    notes = [note for note in parts.notes_of(report) if not (is_folded and note.is_decisive)]
     evidence = list(report.verdict.lines)
     blocks: list[Block] = []
     if is_folded:
@@ -254,20 +251,33 @@ def _background(report: ComparisonReport, told: Sequence[Finding], *, with_costs
         if costs and any(one.allocation and one.allocation.label for one in report.candidates):
             # The user has asked for this table with --by.
             blocks[0] = replace(costs[0], is_folded=False)
-        assumptions = [text for text in assumptions if text not in report.premises]
         evidence.append(cost_tables.fullness(report))
     else:
         blocks += [Paragraph(cost_tables.fullness(report), link=("Who costs what", "costs")), *costs]
         evidence.insert(0, parts.heading(report))
     coverage = parts.coverage_lines(report.coverage, with_blocking=not is_folded)
-    has_gaps = report.coverage is not None and bool(report.coverage.gaps or report.coverage.warnings)
+    has_gaps = report.coverage is not None and bool(report.coverage.gaps)
     return [
         *blocks,
         Listing("Coverage", coverage, is_folded=is_folded or not has_gaps),
-        Listing("Findings", parts.finding_lines(report, told), most=parts.TOP_FINDINGS, least=0, is_folded=is_folded),
-        Listing("Assumptions", list(map(as_sentences, assumptions)), most=5, least=0, is_folded=is_folded),
+        FindingList(_other_findings(report, told), title="Findings", most=_CARDS + 1, least=0, is_folded=is_folded),
+        Listing("Assumptions", [note.sentences for note in notes], most=5, least=0, is_folded=is_folded),
         Listing("Evidence", list(filter(None, evidence)), is_folded=True),
     ]
+
+
+def _other_findings(report: ComparisonReport, told: Sequence[Finding]) -> list[FindingCard]:
+    """Return a card for each finding that is not `told`. Those of the recommended candidate come first."""
+    best = report.verdict.recommended
+    shared: dict[tuple[str, ...], FindingCard] = {}
+    cards: dict[str, list[FindingCard]] = {}
+    for candidate in sorted(report.candidates, key=lambda one: (one.name != best, not one.is_baseline)):
+        own = cards[candidate.name] = []
+        for found in sorted(candidate.findings, key=rank):
+            if found not in told:
+                card = finding_card(found, seeds=len(report.seeds))
+                own.append(shared.setdefault(identity(found) if found.code else (found.text,), card))
+    return of_candidates(cards)
 
 
 def _new_findings(current: CandidateReport, proposed: CandidateReport) -> list[Finding]:

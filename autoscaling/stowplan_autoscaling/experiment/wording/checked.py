@@ -8,26 +8,25 @@ from typing import Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.answers.blocks import Listing
-from stowplan_autoscaling.answers.sentences import as_sentences
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 
-from . import counted, parts, seconds, sentence
+from . import counted, parts, seconds
 from .effect import rebuilt_sentences, rollout_lines, saving_source, why_no_effect
-from .headline import FEW_SEEDS, cost_doubt, cost_of
 from .sizes import size_doubts
 from .small_changes import is_priced_by_requests, scope_sentence
 from .subject import Subject
 from .transitions import transition_lines
+from .verdict import FEW_SEEDS, cost_doubt, cost_of
 
 _PREMISES: Final = 4
 
 
-def checked_blocks(report: ComparisonReport, subjects: Sequence[Subject], told: str) -> list[Listing]:
+def checked_blocks(report: ComparisonReport, subjects: Sequence[Subject], told: Sequence[str]) -> list[Listing]:
     """Return the list "Checked", without what the headline has `told`. Beside harm, most of it is folded."""
     own = {subject.candidate.name: _of_change(subject, is_alone=len(subjects) == 1) for subject in subjects}
-    warned = set(map(sentence, report.coverage.warnings if report.coverage else ()))
-    warnings = [as_sentences(text) for text in report.premises if text in warned]
-    premises = [as_sentences(text) for text in report.premises if text not in warned]
+    notes = [note for note in parts.notes_of(report) if note.is_decisive]
+    warnings = [note.sentences for note in notes if note.code == "input-warning"]
+    premises = [note.sentences for note in notes if note.code != "input-warning"]
     of_runs = [_runs(report, subjects), _backtest(report)] if report.seeds else []
     lines = [line for line in (*of_runs, *parts.by_candidate(own)) if line and line not in told]
     scope = [scope_sentence(report)] if report.seeds and scope_sentence(report) else []
@@ -101,4 +100,4 @@ def _cost_doubt(subject: Subject) -> str:
     doubt = cost_doubt(subject.report, cost)
     if doubt == FEW_SEEDS:
         return "Runs differ by chance, and there were too few seeds to be sure of the amount. --seeds 4 adds runs."
-    return f"The difference in cost is uncertain: {doubt.removeprefix('but ')}." if doubt else ""
+    return f"The difference in cost is uncertain: {doubt}." if doubt else ""

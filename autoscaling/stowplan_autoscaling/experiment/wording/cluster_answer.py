@@ -10,16 +10,14 @@ from typing import Final
 import msgspec
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, FindingCard, FindingList, Listing, Paragraph
-from stowplan_autoscaling.answers.sentences import as_sentences
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding
 from stowplan_autoscaling.experiment.idle_requests import IDLE_REQUESTS
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.results.coverage import SERIES_MISSING
 from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.findings.wording import brief_of
 from stowplan_autoscaling.spec.errors import some_of
 
-from . import OF_DELETED_PODS, cost_tables, counted, extrapolation, money, parts, seconds
+from . import cost_tables, counted, money, parts, seconds
 from .asked import asked_blocks, asked_sentences
 from .explanations import cluster_explanations
 from .finding_cards import Patches, edit_command, finding_card
@@ -81,7 +79,7 @@ def cluster_answer(
         pool_table(report),
         Paragraph(" ".join(filter(None, usage)), is_apart=True),
         *(cost_tables.who_pays(report) if with_costs and asks_who_pays and not details else ()),
-        Listing("Checked", list(filter(None, [other_cost, *map(as_sentences, checked)]))),
+        Listing("Checked", list(filter(None, [other_cost, *checked]))),
         Listing("Further assumptions", list(filter(None, further)), is_folded=True),
         pool_size_table(report),
         node_table(report),
@@ -196,17 +194,12 @@ def _checked(report: ComparisonReport) -> tuple[list[str], list[str]]:
     """Return the sentences on how the figures were made: those for the screen, and those for the details."""
     shown, further = list(_method(report)), []
     coverage = report.coverage
-    if coverage is not None and (coverage.gaps or coverage.warnings or coverage.load.missing_series):
-        for line in parts.coverage_lines(coverage):
-            if line.lower().startswith(SERIES_MISSING):
-                further.append(line)
-                count = len(coverage.load.missing_series)
-                shown.append(f"The history lacks {count:,} series. --details names them, and what they would show.")
-            else:
-                shown.append(line)
-    for text in parts.assumptions(report):
-        is_usual = text == extrapolation(report.duration) or text.endswith(f"{OF_DELETED_PODS}.")
-        (further if is_usual else shown).append(text)
+    (shown if coverage and coverage.gaps else further).extend(parts.coverage_lines(coverage))
+    for note in parts.notes_of(report):
+        (further if note.code in {"usual", "missing-series"} else shown).append(note.sentences)
+        if note.code == "missing-series" and coverage is not None:
+            count = len(coverage.load.missing_series)
+            shown.append(f"The history lacks {count:,} series. --details names them, and what they would show.")
     if not report.scope.is_replayed:
         shown.append("Run `stowplan plan` without --no-replay to also find outages and node churn.")
     return shown, further

@@ -13,15 +13,15 @@ from stowplan_autoscaling.results.findings.wording import has_trait
 
 from . import parts
 from .harm_cards import of_candidates
-from .headline import is_open, outcomes_headline
+from .verdict import Verdict, is_open, outcomes_verdict
 
 
-def growth_headline(report: ComparisonReport) -> Paragraph | None:
+def growth_verdict(report: ComparisonReport) -> Verdict | None:
     """Say which loads the cluster takes, if the alternatives differ in their load. None of them is advice."""
     loads = {candidate.name: _loads(report, candidate) for candidate in report.candidates if not candidate.is_baseline}
     if len(set(loads.values())) < 2 or not report.is_complete:
         return None
-    return outcomes_headline(report)
+    return outcomes_verdict(report)
 
 
 def first_limits(report: ComparisonReport, harmful: Mapping[str, Sequence[Finding]]) -> dict[str, Finding | None]:

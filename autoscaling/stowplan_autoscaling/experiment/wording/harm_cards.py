@@ -8,25 +8,26 @@ from dataclasses import replace
 from typing import Final
 
 from stowplan_autoscaling.answers.blocks import FindingCard, LabelledLine
-from stowplan_autoscaling.answers.sentences import as_sentences, first_and_rest
+from stowplan_autoscaling.answers.clauses import capitalized, sentence
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding, Ruling
 from stowplan_autoscaling.experiment.judging.outcomes import NOT_RUNNING
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.placeholders import PLACEHOLDER
 from stowplan_autoscaling.results.coverage import GapReport
 from stowplan_autoscaling.results.findings.templates import named
+from stowplan_autoscaling.results.report import Finding as RunFinding
 from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of, measure_of
 
 from . import seconds
 from .finding_cards import finding_card
-from .headline import rulings_to_list
+from .verdict import rulings_to_list
 
 _SHORTAGES: Final = {"capacityWait": 1, NOT_RUNNING: 3600}
 """The metrics of missing pods, with the seconds of their units."""
 
-CommandOf = Callable[[Finding], str]
+CommandOf = Callable[[RunFinding], str]
 """Return the command that plans the change again with a finding's edits, or ""."""
 
 
@@ -48,7 +49,11 @@ def harm_cards(
         own_harms = [harm for harm in harms if _path(harm.workload) in {*paths, ""}]
         own_harms.sort(key=lambda harm: _path(harm.workload) not in map(_path, found.objects))
         unrelated = [check for check in own_checks if not _is_same_cause(found, check)]
-        card = _with_why(finding_card(found, command_of(found)), [], [_in_full(check) for check in unrelated[:1]])
+        card = _with_why(
+            finding_card(found, command_of(found)),
+            [],
+            [sentence(check.title or check.message, *check.why) for check in unrelated[:1]],
+        )
         if "preemptedPriority" in found.evidence and not has_told_placeholder:
             card, has_told_placeholder = _with_placeholder_hint(card), True
         harmed = [*(owner for cause in alike for owner in cause.objects), *(check.workload for check in own_checks)]
@@ -59,15 +64,14 @@ def harm_cards(
         paths = {_path(check.workload) for check in same}
         own_harms = [harm for harm in harms if _path(harm.workload) in paths]
         others = [check.workload for check in same if check.workload != same[0].workload]
-        cards.append(_led_by(own_harms, _check_card(same[0], command_of), others))
+        cards.append(_led_by(own_harms, finding_card(same[0].finding, command_of(same[0].finding)), others))
         harms = [harm for harm in harms if harm not in own_harms]
     return [*cards, *_unexplained(harms)]
 
 
 def gap_card(gap: GapReport) -> FindingCard:
     """Return what could not be evaluated, and how to have it evaluated."""
-    title, why = first_and_rest(as_sentences(gap.reason))
-    return FindingCard(title.removesuffix("."), lines=_lines(Why=why, Next=as_sentences(gap.remedy)))
+    return FindingCard(capitalized(gap.reason), lines=_lines(Next=sentence(gap.remedy)))
 
 
 def of_candidates(cards: Mapping[str, Sequence[FindingCard]]) -> list[FindingCard]:
@@ -128,8 +132,8 @@ def _led_by(harms: Sequence[Ruling], cause: FindingCard, others: Sequence[str] =
     if harms:
         first, *rest = harms
         more = [harm for harm in rest if harm.workload == first.workload and family_of(harm.metric) not in _SHORTAGES]
-        also = [as_sentences(f"the change also {harm.text}") for harm in more[:1]]
-        card = replace(_with_why(cause, [as_sentences(cause.title)], also), title=_harm_title(first), amount="")
+        also = [sentence(f"the change also {harm.text}") for harm in more[:1]]
+        card = replace(_with_why(cause, [sentence(cause.title)], also), title=_harm_title(first), amount="")
         others = [name for name in (*others, *(harm.workload for harm in rest)) if name not in {"", first.workload}]
     if others and not any(line.label == "Where" for line in card.lines):
         card = replace(card, lines=[LabelledLine("Where", f"Also {named(list(dict.fromkeys(others)))}."), *card.lines])
@@ -157,24 +161,6 @@ def _by_cause(checks: Sequence[StaticFinding]) -> list[list[StaticFinding]]:
     for check in checks:
         groups[check.check, check.cause or check.workload, check.fix].append(check)
     return list(groups.values())
-
-
-def _title_and_why(check: StaticFinding) -> tuple[str, str]:
-    if check.title:
-        return check.title, " ".join(check.why)
-    title, _, why = check.message.partition(": ")
-    return title, as_sentences(why)
-
-
-def _in_full(check: StaticFinding) -> str:
-    title, why = _title_and_why(check)
-    return f"{title}. {why}".strip()
-
-
-def _check_card(check: StaticFinding, command_of: CommandOf) -> FindingCard:
-    title, why = _title_and_why(check)
-    command = command_of(Finding(text=check.message, seeds=(), edits=check.edits))
-    return FindingCard(title, lines=_lines(Why=why, Try=as_sentences(check.fix)), command=command)
 
 
 def _unexplained(harms: Sequence[Ruling]) -> Iterator[FindingCard]:

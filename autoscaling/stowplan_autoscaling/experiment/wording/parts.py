@@ -11,12 +11,11 @@ from statistics import median
 from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Cell, Column, Paragraph, Table, Tone
-from stowplan_autoscaling.answers.sentences import as_sentences
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.comparison import (
     CandidateReport,
     ComparisonReport,
     Difference,
-    Finding,
     MetricReport,
 )
 from stowplan_autoscaling.experiment.judging.outcomes import HARMS
@@ -24,14 +23,13 @@ from stowplan_autoscaling.inputs.frozen import LEAST_SHOWN
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage
-from stowplan_autoscaling.results.findings import identity, rank, top
+from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of, split_metric
 
-from . import amount, change, counted, money, percent, seconds, sentence, share_of
+from . import amount, change, counted, money, percent, seconds, share_of
 
 MONTHLY: Final = "costPerMonth"
-TOP_FINDINGS: Final = 3
 
 _USUAL: Final = ("downtime", "unserved", "slo", "latency", "capacityWait", "replicaHours")
 """These columns are shown, as far as there is room, even if all candidates are equal in them."""
@@ -155,7 +153,7 @@ def is_poor(backtest: Backtest) -> bool:
 
 
 def coverage_lines(coverage: Coverage | None, *, with_blocking: bool = True) -> list[str]:
-    """Return the coverage as sentences: gaps that bear on a change, the three parts, other gaps, warnings."""
+    """Return the coverage as sentences: gaps that bear on a change, the three parts, and other gaps."""
     if coverage is None:
         return []
     is_alone = len(coverage.change) == 1
@@ -163,25 +161,21 @@ def coverage_lines(coverage: Coverage | None, *, with_blocking: bool = True) -> 
     for gap in coverage.gaps:
         if gap.candidates:
             label = "Gap" if is_alone else f"Gap ({some_of(gap.candidates)})"
-            blocking.append(as_sentences(f"{label}: {gap.text}"))
+            blocking.append(sentence(f"{label}: {gap.reason}", gap.remedy))
         else:
             label = "Gap elsewhere" if coverage.change else "Gap"
-            others.append(as_sentences(f"{label}: {gap.text}"))
+            others.append(sentence(f"{label}: {gap.reason}", gap.remedy))
     # With several candidates, the gaps say all that matters about the changes.
     parts = [_change_sentence(coverage.change[0])] if is_alone else []
     load = coverage.load
-    untold = [
-        name
-        for name in load.missing_series
-        if not any(name in text for text in (*coverage.warnings, *blocking, *others))
-    ]
-    facts = [f"missing series: {some_of(untold)}"] * bool(untold)
+    # The note on missing series names them too, but is left out if they cost nothing.
+    facts = [f"missing series: {some_of(load.missing_series)}"] if load.missing_series else []
     if load.frozen >= LEAST_SHOWN:
         facts.insert(0, f"{load.frozen:.1%} of the requests are frozen")
     if load.cpu is not None and load.requests is not None and min(load.cpu, load.requests) < 1:
         facts.insert(0, f"replayed {load.cpu:.0%} of the recorded CPU usage and {load.requests:.0%} of the requests")
     if facts:
-        parts.append(as_sentences(f"Load: {'; '.join(facts)}"))
+        parts.append(sentence(f"Load: {facts[0]}", *facts[1:]))
     errors = [
         f"{figure.title} {'none recorded' if figure.error is None else percent(figure.error)}"
         for figure in coverage.fit
@@ -189,13 +183,12 @@ def coverage_lines(coverage: Coverage | None, *, with_blocking: bool = True) -> 
     ]
     if errors:
         parts.append(f"Backtest error of what changes: {some_of(errors)}.")
-    return [*(blocking if with_blocking else ()), *parts, *others, *map(sentence, coverage.warnings)]
+    return [*(blocking if with_blocking else ()), *parts, *others]
 
 
-def assumptions(report: ComparisonReport) -> list[str]:
-    """Return the assumptions, without the warnings about the history, which `coverage_lines` has."""
-    told = set(map(sentence, report.coverage.warnings if report.coverage else ()))
-    return [text for text in report.assumptions if text not in told]
+def notes_of(report: ComparisonReport) -> Sequence[Note]:
+    """Return a report's notes. Results of earlier releases have only their texts."""
+    return report.notes or [note("stored", text, is_decisive=text in report.premises) for text in report.assumptions]
 
 
 def field_classes(change: ChangeCoverage) -> list[tuple[str, tuple[str, ...]]]:
@@ -308,38 +301,11 @@ def table_note(report: ComparisonReport) -> str:
     return f"{seeds}. Costs are estimates." if report.is_estimate else f"{seeds}."
 
 
-def finding_lines(report: ComparisonReport, told: Sequence[Finding] = ()) -> list[str]:
-    """Return each finding once, but for those already `told`. The costliest come first."""
-    first: dict[tuple[str, ...], Finding] = {}
-    names: dict[tuple[str, ...], list[str]] = {}
-    chosen = (report.verdict.recommended, report.baseline)
-    for candidate in sorted(report.candidates, key=lambda each: (each.name != chosen[0], each.name != chosen[1])):
-        for finding in candidate.findings:
-            if finding in told:
-                continue
-            key = identity(finding) if finding.code else (finding.text,)
-            first.setdefault(key, finding)
-            names.setdefault(key, []).append(candidate.name)
-    whose = {id(finding): names[key] for key, finding in first.items()}
-    found = sorted(first.values(), key=rank)
-    near = [each for each in found if set(chosen) & set(whose[id(each)])]
-    far = [each for each in found if not set(chosen) & set(whose[id(each)])]
-    if len(report.candidates) == 2 and any(each.kind == "harm" for each in report.rulings):
-        # The reader of a harmful change looks for the cause, not for what was wrong before.
-        near, far = far, near
-    leading = [*top(near, TOP_FINDINGS), *top(far, TOP_FINDINGS)][:TOP_FINDINGS]
-    lines = []
-    for each in (*leading, *(one for one in found if one not in leading)):
-        text, owners = each.text, whose[id(each)]
-        if len(each.seeds) < len(report.seeds):
-            text = f"in {len(each.seeds)} of {len(report.seeds)} seeds, {text}"
-        lines.append(text if len(owners) == len(report.candidates) else f"{some_of(owners)}: {text}")
-    return lines
-
-
 def warnings(report: ComparisonReport) -> list[str]:
-    """Return each warning once, with the candidates that it is about unless that is all of them."""
-    return by_candidate({candidate.name: candidate.warnings for candidate in report.candidates})
+    """Return each warning that is neither a note nor a gap, with its candidates unless that is all of them."""
+    stated = {clause for found in report.notes for clause in found.clauses}
+    stated.update(gap.text for gap in (report.coverage.gaps if report.coverage else ()))
+    return by_candidate({one.name: [text for text in one.warnings if text not in stated] for one in report.candidates})
 
 
 def by_candidate(lines: Mapping[str, Sequence[str]]) -> list[str]:

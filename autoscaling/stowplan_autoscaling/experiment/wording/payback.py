@@ -7,19 +7,20 @@ from math import isclose
 from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Block, Cell, Listing, Paragraph
-from stowplan_autoscaling.answers.sentences import headline_and_rest
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
 from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.results.undo import UndoReport
 
 from . import counted, money, parts, share_of
+from .verdict import Verdict
 
 _MONTH: Final = HOURS_PER_MONTH * 3600
 _SAME_START: Final = "Both runs start from the same nodes, so waste that builds up slowly shows only in a long history."
 _NO_SCALE_DOWN: Final = (
-    "neither run removes a node. Both start from the nodes that the change has left. Plan the undo on a history in "
-    "which the load rises and falls"
+    "Whether the change paid is not known: neither run removes a node.",
+    "Both start from the nodes that the change has left.",
+    "Plan the undo on a history in which the load rises and falls.",
 )
 
 
@@ -35,21 +36,16 @@ def payback_blocks(report: ComparisonReport, undo: UndoReport, rollback: Sequenc
         return [Paragraph(text, "headline", badge=Cell("not applied", "doubtful")), *left]
     current, without = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
     cost = next((found for found in report.differences if found.metric == parts.MONTHLY), None)
-    obstacle = _obstacle(report, without, cost)
-    if cost is not None and not obstacle and _had_no_chance(undo, current, without, cost):
-        obstacle = _NO_SCALE_DOWN
-    if obstacle:
-        cost = None
-    if cost is None:
-        text, badge = f"Whether the change paid is not known: {obstacle}.", Cell("not known", "doubtful")
+    obstacle, unknown = _obstacle(report, without, cost), Cell("not known", "doubtful")
+    if cost is None or obstacle:
+        cost, verdict = None, Verdict([f"Whether the change paid is not known: {obstacle}."], unknown)
+    elif _had_no_chance(undo, current, without, cost):
+        cost, verdict = None, Verdict(_NO_SCALE_DOWN, unknown)
     else:
-        text, badge = _result(report, current, cost)
-    if undo.undone < undo.edits:
-        text += f" This covers {undo.undone} of its {counted(undo.edits, 'edit')}."
-    first, rest = headline_and_rest(text)
+        verdict = _result(report, current, cost)
+    extent = f"This covers {undo.undone} of its {counted(undo.edits, 'edit')}." if undo.undone < undo.edits else ""
     blocks: list[Block] = [
-        Paragraph(first, "headline", badge=badge),
-        Paragraph(rest, is_apart=True),
+        *verdict._replace(sentences=[*verdict.sentences, extent]).paragraphs,
         Listing(
             "Estimated cost a month" if report.is_estimate else "Cost a month", _costs(report, undo, current, cost)
         ),
@@ -90,20 +86,24 @@ def _median(candidate: CandidateReport, metric: str) -> float:
     return 0.0 if band is None else band.median
 
 
-def _result(report: ComparisonReport, current: CandidateReport, cost: Difference) -> tuple[str, Cell]:
+def _result(report: ComparisonReport, current: CandidateReport, cost: Difference) -> Verdict:
     without = current.metrics[parts.MONTHLY].median + cost.median
     amount = f"{money(abs(cost.median), report.currency)} a month{_share(cost.median, without)}"
     effect = f"saves {amount}" if cost.median > 0 else f"costs {amount} more"
     if not cost.median:
-        return "The change makes no difference to the cost.", Cell("no difference")
+        return Verdict(["The change makes no difference to the cost."], Cell("no difference"))
     if cost.outcome == "no difference" or cost.backtest_error is not None or 0 < cost.median < LEAST_SAVING * without:
-        text = f"The change has no clear effect on the cost. It {effect}, which is within the error of the runs."
-        return text, Cell("no difference")
+        sentences = (
+            "The change has no clear effect on the cost.",
+            f"It {effect}, which is within the error of the runs.",
+        )
+        return Verdict(sentences, Cell("no difference"))
     if cost.median < 0:
-        return f"The change {effect}.", Cell("costs more", "doubtful")
+        return Verdict([f"The change {effect}."], Cell("costs more", "doubtful"))
     if report.backtest is None:
-        return f"At the present load, the change {effect}. No history confirms that.", Cell("may pay", "doubtful")
-    return f"The change paid: it {effect}.", Cell("paid", "good")
+        sentences = f"At the present load, the change {effect}.", "No history confirms that."
+        return Verdict(sentences, Cell("may pay", "doubtful"))
+    return Verdict([f"The change paid: it {effect}."], Cell("paid", "good"))
 
 
 def _costs(report: ComparisonReport, undo: UndoReport, current: CandidateReport, cost: Difference | None) -> list[str]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from stowplan_autoscaling.answers.sentences import as_sentences
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.errors import some_of
@@ -22,7 +22,7 @@ def scope_sentence(report: ComparisonReport) -> str:
     """Say which workloads a small run had, or why the whole cluster ran in its place."""
     scope = report.scope
     if scope.is_whole_cluster:
-        return as_sentences(f"the whole cluster ran, because {scope.reason}") if scope.reason else ""
+        return sentence(f"the whole cluster ran, because {scope.reason}") if scope.reason else ""
     ran = f"Only {some_of([Key.parse(name).path for name in scope.workloads])} ran"
     if any("cost" in found.unknown_metrics and report.rulings_of(found.name, "harm") for found in report.candidates):
         return f"{ran}, which shows the harm but not the cost."

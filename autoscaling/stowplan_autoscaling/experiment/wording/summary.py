@@ -1,4 +1,4 @@
-"""The verdict in words: one sentence with the saving and its price, and one line of evidence per candidate."""
+"""Rank the candidates in words: which to use, with its saving and its price, and a line of evidence for each."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from math import ceil
 from typing import Final
 
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.comparison import Difference, GoalReport, MetricReport, Rank, VerdictReport
 from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
 from stowplan_autoscaling.experiment.judging.judge import Decision
@@ -54,8 +55,8 @@ def verdict(
     if all(outcome.value is None for goal in goals for outcome in goal.outcomes):
         if not has_results:
             return VerdictReport(recommended="", passes=None, summary="There are no results yet.", lines=())
-        summary = _unmeasured(goals, metrics)
-        return VerdictReport(recommended="", passes=False if has_limits else None, summary=summary, lines=())
+        unknown = _unmeasured(goals, metrics)
+        return VerdictReport(recommended="", passes=False if has_limits else None, summary=unknown, lines=())
     evidence = Evidence(
         names=names,
         baseline=baseline,
@@ -76,19 +77,20 @@ def verdict(
     if ranking[0].status == "recommended":
         recommended, summary = ranking[0].name, _use(ranking[0], evidence)
     elif empty:
-        recommended, summary = "", f"No verdict: {some_of(empty)} {'has' if len(empty) == 1 else 'have'} no results."
+        recommended, summary = "", [f"No verdict: {some_of(empty)} {'has' if len(empty) == 1 else 'have'} no results."]
     elif unproven:
         recommended, summary = baseline * (baseline in meeting), _not_evaluated(unproven[0], evidence)
     elif baseline in meeting:
         recommended, summary = baseline, _keep([each for each in ranking if each.name != baseline], evidence)
     elif meeting:
-        recommended, summary = "", f"No verdict: {baseline} has no value for a goal with a limit."
+        recommended, summary = "", [f"No verdict: {baseline} has no value for a goal with a limit."]
     else:
         recommended, summary = "", _missed(ranking, evidence)
     return VerdictReport(
         recommended=recommended,
         passes=None if not has_limits or (empty and not meeting) else bool(meeting),
-        summary=summary,
+        summary=" ".join(filter(None, summary)),
+        sentences=tuple(filter(None, summary)),
         lines=tuple(_line(name, evidence) for name in names if name != baseline and name not in empty),
         ranking=tuple(
             Rank(candidate=each.name, status=each.status, face_value=face_values[each.name]) for each in ranking
@@ -107,22 +109,19 @@ def _unmeasured(goals: Sequence[GoalReport], metrics: Mapping[str, MetricReport]
 # ---- the sentence ----------------------------------------------------------------------------------------------------
 
 
-def _use(best: Judgement, evidence: Evidence) -> str:
+def _use(best: Judgement, evidence: Evidence) -> list[str]:
     name, baseline = best.name, evidence.baseline
     gains = _gains(best, evidence)
     if not meets_limits(baseline, evidence.goals):
         gains = f"meets all limits, which {baseline} does not" + f", and {gains}" * bool(gains)
     price = _losses(name, [*best.losses, *best.price], evidence)
     undecided = _undecided(name, evidence)
-    if price:
-        return f"Use {name}: it {gains}, but {price}.{undecided}"
-    if undecided:
-        return f"Use {name}: it {gains}.{undecided}"
+    if price or undecided:
+        return [f"Use {name}: it {gains}, but {price}." if price else f"Use {name}: it {gains}.", undecided]
     is_noisy = any(each.kind == "noise" for each in evidence.decision(name).rulings)
     aside = " beyond noise" if is_noisy else ""
-    if evicted := more_evictions(evidence.against_baseline(name, "evictions")):
-        aside += f"; {evicted}"
-    return f"Use {name}: it {gains}, and no {_what(evidence)} gets worse{aside}."
+    evicted = more_evictions(evidence.against_baseline(name, "evictions"))
+    return [f"Use {name}: it {gains}, and no {_what(evidence)} gets worse{aside}.", evicted and f"It causes {evicted}."]
 
 
 def more_evictions(evictions: Difference | None) -> str:
@@ -140,40 +139,39 @@ def _undecided(name: str, evidence: Evidence) -> str:
     seeds = evidence.differences[name, evidence.baseline, found[0].metric].seeds
     others = [evidence.metrics[each.metric].title for each in found[1:]]
     also = f" (also {some_of(others, 1)})" if others else ""
-    return f" Undecided after {counted(seeds, 'seed')}: it {found[0].text}{also}."
+    return f"Undecided after {counted(seeds, 'seed')}: it {found[0].text}{also}."
 
 
 def _side_effects(found: Judgement, evidence: Evidence) -> str:
     losses = _losses(found.name, found.price, evidence)
-    return f" {found.name} also {losses}." if losses else ""
+    return f"{found.name} also {losses}." if losses else ""
 
 
-def _unsettled(found: Judgement, evidence: Evidence) -> str:
+def _unsettled(found: Judgement, evidence: Evidence) -> list[str]:
     name = found.name
     if undecided := _undecided(name, evidence):
-        return f"Inconclusive: {name} {_gains(found, evidence) or 'shows no clear gain'}.{undecided}"
+        return [f"Inconclusive: {name} {_gains(found, evidence) or 'shows no clear gain'}.", undecided]
     decision = evidence.decision(name)
     if decision.unresolved - decision.unsettled:
-        return (
-            f"Inconclusive: {name} {_bill(name, evidence) or 'needs fewer node-hours'} in the runs, but a saving of "
-            f"under {LEAST_SAVING:.0%} without lower requests may not show on the cluster; keep {evidence.baseline}."
-        )
+        doubt = f"a saving of under {LEAST_SAVING:.0%} without lower requests may not show on the cluster"
+        saving = _bill(name, evidence) or "needs fewer node-hours"
+        return [f"Inconclusive: {name} {saving} in the runs, but {doubt}.", f"Keep {evidence.baseline}."]
     titles = sorted(evidence.metrics[each].title for each in decision.unsettled)
-    return f"Inconclusive: the seeds cannot tell the gain of {name} in {some_of(titles)} from noise."
+    return [f"Inconclusive: the seeds cannot tell the gain of {name} in {some_of(titles)} from noise."]
 
 
-def _not_evaluated(name: str, evidence: Evidence) -> str:
+def _not_evaluated(name: str, evidence: Evidence) -> list[str]:
     first, *others = evidence.coverage.gaps_of(name)
     whose = f" ({name})" * (len(evidence.names) > 2)
-    more = f" Coverage lists {counted(len(others), 'more gap')}." * bool(others)
-    return f"Not evaluated{whose}: {first.text}.{more}"
+    more = f"Coverage lists {counted(len(others), 'more gap')}." if others else ""
+    return [f"Not evaluated{whose}: {first.reason}.", sentence(first.remedy), more]
 
 
-def _keep(others: Sequence[Judgement], evidence: Evidence) -> str:
+def _keep(others: Sequence[Judgement], evidence: Evidence) -> list[str]:
     """About the candidate that comes closest; one with a gain says more than one without a difference."""
     baseline = evidence.baseline
     if not others:
-        return f"{baseline} is the only candidate{_monthly(evidence)}."
+        return [f"{baseline} is the only candidate{_monthly(evidence)}."]
     told = [each for each in others if each.status != "no difference"]
     if not told:
         return _no_difference(others, evidence)
@@ -181,21 +179,20 @@ def _keep(others: Sequence[Judgement], evidence: Evidence) -> str:
     name, gains = first.name, _gains(first, evidence)
     if first.status == "inconclusive":
         if evidence.decision(name).suspected or not inconclusive(name, evidence):
-            return _unsettled(first, evidence) + _side_effects(first, evidence)
+            return [*_unsettled(first, evidence), _side_effects(first, evidence)]
         found = inconclusive(name, evidence)[0]
         metric = "cost" if found.metric in _BILLS else evidence.metrics[found.metric].title
         size, error = share_of(found.share or 0.0), share_of(found.backtest_error or 0.0)
         change = _bill(name, evidence) if found.metric in _BILLS else ""
         change = change or f"{'raises' if found.median > 0 else 'cuts'} {metric} by {size}"
-        text = f"Inconclusive: {name} {change}, which is within the backtest error of {error}; keep {baseline}."
-        return text + _undecided(name, evidence) + _side_effects(first, evidence)
-    if first.status == "trade-off":
-        losses = _objection(first, evidence)
-        return f"Trade-off: {name} {gains}, but {losses}; {baseline} remains the recommendation."
+        text = f"Inconclusive: {name} {change}, which is within the backtest error of {error}."
+        return [text, f"Keep {baseline}.", _undecided(name, evidence), _side_effects(first, evidence)]
     objection = _objection(first, evidence)
+    if first.status == "trade-off":
+        return [f"Trade-off: {name} {gains}, but {objection}.", f"{baseline} remains the recommendation."]
     if gains and first.status != "pods missing":
-        return f"Keep {baseline}: {name} {gains}, but {objection}."
-    return f"Keep {baseline}: {name} {objection}."
+        objection = f"{gains}, but {objection}"
+    return [f"Keep {baseline}: {name} {objection}."]
 
 
 def _objection(found: Judgement, evidence: Evidence) -> str:
@@ -217,21 +214,24 @@ def _objection(found: Judgement, evidence: Evidence) -> str:
     return f"cannot be compared on {some_of([evidence.metrics[goal.metric].title for goal in unknown])}"
 
 
-def _missed(ranking: Sequence[Judgement], evidence: Evidence) -> str:
-    texts = [f"{each.name} {_objection(each, evidence)}" for each in ranking[:2]]
-    more = len(ranking) - len(texts)
-    return f"No candidate meets all limits: {'; '.join(texts)}{f'; and {more} more' * bool(more)}."
+def _missed(ranking: Sequence[Judgement], evidence: Evidence) -> list[str]:
+    first, *second = (f"{each.name} {_objection(each, evidence)}." for each in ranking[:2])
+    return [
+        f"No candidate meets all limits: {first}",
+        *second,
+        f"So do {len(ranking) - 2} more." if ranking[2:] else "",
+    ]
 
 
-def _no_difference(others: Sequence[Judgement], evidence: Evidence) -> str:
+def _no_difference(others: Sequence[Judgement], evidence: Evidence) -> list[str]:
     for other in others:
         price, undecided = _losses(other.name, other.price, evidence), _undecided(other.name, evidence)
         if price and evidence.decision(other.name).harms:
-            return f"No goal differs, but {other.name} {price}.{undecided}"
+            return [f"No goal differs, but {other.name} {price}.", undecided]
         if price:
-            return f"No harm found: {other.name} {price}.{undecided}"
+            return [f"No harm found: {other.name} {price}.", undecided]
         if undecided:
-            return f"No difference shown for {other.name}.{undecided}"
+            return [f"No difference shown for {other.name}.", undecided]
     found = (evidence.against_baseline(each.name, goal.metric) for goal in evidence.goals for each in others)
     metrics = [each.metric for each in found if each and each.is_indicative]
     if len(set(metrics)) > _MOST_SAME:
@@ -239,11 +239,11 @@ def _no_difference(others: Sequence[Judgement], evidence: Evidence) -> str:
         metrics = [family_of(name) if family_of(name) in evidence.metrics else name for name in metrics]
     unsure = dict.fromkeys(evidence.metrics[name].title for name in metrics)
     if unsure:
-        return f"No difference shown: the seeds do not rule one out in {some_of(list(unsure))}; run more of them."
+        return [f"No difference shown: the seeds do not rule one out in {some_of(list(unsure))}.", "Run more of them."]
     noise = [each for other in others for each in evidence.decision(other.name).rulings if each.kind == "noise"]
     if noise:
-        return f"No difference beyond noise: {noise[0].candidate} {noise[0].text}, which chance explains."
-    return f"No difference: no candidate is better or worse than {evidence.baseline} on any {_what(evidence)}."
+        return [f"No difference beyond noise: {noise[0].candidate} {noise[0].text}, which chance explains."]
+    return [f"No difference: no candidate is better or worse than {evidence.baseline} on any {_what(evidence)}."]
 
 
 def _what(evidence: Evidence) -> str:

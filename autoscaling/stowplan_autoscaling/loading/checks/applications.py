@@ -60,8 +60,8 @@ def _check_containers(costs: PodCosts, pod: Pod, target: str, field: str) -> Ite
     for index, each in enumerate(costs.sidecars):
         if each.name not in names:
             yield (
-                f"{field}.sidecars[{index}]: {target} has no container {shown(each.name)}{near(each.name, names)}; "
-                "its use is counted for the main container"
+                f"{field}.sidecars[{index}]: {target} has no container {shown(each.name)}{near(each.name, names)}. "
+                "Its use is counted for the main container"
             )
 
 

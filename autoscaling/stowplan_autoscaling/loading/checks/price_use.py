@@ -41,7 +41,7 @@ def unused_prices(
         paid = {each.offering.instance_type for each in book.commitments} & set(unknown)
         yield (
             "spec.prices.file: instance types that the simulation does not use: "
-            f"{_listed(unknown)}{('; committed instances are still billed' if paid else '')}"
+            f"{_listed(unknown)}{('. Committed instances are still billed' if paid else '')}"
         )
 
 

@@ -509,7 +509,7 @@ def _doubts(
     assumed = [name for name, group in groups.items() if name in pools and name not in given and not group.ids]
     if assumed:
         yield (
-            f"the snapshot has no limits for node groups {some_of(assumed)}: minimum 1 and no maximum are assumed; "
+            f"the snapshot has no limits for node groups {some_of(assumed)}: minimum 1 and no maximum are assumed. "
             "`stowplan snapshot` reads them, or set min and max in spec.nodePools"
         )
     matched = {each for group in groups.values() for each in group.ids}

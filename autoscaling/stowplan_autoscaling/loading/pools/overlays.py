@@ -60,7 +60,7 @@ def _seen(pool: Pool, winners: Mapping[_Target, OverlaySpec], types: InstanceTyp
     if unknown := [name for name, amounts in physical.items() if not amounts.keys() & added.get(name, {})]:
         warnings.append(
             f"NodePool {pool.name}: the GPUs of {some_of(unknown)} are sliced, but Karpenter plans new nodes by their "
-            "physical GPUs; state the slices in the capacity of a NodeOverlay"
+            "physical GPUs. State the slices in the capacity of a NodeOverlay"
         )
 
     def equipped(machine: MachineType) -> MachineType:

@@ -35,8 +35,8 @@ _SIZES: Final[dict[float, Sequence[float]]] = {
 _PROVISIONED: Final = re.compile(r"(\d{1,3}(?:\.\d+)?)vCPU (\d{1,3}(?:\.\d+)?)GB")
 
 FARGATE_WARNING: Final = (
-    f"estimated prices: Fargate pods cost {_PER_CPU} USD per vCPU and {_PER_GB} per GB an hour, as in us-east-1; "
-    "their number and size stay as in the snapshot"
+    f"estimated prices: Fargate pods cost {_PER_CPU} USD per vCPU and {_PER_GB} per GB an hour, as in us-east-1. "
+    "Their number and size stay as in the snapshot"
 )
 
 

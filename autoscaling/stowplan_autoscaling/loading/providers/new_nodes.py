@@ -116,5 +116,5 @@ def address_gaps(pools: Sequence[Pool], objects: Sequence[Manifest], types: Inst
             yield new_gap(
                 "pod-addresses",
                 f"NodePool {pool.name} allows more pods on {some_of(short)} than the VPC CNI has addresses for "
-                "without prefix delegation; the others would never start, which is not simulated",
+                "without prefix delegation. The others would never start, which is not simulated",
             )

@@ -13,8 +13,8 @@ from collections.abc import Mapping, Sequence
 from string import Formatter
 from typing import Any, Final
 
+from stowplan_autoscaling.answers import clauses
 from stowplan_autoscaling.answers.durations import seconds
-from stowplan_autoscaling.answers.sentences import as_sentences
 from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.inputs.keys import Key
 
@@ -33,17 +33,17 @@ def fields_of(template: str) -> list[str]:
 
 
 def capitalized(clause: str) -> str:
-    """Return a clause with a capital, unless it begins with a name such as maxReplicas or shop/web."""
+    """Return a filled template with a capital. A small count at its start is spelled out."""
     if clause.startswith("cpu "):
         return "CPU" + clause.removeprefix("cpu")
     if re.match(r"[1-9] (node|pod|replica|workload|time)s?\b", clause):
         return _NUMBERS[int(clause[0]) - 1] + clause[1:]
-    return clause[0].upper() + clause[1:] if re.match(r"[a-z]+(-[a-z]+)?('s|,)? ", clause) else clause
+    return clauses.capitalized(clause)
 
 
 def as_sentence(clause: str) -> str:
-    """Return a clause as a sentence of its own. Evidence can hold several clauses, and each becomes one."""
-    return as_sentences(capitalized(clause))
+    """Return a filled template as a sentence of its own."""
+    return clauses.sentence(capitalized(clause))
 
 
 def named(objects: Sequence[str]) -> str:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.answers.clauses import continued
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.report import Finding, FindingAction
 from stowplan_autoscaling.spec.errors import some_of
@@ -267,8 +268,8 @@ def reason_clauses(evidence: Mapping[str, float | str], *objects: str) -> list[s
 
 
 def reason_clause(evidence: Mapping[str, float | str], *objects: str) -> str:
-    """Return the same as one line."""
-    return "; ".join(reason_clauses(evidence, *objects))
+    """Return the same as one text, which a template can embed."""
+    return continued(*reason_clauses(evidence, *objects) or [""])
 
 
 def kept_because(cause: str, objects: Sequence[str], detail: str) -> str:

@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from textwrap import wrap
-from typing import IO, Final
+from typing import IO, Final, TypeGuard
 
 from rich.text import Text
 
@@ -80,12 +80,12 @@ class _Layout:
     def fitted(self, blocks: Sequence[Block], height: int) -> list[Text]:
         """Return the unfolded lines. To save room, lists shrink to one item, then digests go, then lists go further."""
         parts = [self._unfolded(block) for block in blocks]
-        lists = {place: each for place, each in enumerate(blocks) if isinstance(each, Listing) and not each.is_folded}
-        counts = {place: min(each.most, len(each.items)) for place, each in lists.items() if each.most is not None}
+        lists = {place: each for place, each in enumerate(blocks) if _is_list(each)}
+        counts = {place: min(each.most, size_of(each)) for place, each in lists.items() if each.most is not None}
         height += sum(max(len(parts[place]) - _UNCUT_LINES, 0) for place in lists if place not in counts)
         digests = [place for place, each in enumerate(blocks) if isinstance(each, Table) and each.is_folded]
         while sum(map(len, parts)) > height:
-            shrinking = [place for place, count in counts.items() if count > lists[place].least]
+            shrinking = [place for place, count in counts.items() if count > (lists[place].least or 0)]
             several = [place for place in shrinking if counts[place] > 1]
             if digests and not several:
                 parts[digests.pop()] = []
@@ -147,10 +147,10 @@ class _Layout:
         return [Text(line.replace(_GLUE, " "), style) for line in lines]
 
     def _hanging(self, start: Text, text: str, style: str = "") -> list[Text]:
-        """Return `start`, and the text wrapped beside it. A word that is too long stays whole, to be copied."""
+        """Return `start`, and the text wrapped beside it. Only a title breaks a long word, which may be copied."""
         glued = _BEFORE_UNIT.sub(_GLUE, _plain(text))
         width = max(self._width - len(start), _SHORTEST_REMARK)
-        parts = wrap(glued, width, break_on_hyphens=False, break_long_words=False) or [""]
+        parts = wrap(glued, width, break_on_hyphens=False, break_long_words=style == "bold") or [""]
         starts = [start, *(Text(" " * len(start)) for _ in parts[1:])]
         return [
             Text.assemble(left, (part.replace(_GLUE, " "), style)) for left, part in zip(starts, parts, strict=True)
@@ -305,6 +305,11 @@ class _Layout:
                 line.append(text.rjust(width) if is_figure else text.ljust(width), style).append(_GAP)
             names = names or [line.copy() for line in lines]
         return [line for line in (*finished, *lines) if line.plain.strip()]
+
+
+def _is_list(block: Block) -> TypeGuard[Listing | FindingList]:
+    """Return whether a block is a list on the screen that says how far it may shrink."""
+    return isinstance(block, Listing | FindingList) and not block.is_folded and block.least is not None
 
 
 def _plain(text: str) -> str:

@@ -116,7 +116,7 @@ def _read_component(component: Object, source: str, folder: Path | None, found: 
             raise InputError(source, "", name, "must be a list")
     found.resources += [_beside(folder, name, source, "resources") for name in component.get("resources") or ()]
     if unpatched := dig(component, "metadata", "annotations", UNPATCHED):
-        found.warnings.append(f"no patch makes this part of the change: {unpatched}; add it with --set to simulate it")
+        found.warnings.append(f"no patch makes this part of the change: {unpatched}. Add it with --set to simulate it")
     # The nodes that a drill asks for are part of its fix and of the cost, though Kustomize must not apply them.
     nodes = None if folder is None else folder / NODES_FILE
     if nodes is not None and nodes.is_file() and NODES_NOTE.encode() in contents_of(str(nodes)):

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-from typing import Final
+from collections.abc import Sequence
+from typing import Final, NamedTuple
 
 from stowplan_autoscaling.answers.blocks import Cell, Paragraph
-from stowplan_autoscaling.answers.sentences import first_and_rest, fits_headline
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference, Ruling
 from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
 from stowplan_autoscaling.experiment.judging.outcomes import COSTS, FOOTPRINT, HARMS
@@ -23,35 +22,55 @@ from .summary import more_evictions
 FEW_SEEDS: Final = "too few seeds to be sure"
 _UNJUDGED: Final = frozenset({"no results", "unknown", "pods missing", "misses a limit"})
 """The rulings alone do not explain these statuses."""
-_MOST_WORDS: Final = 25
+_HEADLINE: Final = 150
+"""So many characters fit on two lines of a terminal, wherever they wrap."""
 
 
-def headline(report: ComparisonReport) -> Paragraph:
+class Verdict(NamedTuple):
+    """What an answer decides. The first of its `sentences` does so alone, and `told` has the rulings that it states."""
+
+    sentences: Sequence[str]
+    badge: Cell
+    told: Sequence[Ruling] = ()
+
+    @property
+    def text(self) -> str:
+        """Return all its sentences."""
+        return " ".join(filter(None, self.sentences))
+
+    @property
+    def paragraphs(self) -> list[Paragraph]:
+        """Return the headline, which has the second sentence too if that fits, and a paragraph of the others."""
+        sentences = list(filter(None, self.sentences))
+        count = 2 if len(" ".join(sentences[:2])) <= _HEADLINE else 1
+        first, rest = " ".join(sentences[:count]), " ".join(sentences[count:])
+        return [Paragraph(first, "headline", badge=self.badge), Paragraph(rest, is_apart=True)]
+
+
+def verdict_of(report: ComparisonReport) -> Verdict:
     """Say whether one change of a real cluster is safe. Of several, or with the user's goals, say which is best."""
     verdict = _verdict(report)
-    if report.review is not None and (doubt := parts.poor_replay(report.backtest)):
-        # The doubt matters more than any figure, so it follows the verdict at once.
-        first, rest = first_and_rest(verdict.text)
-        return replace(verdict, text=f"{first} {doubt} {rest}".strip())
-    return verdict
+    first, *rest = verdict.sentences
+    # The doubt matters more than any figure, so it follows the verdict at once.
+    return verdict._replace(sentences=[first, parts.poor_replay(report.backtest) if report.review else "", *rest])
 
 
-def _verdict(report: ComparisonReport) -> Paragraph:
+def _verdict(report: ComparisonReport) -> Verdict:
     others = [candidate for candidate in report.candidates if not candidate.is_baseline]
     if report.review is not None and not report.has_own_goals:
         if len(others) == 1:
             return _safety(report, others[0])
         for best in others:
             if best.name == report.verdict.recommended and report.is_complete:
-                text = f"Best: {best.name}. {_safety(report, best).text}"
-                if not is_open(report, best.name):
-                    text = f"No harm found at {best.name}, the best alternative. {_effect(Subject(report, best))}"
-                return Paragraph(text.strip(), "headline", badge=_recommendation(report))
+                sentences = [f"No harm found at {best.name}, the best alternative.", _effect(Subject(report, best))]
+                if is_open(report, best.name):
+                    sentences = [f"Best: {best.name}.", *_safety(report, best).sentences]
+                return Verdict(sentences, _recommendation(report))
         if report.is_complete and any(_is_harmful(report, candidate.name) for candidate in others):
-            return outcomes_headline(report)
+            return outcomes_verdict(report)
         if no_effect := _without_effect(report, others):
-            return Paragraph(f"No harm found. {no_effect}", "headline", badge=_recommendation(report))
-    return Paragraph(report.verdict.summary, "headline", badge=_recommendation(report))
+            return Verdict(["No harm found.", no_effect], _recommendation(report))
+    return Verdict(report.verdict.sentences or [report.verdict.summary], _recommendation(report))
 
 
 def _without_effect(report: ComparisonReport, others: list[CandidateReport]) -> str:
@@ -63,7 +82,7 @@ def _without_effect(report: ComparisonReport, others: list[CandidateReport]) -> 
     return sentences.pop() if len(sentences) == 1 and all(map(has_same_runs, subjects)) else ""
 
 
-def outcomes_headline(report: ComparisonReport) -> Paragraph:
+def outcomes_verdict(report: ComparisonReport) -> Verdict:
     """Say which alternatives do harm, which do none, and which have no verdict."""
     harmless, harmful, unevaluated, unknown = [], [], [], []
     for candidate in report.candidates:
@@ -78,12 +97,10 @@ def outcomes_headline(report: ComparisonReport) -> Paragraph:
         else:
             harmless.append(candidate.name)
     outcomes = {"No harm found": harmless, "Harm": harmful, "Not evaluated": unevaluated, "No verdict": unknown}
-    text = " ".join(f"{outcome} at {some_of(names, 8)}." for outcome, names in outcomes.items() if names)
-    if harmful:
-        return Paragraph(text, "headline", badge=Cell("harm", "bad"))
-    if unevaluated:
-        return Paragraph(text, "headline", badge=Cell("not evaluated", "doubtful"))
-    return Paragraph(text, "headline", badge=Cell("no verdict", "doubtful") if unknown else Cell("no harm", "good"))
+    sentences = [f"{outcome} at {some_of(names, 8)}." for outcome, names in outcomes.items() if names]
+    if harmful or unevaluated:
+        return Verdict(sentences, Cell("harm", "bad") if harmful else Cell("not evaluated", "doubtful"))
+    return Verdict(sentences, Cell("no verdict", "doubtful") if unknown else Cell("no harm", "good"))
 
 
 def is_open(report: ComparisonReport, name: str) -> bool:
@@ -109,30 +126,27 @@ def _recommendation(report: ComparisonReport) -> Cell:
     return Cell("no change") if name == report.baseline else Cell("recommended", "good")
 
 
-def _safety(report: ComparisonReport, candidate: CandidateReport) -> Paragraph:
+def _safety(report: ComparisonReport, candidate: CandidateReport) -> Verdict:
     name = candidate.name
-    status = _status(report, name)
-    text, badge = report.verdict.summary, Cell("no harm", "good")
+    status, stored = _status(report, name), report.verdict.sentences or [report.verdict.summary]
     if harms := report.rulings_of(name, "harm"):
         workloads = list(dict.fromkeys(harm.workload for harm in harms if harm.workload))
         text = f"The change harms {some_of(workloads, 2)}." if workloads else "The change does harm."
-        if (saving := _saving_despite_outages(report, candidate)) and fits_headline(text, saving):
-            text = f"{text} {saving}"
-        badge = Cell("harm", "bad")
-    elif not report.is_complete:
-        text, badge = "No verdict yet.", Cell("no verdict", "doubtful")
-    elif status in _UNJUDGED or (status in {"worse", "trade-off"} and not report.rulings):
+        return Verdict([text, _saving_despite_outages(report, candidate)], Cell("harm", "bad"))
+    if not report.is_complete:
+        return Verdict(["No verdict yet."], Cell("no verdict", "doubtful"))
+    if status in _UNJUDGED or (status in {"worse", "trade-off"} and not report.rulings):
         # Results of the first versions have a status, but no rulings.
-        badge = Cell(status, "bad")
-    elif any(ruling.blocks for ruling in report.rulings_of(name)):
+        return Verdict(stored, Cell(status, "bad"))
+    if any(ruling.blocks for ruling in report.rulings_of(name)):
         text = f"Undecided: {counted(len(report.seeds), 'seed')} cannot rule out harm."
-        badge = Cell("undecided", "doubtful")
-    elif report.coverage and report.coverage.gaps_of(name):
+        return Verdict([text], Cell("undecided", "doubtful"))
+    if report.coverage and report.coverage.gaps_of(name):
         text = "Not evaluated: the effect of this change on capacity is not known."
-        badge = Cell("not evaluated", "doubtful")
-    elif report.seeds and (report.review is None or report.review.stage == "runs"):
-        text = _harmless(report, candidate)
-    return Paragraph(text, "headline", badge=badge)
+        return Verdict([text], Cell("not evaluated", "doubtful"))
+    if report.seeds and (report.review is None or report.review.stage == "runs"):
+        return _harmless(report, candidate)
+    return Verdict(stored, Cell("no harm", "good"))
 
 
 def _saving_despite_outages(report: ComparisonReport, candidate: CandidateReport) -> str:
@@ -147,21 +161,19 @@ def _saving_despite_outages(report: ComparisonReport, candidate: CandidateReport
     return f"It would save {_monthly(report, cost)}."
 
 
-def _harmless(report: ComparisonReport, candidate: CandidateReport) -> str:
+def _harmless(report: ComparisonReport, candidate: CandidateReport) -> Verdict:
     """Return the verdict with its worst side effect, and one sentence on what the change brings."""
     # A rollout that waits for room is no news, and has its own line.
     slower = {slow.message for slow in report.review.slowed if not slow.is_downtime} if report.review else set()
     rulings = rulings_to_list(report.rulings_of(candidate.name, "price"))
     subject = Subject(report, candidate)
-    side_effects = [ruling.text for ruling in rulings if ruling.text not in slower and subject.is_about(ruling)]
-    verdict, effect = "No harm found.", _effect(subject)
-    if side_effects:
-        verdict = f"No harm found, but it {side_effects[0]}."
-        if not fits_headline(verdict, effect) or len(verdict.split()) > _MOST_WORDS or ";" in verdict:
-            verdict = "No harm found, but it has a side effect."
+    worst = [ruling for ruling in rulings if ruling.text not in slower and subject.is_about(ruling)][:1]
+    text = "No harm found."
+    if worst:
+        text = f"No harm found, but it {worst[0].text}."
     elif evictions := more_evictions(_difference(report, candidate, "evictions")):
-        verdict = f"No harm found, but it causes {evictions}."
-    return f"{verdict} {effect}".strip()
+        text = f"No harm found, but it causes {evictions}."
+    return Verdict([text, _effect(subject)], Cell("no harm", "good"), worst)
 
 
 def _effect(subject: Subject) -> str:
@@ -230,7 +242,7 @@ def cost_doubt(report: ComparisonReport, cost: Difference) -> str:
     if cost.backtest_error is not None:
         return "within the backtest error"
     if _is_small_saving(report, cost):
-        return f"but a saving of under {LEAST_SAVING:.0%} may not be real"
+        return f"a saving of under {LEAST_SAVING:.0%} may not be real"
     if cost.is_noise:
         return "within noise"
     return FEW_SEEDS if cost.is_indicative else ""
