@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final, Literal
 
 from .backtest import BacktestFigure
-from .report import ReportPart
+from .report import Finding, ReportPart
 
 SERIES_MISSING: Final = "history: series are missing"
 """The start of the warning that lists the missing series."""
@@ -20,6 +20,8 @@ class GapReport(ReportPart, frozen=True, kw_only=True):
     remedy: str = ""
     workloads: tuple[str, ...] = ()
     candidates: tuple[str, ...] = ()
+    finding: Finding | None = None
+    """The fault of the cluster that causes it, if there is one."""
 
     @property
     def text(self) -> str:

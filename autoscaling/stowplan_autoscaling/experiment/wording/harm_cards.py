@@ -71,6 +71,8 @@ def harm_cards(
 
 def gap_card(gap: GapReport) -> FindingCard:
     """Return what could not be evaluated, and how to have it evaluated."""
+    if gap.finding is not None:
+        return finding_card(gap.finding)
     return FindingCard(capitalized(gap.reason), lines=_lines(Next=sentence(gap.remedy)))
 
 
