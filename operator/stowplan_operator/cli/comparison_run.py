@@ -156,7 +156,6 @@ class _Terminal(Listener):
         self.note("the whole cluster runs now, and decides")
 
     def written(self, written: Prepared) -> None:
-        from stowplan_autoscaling.edits.folders import PATCHES_FOLDER
         from stowplan_autoscaling.fitting.migration import POOLS_FILE
         from stowplan_autoscaling.fitting.output import DATA
 
@@ -166,10 +165,11 @@ class _Terminal(Listener):
             self.showing = replace(self.showing, input_options=again)
             say(f"kept what was read; to ask again without Prometheus, use {shlex.join(again)}", quiet=quiet)
         say(f"wrote {written.source}; `stowplan compare -f` runs it again offline", quiet=quiet)
-        if written.has_patches:
-            say(f"wrote the patches to {root / PATCHES_FOLDER}, and their undo beside it", quiet=quiet)
         if (pools := root / DATA / POOLS_FILE).exists():
             say(f"wrote the NodePools to {pools}", quiet=quiet)
+
+    def wrote_patches(self, folder: str) -> None:
+        say(f"wrote the patches to {folder}, and their undo beside it", quiet=self.showing.quiet)
 
     def wrote_undo(self, folder: str) -> None:
         say(f"wrote the undo to {folder}", quiet=self.showing.quiet)

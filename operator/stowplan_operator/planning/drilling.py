@@ -26,7 +26,7 @@ from stowplan_scheduler.plugins.registry import load_third_party
 
 from .change import Proposal, ProposedChange, storable
 from .sources import Inputs
-from .steps import prepared
+from .steps import prepared, write_accepted_patches
 
 PAGE: Final = "report.html"
 
@@ -71,8 +71,9 @@ def edited_example(source: str, proposal: Proposal, results: str) -> tuple[str, 
     alternatives = change.alternatives if change else ()
     document["spec"]["candidates"] = [{"name": CURRENT}, *(candidate_of(one, load, out) for one in alternatives)]
     copy = write_directory(results, {**out.files, SIMULATION_FILE: HEADER + dumped(document)})
-    proposed.write_patches(results)
-    return copy, change.originals(results) if change else {}
+    originals = change.originals(results) if change else {}
+    write_accepted_patches(proposed, copy, originals, load_third_party())
+    return copy, originals
 
 
 def drilled(

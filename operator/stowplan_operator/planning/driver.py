@@ -127,6 +127,8 @@ class _Driver:
         self._short_runs: ShortRuns | None = None
         self._shows_present_first = False
         """Whether the answer without a replay is still to be shown before the replay."""
+        self._unwritten: ProposedChange | None = None
+        """The change whose patches wait for the loader, so that a refused one leaves the earlier patches alone."""
 
     def answer(self) -> Answer:
         question = self._question
@@ -155,6 +157,7 @@ class _Driver:
             )
         if isinstance(prepared, ComparisonReport):
             return self._with_predictions(self._judged(prepared), proposed)
+        self._unwritten = proposed
         if prepared.namespaces:
             if small := self._of_narrow(prepared):
                 steps.remove_simulation()
@@ -233,17 +236,22 @@ class _Driver:
 
     def _of_narrow(self, prepared: Prepared) -> ComparisonReport | None:
         """Return the answer of the small run of a Simulation in which only some namespaces have a load, or None."""
-        from stowplan_autoscaling.edits.folders import PATCHES_FOLDER
-
         try:
             loaded = self.loaded(prepared.source)
         except InputError:
             # If the whole cluster has this flaw too, it is reported with the files that the user can look at.
             return None
-        report = self._of_small_run(loaded, self._executor(), prepared.namespaces)
-        if report and prepared.has_patches and self._listener.shows_early_figures:
-            self._listener.note(f"wrote the patches to {Path(self._results, PATCHES_FOLDER)}, and their undo beside it")
-        return report
+        self._write_patches()
+        return self._of_small_run(loaded, self._executor(), prepared.namespaces)
+
+    def _write_patches(self) -> None:
+        from stowplan_autoscaling.edits.folders import PATCHES_FOLDER
+
+        proposed, self._unwritten = self._unwritten, None
+        if proposed is not None:
+            proposed.write_patches(self._results)
+            if proposed.has_patches:
+                self._listener.wrote_patches(str(Path(self._results, PATCHES_FOLDER)))
 
     def _simulated(self, written: _Written) -> Answer:
         try:
@@ -289,6 +297,7 @@ class _Driver:
 
         question, loaded, executor = self._question, self.loaded(source), self._executor()
         self._results = self._results or f"{loaded.name}-comparison"
+        self._write_patches()
         if question.quick and not self._why_whole and (report := self._of_small_run(loaded, executor)):
             return report
         while True:

@@ -109,6 +109,9 @@ class Listener:
     def written(self, written: Prepared) -> None:
         """Take the Simulation of the whole cluster, once it is written."""
 
+    def wrote_patches(self, folder: str) -> None:
+        """Take the folder with the patches of --set."""
+
     def wrote_undo(self, folder: str) -> None:
         """Take the folder with the undo of the proposal's manifests."""
 

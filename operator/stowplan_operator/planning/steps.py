@@ -10,7 +10,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from stowplan_autoscaling.experiment import ComparisonReport
+from stowplan_autoscaling.experiment import ComparisonReport, plan_of
 from stowplan_autoscaling.experiment.directory import claimed
 from stowplan_autoscaling.experiment.plan import FIRST_SEEDS
 from stowplan_autoscaling.experiment.static_checks import static_findings
@@ -92,7 +92,21 @@ def prepared(
         steps = Steps(
             inputs, results, proposed, lock, seeds=seeds, third_party=plugins, report=report, all_rows=all_rows
         )
-        yield steps.write(keeps_placement=keeps_placement)
+        written = steps.write(keeps_placement=keeps_placement)
+        write_accepted_patches(proposed, written.source, written.originals, plugins)
+        yield written
+
+
+def write_accepted_patches(
+    proposed: ProposedChange, source: str, originals: dict[str, str], third_party: Mapping[str, PluginFactory]
+) -> None:
+    """Write the patches beside a Simulation, unless its loader refuses the change. Raises InputError, OSError."""
+    if proposed.has_patches:
+        try:
+            plan_of(source, third_party=third_party)
+        except InputError as error:
+            raise error.naming(originals) from None
+    proposed.write_patches(str(Path(source).parent))
 
 
 class Steps:
@@ -190,11 +204,10 @@ class Steps:
         return replace(written, recording=keep_recording(self.sources, self._listed, written.history, self._results))
 
     def write(self, *, keeps_placement: bool = False) -> Prepared:
-        """Read the history, and write the Simulation."""
+        """Read the history, and write the Simulation. The patches have to wait until its loader accepts the change."""
         sources, cluster, change = self.sources, self._cluster, self._change
         sources.check_size(cluster)
         self._claim()
-        self._proposed.write_patches(self._results)
         if self._early and (cost := sources.provisional_cost(cluster.objects, self._settings)):
             self._early(f"provisional: {cost}")
         history, kept = self._history, self._kept
@@ -219,7 +232,6 @@ class Steps:
         history = self._history if sources.recording else sources.read_history(self._report, objects, namespaces)
         if history is None:
             return None
-        self._proposed.write_patches(self._results)
         settings = replace(self._settings, notes=self._proposed.warnings)
         history = replace(history, namespaces=namespaces)
         files = fit_simulation(sources, cluster, history, change, settings, self._report)
