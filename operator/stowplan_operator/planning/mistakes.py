@@ -12,6 +12,7 @@ from stowplan_autoscaling.fitting.snapshot import Object, dig, key_of
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.inputs.leaves import changed_leaves
 from stowplan_autoscaling.loading.checks.api_fields import unknown_fields
+from stowplan_autoscaling.loading.checks.api_names import refused_names
 from stowplan_autoscaling.loading.checks.api_rules import API_RULES
 from stowplan_autoscaling.loading.kinds import ObjectKind, kind_of
 from stowplan_autoscaling.loading.manifests import Files, Manifests
@@ -22,19 +23,19 @@ _KEDA_1: Final = "keda.k8s.io/v1alpha1"
 
 
 def refuse_mistakes(pair: ObjectEdit) -> None:
-    """Raise InputError for a mistake in the new version of a simulated object that the old version does not have."""
+    """Raise InputError for a mistake in the new version of an object that the old version does not have."""
     if pair.old is None and pair.latest["apiVersion"] == _KEDA_1:
         message = f"{_KEDA_1} was removed in KEDA 2; use keda.sh/v1alpha1"
         raise InputError(pair.source, pair.latest["kind"], "apiVersion", message)
     row = kind_of(pair.latest["kind"], str(pair.latest["apiVersion"]))
-    if row is None or pair.new is None or dig(pair.new, "metadata", "uid"):
+    if pair.new is None or dig(pair.new, "metadata", "uid"):
         return
     mistakes = list(_mistakes(pair.new, row))
     if pair.old is not None:
         known = {_INDEX.sub("", mistake.field) for mistake in _mistakes(pair.old, row)}
         mistakes = [mistake for mistake in mistakes if _INDEX.sub("", mistake.field) not in known]
         # An old version that cannot be read either is a patch or a template.
-        if (refusal := _refusal(pair.new)) and not _refusal(pair.old):
+        if row is not None and (refusal := _refusal(pair.new)) and not _refusal(pair.old):
             mistakes.append(refusal)
     for mistake in mistakes:
         # Kustomize's directives and Flux's variables are gone by the time that the manifest is applied.
@@ -42,7 +43,10 @@ def refuse_mistakes(pair: ObjectEdit) -> None:
             raise InputError.of(pair.source, str(key_of(pair.new)), mistake)
 
 
-def _mistakes(manifest: Object, row: ObjectKind) -> Iterator[FieldError]:
+def _mistakes(manifest: Object, row: ObjectKind | None) -> Iterator[FieldError]:
+    yield from refused_names(manifest)
+    if row is None:
+        return
     version = manifest["apiVersion"]
     if row.kind in API_RULES and version in API_RULES[row.kind].removed_versions:
         current = row.api_version(row.versions[0])

@@ -21,6 +21,7 @@ from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
 from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.loading.changed_fields import LOAD
 from stowplan_autoscaling.loading.checks.api_fields import check_fields
+from stowplan_autoscaling.loading.checks.api_names import refused_names
 from stowplan_autoscaling.loading.fields import RULES
 from stowplan_autoscaling.loading.kinds import kind_of
 from stowplan_autoscaling.loading.owners import RECORDED_POD, at, controller_in, target_in
@@ -219,6 +220,10 @@ class Editor:
                 raise FieldError("", _NOT_STORED) from None
             raise
         _check(edit.new, new)
+        known = {mistake.field for mistake in refused_names(edit.new)}
+        for mistake in refused_names(new):
+            if mistake.field not in known:
+                raise mistake
         leaves = changed_leaves(edit.new, new)
         row = kind_of(new["kind"], new["apiVersion"])
         if new["kind"] == RECORDED_POD:
