@@ -364,6 +364,8 @@ class Client:
                 f"{problem}: a proxy refused a URL of {len(response.request.path_url):,} bytes: let it accept request "
                 "lines of 8 KiB (in nginx, with large_client_header_buffers)"
             )
+        if status == HTTPStatus.UNAUTHORIZED and self._endpoint.unauthorized:
+            raise PrometheusError(problem, advice=self._endpoint.unauthorized)
         if status in {HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN}:
             raise PrometheusError(problem, advice=self._endpoint.forbidden)
         if status == HTTPStatus.NOT_FOUND:

@@ -86,6 +86,11 @@ def proxy_endpoint(connection: Connection, service: str, headers: Mapping[str, s
         name=f"Prometheus at Service {service}",
         authenticate=authenticate,
         forbidden=f"you need the RBAC permission to get services/proxy in {parts[1]}; or use --prometheus-url",
+        # The API server answers 403 for a missing permission, so a 401 is most likely the Service's own.
+        unauthorized=(
+            "if it is Mimir or Cortex, name the tenant with --prometheus-header 'X-Scope-OrgID: TENANT'. "
+            "If it needs a token or a password, use --prometheus-url"
+        ),
         headers=headers,
         secrets=secrets_of(headers),
         ca=connection.client_configuration.ssl_ca_cert,

@@ -57,7 +57,7 @@ class Credentials:
 class Endpoint:
     """An Endpoint locates a server. Messages call it `name`, and `secrets` are removed from its replies.
 
-    `forbidden` is the advice for HTTP 401 and 403.
+    `forbidden` is the advice for HTTP 403, and for 401 unless `unauthorized` is set.
     """
 
     url: str
@@ -71,6 +71,7 @@ class Endpoint:
     tls_server_name: str | None = None
     proxy: str | None = None
     """None takes the proxy from the environment, and "" means a direct connection."""
+    unauthorized: str = ""
 
 
 def direct_endpoint(url: str, credentials: Credentials) -> Endpoint:

@@ -8,6 +8,7 @@ import subprocess
 import threading
 import time
 from contextlib import suppress
+from dataclasses import replace
 from email.utils import formatdate
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, quote, urlsplit
@@ -15,12 +16,14 @@ from urllib.parse import parse_qsl, quote, urlsplit
 import numpy as np
 import pytest
 
+from stowplan_operator.api.connection import load_connection
 from stowplan_operator.prometheus import (
     Client,
     Credentials,
     PrometheusError,
     SettingsError,
     direct_endpoint,
+    proxy_endpoint,
     read_history,
 )
 from stowplan_operator.prometheus import client as client_module
@@ -280,6 +283,21 @@ def test_a_proxy_that_refuses_a_long_query_is_named_as_the_cause(server, status,
     server.reply = lambda _: (status, {}, "")
     with client_of(server.url) as client, pytest.raises(PrometheusError, match=said):
         client.at(query, [1])
+
+
+@pytest.mark.parametrize(("status", "advice"), [(401, "--prometheus-header 'X-Scope-OrgID"), (403, "RBAC permission")])
+def test_only_a_403_through_a_service_is_blamed_on_rbac(server, tmp_path, status, advice):
+    config = {
+        "clusters": [{"name": "a", "cluster": {"server": server.url.replace("http:", "https:")}}],
+        "users": [{"name": "a", "user": {"token": TOKEN}}],
+        "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
+        "current-context": "a",
+    }
+    (tmp_path / "config").write_text(json.dumps(config))
+    endpoint = proxy_endpoint(load_connection(tmp_path / "config"), "monitoring/mimir:8080/prometheus", {})
+    server.reply = lambda _: (status, {"Content-Type": "text/plain"}, "no org id")
+    with Client(replace(endpoint, url=server.url)) as client, pytest.raises(PrometheusError, match=advice):
+        client.at("up", [1])
 
 
 @pytest.mark.parametrize(("method", "terms"), [("GET", 1), ("POST", 2000)])
