@@ -1,5 +1,5 @@
 # A GitHub workflow that records the cluster every night, and checks pull requests against that recording.
-# Replace OWNER and REF, the overlay `prod`, and the Service of Prometheus. See docs/pull-requests.md.
+# Replace OWNER, REF (a commit hash), the overlay `prod`, and the Service of Prometheus. See docs/pull-requests.md.
 name: stowplan
 on:
   schedule:
@@ -24,7 +24,7 @@ jobs:
         stowplan snapshot --history 24h --prometheus-service monitoring/prometheus-operated:9090 day.stowplan
     - name: Run the unchanged cluster
       run: stowplan plan --snapshot day.stowplan --seeds 3
-    - uses: actions/cache/save@v4
+    - uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
       with:
         key: stowplan-REF-${{ github.run_id }}
         path: |
@@ -37,17 +37,17 @@ jobs:
       contents: read
       pull-requests: write
     steps:
-    - uses: actions/checkout@v7
-      with:
-        ref: ${{ github.event.pull_request.base.sha }}
-        path: old
-    - uses: actions/checkout@v7
+    - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       with:
         path: new
+        fetch-depth: 2
+        persist-credentials: false
+    # The checkout is GitHub's merge commit, so its first parent lacks only this pull request.
     - run: |
+        git -C new worktree add --detach ../old HEAD^1
         kubectl kustomize old/prod > old.yaml
         kubectl kustomize new/prod > new.yaml
-    - uses: actions/cache/restore@v4
+    - uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
       with:
         key: stowplan-REF-${{ github.run_id }}
         restore-keys: stowplan-REF-

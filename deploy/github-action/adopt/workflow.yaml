@@ -1,5 +1,5 @@
 # A GitHub workflow that keeps one pull request open with Stowplan's advice. Copy it to .github/workflows.
-# Replace OWNER and REF, the overlay `prod`, and the Service of Prometheus. See docs/adopt-advice.md.
+# Replace OWNER, REF (a commit hash), the overlay `prod`, and the Service of Prometheus. See docs/adopt-advice.md.
 name: stowplan-advice
 on:
   schedule:
@@ -15,7 +15,9 @@ jobs:
     timeout-minutes: 60
     environment: cluster # It holds the secret, and allows only the default branch.
     steps:
-    - uses: actions/checkout@v7
+    - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      with:
+        persist-credentials: true # The action pushes its branch with these.
     - name: Log in to the cluster
       env:
         KUBECONFIG_TEXT: ${{ secrets.KUBECONFIG }}
