@@ -3,6 +3,8 @@
 When replicas are removed, the load stays but their idle CPU goes, so the workload's total CPU steps down. Only
 scale-downs are used: a scale-up is caused by a step in the load itself, while a scale-down follows the load of minutes
 ago. The steps are small against the noise, so each estimate shrinks towards the cluster's by its uncertainty.
+
+A scale-down to zero shows no such step, since the load has nowhere to stay. `idle_before_zero` covers that case.
 """
 
 from __future__ import annotations
@@ -11,6 +13,7 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple, TypeVar
 
 import numpy as np
+from numpy.typing import NDArray
 
 from .history import Floats
 
@@ -21,6 +24,9 @@ _SPREAD: Final = 0.06
 """This is the assumed standard deviation, between workloads, of the idle share of a pod's CPU."""
 _PRIOR: Final = 0.15
 """This is the assumed standard deviation of the cluster's mean idle share, around zero."""
+_MOST_IDLE: Final = 0.025
+_MOST_IDLE_SHARE: Final = 0.1
+"""A pod that waits to be scaled to zero uses at most these cores, and at most this share of its peak."""
 
 K = TypeVar("K")
 
@@ -63,6 +69,20 @@ def evidence_of(cpu: Floats, replicas: Floats, step: int, rate_window: int) -> E
     count = len(weights)
     variance = ((products - slope * weights) ** 2).sum() / weights.sum() ** 2 * count / (count - 2)
     return Evidence(float(slope) / per_pod, max(float(variance) / per_pod**2, 1e-8), per_pod)
+
+
+def idle_before_zero(cpu: Floats, pods: Floats) -> NDArray[np.bool_]:
+    """Return the samples in which a workload's pods had finished their work, and were not yet scaled to zero.
+
+    That is the time of a cooldown. The CPU of those pods is no load, since nobody would miss it without them.
+    """
+    per_pod = np.nan_to_num(cpu) / np.maximum(pods, 1)
+    is_idle = (pods > 0) & (per_pod <= min(_MOST_IDLE, _MOST_IDLE_SHARE * per_pod[pods > 0].max(initial=0.0)))
+    found = np.zeros(len(cpu), dtype=np.bool_)
+    for last in np.flatnonzero(is_idle[:-1] & (pods[1:] == 0)):
+        first = np.flatnonzero(~is_idle[:last]).max(initial=-1) + 1
+        found[first : last + 1] = True
+    return found
 
 
 def idle_cores(found: Mapping[K, Evidence]) -> dict[K, float]:

@@ -17,7 +17,7 @@ from stowplan_autoscaling.spec.demand import MOST_SPIKES
 
 from .bursts import Evidence, burst_evidence, fit_bursts
 from .history import Floats, History, bridged
-from .idle import evidence_of, idle_cores
+from .idle import evidence_of, idle_before_zero, idle_cores
 from .incidents import oom_kills
 from .memory import (
     Dependence,
@@ -129,6 +129,7 @@ class _Fit:
         else:
             self._idle = min(idle, float(np.quantile(per_pod, 0.01))) if per_pod.size else 0.0
             load = np.maximum(workload.cpu - self._idle * pods, 0.0)
+            load[idle_before_zero(workload.cpu, pods)] = 0.0
         self._load, self._pods = bridged(load, centres, at), workload.running(history, at)
         self._skew = cpu_skew(workload, history, starts.pods)
         # Init containers and one-off debug containers are left out of the pod's memory.
