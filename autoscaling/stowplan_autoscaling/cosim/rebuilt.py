@@ -14,6 +14,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.loading.changed_fields import is_running
 from stowplan_autoscaling.loading.typed import typed_object
+from stowplan_autoscaling.supply.loops.daemon_pods import daemon_pod
 from stowplan_scheduler.config import KubeSchedulerConfiguration, default_configuration, effective_profiles
 from stowplan_scheduler.objects import claim_keys
 
@@ -27,7 +28,7 @@ from .stripping import Stripped, job_pod
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.pods import ClusterPod
     from stowplan_autoscaling.supply.machines import Machine
-    from stowplan_scheduler.objects import Node
+    from stowplan_scheduler.objects import Node, Pod
 
 _CREATION: Final = 5 * SECOND
 """Controllers that have created no pod for this long have created all that they may."""
@@ -62,6 +63,7 @@ class RebuiltCluster(ReleaseRehearsal):
         self._single_pods: dict[str, str] = {}
         """The workload of each pod that was created here in the place of a controller."""
         self._refused: Counter[str] = Counter()
+        self.simulation = simulation
         self.replaced_nodes = start.replaced_nodes
         self.displaced: set[str] = set()
         """The workloads with a pod that could not return to its node, although that is still there."""
@@ -140,6 +142,14 @@ class RebuiltCluster(ReleaseRehearsal):
         """Return the nodes that have a pod of the workload."""
         names = {life.node for life in Placement(self._assembly).lives(workload, STARTING, READY)}
         return [node for name, node in self._server.all("Node").items() if name in names]
+
+    def nodes(self) -> Mapping[str, Node]:
+        """Return all nodes by name."""
+        return self._server.all("Node")
+
+    def daemon_pods(self) -> dict[str, Pod]:
+        """Return a pod of each DaemonSet, by the name of that workload."""
+        return {f"DaemonSet {key}": daemon_pod(found) for key, found in self._server.all("DaemonSet").items()}
 
     def paid_nodes(self) -> list[tuple[Node, float]]:
         """Return the nodes with their hourly prices, without the empty ones that a node autoscaler would remove."""

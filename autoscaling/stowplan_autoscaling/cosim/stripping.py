@@ -13,7 +13,7 @@ from stowplan_autoscaling.loading.owners import Owners, at, changed, entries, ow
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 
 from .caps import beyond_caps
-from .successors import Successor, successors_of
+from .successors import Successor, successors_of, with_heirs
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -43,6 +43,8 @@ def stripped(simulation: LoadedSimulation, pools: Collection[str], today: Loaded
 
     `today` is the simulation without the change. If it is None, no node has a successor.
     """
+    if today is not None:
+        simulation = with_heirs(simulation)
     due = {name for pool in simulation.pools for name in (pool.given if pool.name in pools else pool.drifted)}
     replaced = frozenset(due.difference(_nodes_with_local_volumes(simulation)))
     successors = {} if today is None else successors_of(simulation, today, replaced)

@@ -13,6 +13,7 @@ from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 
 from .caps import beyond_caps
+from .other_offers import OtherOffers, open_labels_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -34,10 +35,11 @@ def successors_of(
     """Return the successors of the nodes in `replaced` that have one. `today` is the simulation without the change."""
     nodes = {node.name: node for node in simulation.of("Node")}
     former_pools = {pool.name: pool for pool in today.pools}
+    other_offers = OtherOffers(simulation)
     found = {}
     for pool in simulation.pools:
         names = [name for name in pool.given if name in replaced]
-        if not names or _lacks_min_values(pool, simulation):
+        if not names or pool.is_deleted or _lacks_min_values(pool, simulation):
             continue
         former = former_pools.get(pool.name, pool)
         offers, former_offers = _offers(pool), _offers(former)
@@ -47,12 +49,40 @@ def successors_of(
             # A group of mixed instance types is simulated with one of them, and still launches the others.
             if place in offers or (simulation.spec.supply.karpenter is None and name not in pool.drifted):
                 new = offers.get(place, pool.given[name])
-                old = former_offers.get(place, former.given.get(name, new))
-                found[name] = Successor(_next_node(nodes[name], former, old, pool, new), *new)
+            elif other := other_offers.best(pool, nodes[name], own_machine, own_offer):
+                new = other
+            else:
+                continue
+            old = former_offers.get(place, former.given.get(name, pool.given[name]))
+            found[name] = Successor(_next_node(nodes[name], former, old, pool, new), *new)
     nodes = {name: node for name, node in nodes.items() if name not in replaced or name in found}
     for name in list(beyond_caps(simulation, nodes, found)):
         del found[name]
     return found
+
+
+def with_heirs(simulation: LoadedSimulation) -> LoadedSimulation:
+    """Return a simulation in which each node of a deleted pool is a drifted node of the pool that takes its place.
+
+    That is the first pool by weight that offers such a node. A node for which there is none stays with its own pool.
+    """
+    orphans = {name: own for pool in simulation.pools if pool.is_deleted for name, own in pool.given.items()}
+    if not orphans:
+        return simulation
+    nodes = {node.name: node for node in simulation.of("Node")}
+    other_offers, pools = OtherOffers(simulation), {}
+    for pool in sorted(simulation.pools, key=lambda pool: (-pool.spec.weight, pool.name)):
+        if pool.replicas is None:
+            taken = {name: own for name, own in orphans.items() if other_offers.best(pool, nodes[name], *own)}
+            orphans = {name: own for name, own in orphans.items() if name not in taken}
+            pools[pool.name] = dataclasses.replace(
+                pool, given={**pool.given, **taken}, drifted=pool.drifted.union(taken)
+            )
+    for pool in simulation.pools:
+        if pool.is_deleted:
+            left = {name: own for name, own in pool.given.items() if name in orphans}
+            pools[pool.name] = dataclasses.replace(pool, given=left, drifted=frozenset(left))
+    return dataclasses.replace(simulation, pools=tuple(pools.get(pool.name, pool) for pool in simulation.pools))
 
 
 def _offers(pool: Pool) -> dict[tuple[str, str, str], tuple[MachineType, Offer]]:
@@ -81,14 +111,13 @@ def _next_node(
     and such labels too unless it has drifted.
     """
     own_labels, template_labels = labels_of_node(node), pool.labels(*new)
-    if node.name in pool.drifted:
+    (old_machine, old_offer), (machine, offer) = old, new
+    is_other_kind = (old_machine.name, old_offer.capacity_type) != (machine.name, offer.capacity_type)
+    if node.name in pool.drifted or is_other_kind:
         labels = template_labels | {HOSTNAME_LABEL: own_labels.get(HOSTNAME_LABEL, node.name)}
     else:
         labels = _with_difference(own_labels, former.labels(*old), template_labels)
-    for requirement in pool.open_requirements:
-        if requirement.key in own_labels and requirement.has(own_labels[requirement.key]):
-            labels[requirement.key] = own_labels[requirement.key]
-    (old_machine, _), (machine, _) = old, new
+    labels |= open_labels_of(node, pool)
     capacity, allocatable = at(node.value, "status", "capacity"), at(node.value, "status", "allocatable")
     value = {
         **node.value,

@@ -28,6 +28,7 @@ from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.resources import pod_requests
 
 from .choice_cost import Bill, packing_loss, with_cost_of_choice
+from .daemon_check import lost_daemons
 from .expiry_check import more_frequent_expiry
 from .launch_timeouts import unknown_boot_time, with_slow_boots
 from .monthly.conditions import outdated_nodes
@@ -131,7 +132,8 @@ def rebuilt_findings(before: Releases, after: Releases, changes: Changes) -> Rol
             is_replayed=_is_replayed(old, new),
         )
         expiries = list(more_frequent_expiry(before.loaded, after, new.cluster))
-        harms = list(_harms(old, new, "once pods and nodes are replaced"))
+        daemons = lost_daemons(old.cluster, new.cluster, changes.stopped)
+        harms = [*_harms(old, new, "once pods and nodes are replaced"), *daemons.harms]
         if not harms:
             new.cluster.grow()
         # The baseline's peak takes as long to run, and matters only if pods are missing at the candidate's.
@@ -148,7 +150,7 @@ def rebuilt_findings(before: Releases, after: Releases, changes: Changes) -> Rol
         return RolloutFindings(harms, [], skipped=[], unfinished=[], gaps=[], rebuilt=comparison)
     scopes = {record.target.namespace for record in changes.records if not (record.workloads or is_exercised(record))}
     rollouts = rollout_findings(before, after, changes.workloads, scopes, (old.cluster, new.cluster))
-    slowed = [*expiries, *rollouts.slowed]
+    slowed = [*daemons.side_effects, *expiries, *rollouts.slowed]
     with suppress(CongestedError):
         slowed += _parked_without_room(old, new)
     unplaced = {name for gap in unknown_nodes for name in gap.workloads}

@@ -15,10 +15,10 @@ from stowplan_autoscaling.spec.candidates import PatchTarget
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
-from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL
 
 from .manifests import Manifest
 from .owners import Owners, at, changed, is_claim_of, target_of
+from .pools.objects import KARPENTER, POOL, group_of
 
 _NO_REPLICAS: Final = (("spec", "replicas"), 0)
 _SUSPENDED: Final = (("spec", "suspend"), True)
@@ -44,7 +44,6 @@ _REMOVED: Final = frozenset(
 )
 """Nothing else needs these kinds."""
 _NAMED_IN: Final[Mapping[str, tuple[str, ...]]] = {
-    "NodePool": (KARPENTER_POOL_LABEL,),
     **dict.fromkeys(("EC2NodeClass", "NodeClass", "AKSNodeClass", "GCENodeClass"), ("nodeClassRef",)),
     "DeviceClass": ("deviceClassName",),
     "Namespace": (),
@@ -94,19 +93,22 @@ def deletion_of(targets: Sequence[PatchTarget], objects: Sequence[Manifest]) -> 
         name = next((each for each in spellings if each in known), None)
         if name is None:
             absent.append(str(target))
-        elif target.kind in _STOPPED or target.kind in _REMOVED:
+        elif target.kind in _STOPPED or target.kind in _REMOVED or _is_karpenter_pool(known[name]):
             names.add(name)
         else:
             unsimulated.append(name)
     users = _users(objects, {*names, *unsimulated}) if unsimulated else []
+    # An unused object stays in the run: it does nothing, and the pods that end may need it.
     unused = [name for name in unsimulated if not _is_used(known[name], users)]
     unsimulated = [name for name in unsimulated if name not in unused]
-    # An empty pool could still launch nodes. Other unused objects do nothing, and the pods that end may need them.
-    names.update(name for name in unused if known[name].kind == "NodePool")
     warnings = [f"{some_of(absent)}: not in the cluster, so the deletion changes nothing"] if absent else []
     if claims := _claims_left([known[name] for name in sorted(names)], objects, set(unused)):
         warnings.append(f"{some_of(claims)}: outlives its deleted StatefulSet, and its disk is still billed")
     return Deletion(frozenset(names), warnings, [not_deleted(unsimulated)] if unsimulated else [])
+
+
+def _is_karpenter_pool(manifest: Manifest) -> bool:
+    return manifest.kind == POOL and group_of(manifest) == KARPENTER
 
 
 def _claims_left(deleted: Sequence[Manifest], objects: Sequence[Manifest], gone: Collection[str]) -> list[str]:
@@ -140,9 +142,6 @@ def _is_used(deleted: Manifest, users: Sequence[Manifest]) -> bool:
     if deleted.kind not in _NAMED_IN or deleted.value.get("globalDefault") or spec.get("extendedResourceName"):
         return True
     if annotations.get("storageclass.kubernetes.io/is-default-class") == "true":
-        return True
-    if deleted.kind == "NodePool" and not deleted.api_version.startswith("karpenter.sh/"):
-        # Stowplan's own pools may find their nodes by any label.
         return True
     if deleted.kind == "Namespace":
         return any(

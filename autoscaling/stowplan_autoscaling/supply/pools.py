@@ -78,6 +78,8 @@ class Pool:
     drifted: frozenset[str] = frozenset()
     replicas: int | None = None
     """The size of a static pool."""
+    is_deleted: bool = False
+    """Whether a change deletes the pool. It then runs as a static pool of no nodes, which drains all at once."""
     reserved: Mapping[tuple[str, str], int] = field(default_factory=dict)
     """How many reserved instances there are, by type and zone. Without an entry there is no limit."""
     assumed_prices: Mapping[tuple[str, Offer], float] = field(default_factory=dict)

@@ -176,7 +176,7 @@ class KarpenterRules:
             found = list(self._budgets.blockers(pod, with_overlaps=True))
             if found and is_evictable(pod.pod, now):
                 yield from found
-        if not machine.is_leaving:
+        if not machine.is_leaving and not machine.pool.is_deleted:
             if what_if.nodes[name].metadata.annotations.get(DO_NOT_DISRUPT) == TRUE:
                 yield Blocker("do-not-disrupt", _annotated(machine))
             yield from self._of_pool(machine, is_empty=not what_if.movable[name])

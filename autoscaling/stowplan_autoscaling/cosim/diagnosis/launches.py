@@ -39,7 +39,7 @@ class Launches:
 
     def __init__(self, assembly: Assembly) -> None:
         self._assembly = assembly
-        self.pools = assembly.world.simulation.pools if assembly.supply else ()
+        self.pools = tuple(pool for pool in assembly.world.simulation.pools if assembly.supply and not pool.is_deleted)
         self._served = given_devices(assembly.world.simulation.objects).served
         self._known: dict[str, list[MachineType]] = {}
 

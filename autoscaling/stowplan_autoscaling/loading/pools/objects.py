@@ -51,6 +51,8 @@ class PoolObjects:
     def __init__(self) -> None:
         self._objects: dict[str, Manifest] = {}
         self._before: dict[str, Manifest] = {}
+        self.deleted_pools: list[Manifest] = []
+        """The NodePools of Karpenter that a candidate deletes. Their nodes are still to be drained."""
 
     def add(self, manifest: Manifest) -> None:
         """Takes one. Raises InputError."""
@@ -78,6 +80,7 @@ class PoolObjects:
 
     def remove(self, names: Container[str]) -> None:
         """Remove the objects that a candidate deletes, by `Manifest.described`."""
+        self.deleted_pools += [pool for pool in self.of(POOL, KARPENTER) if pool.described in names]
         self._objects = {key: each for key, each in self._objects.items() if key not in names}
 
     @property
@@ -87,8 +90,8 @@ class PoolObjects:
 
     @property
     def has_karpenter(self) -> bool:
-        """Whether there is a NodePool of Karpenter."""
-        return bool(self.of(POOL, KARPENTER))
+        """Whether there is a NodePool of Karpenter, or was one before the change."""
+        return bool(self.of(POOL, KARPENTER) or self.deleted_pools)
 
     def of(self, kind: str, group: str) -> list[Manifest]:
         """Those of a kind."""

@@ -12,6 +12,7 @@ from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.checks.price_use import doubtful_prices, unused_prices
 from stowplan_autoscaling.loading.cluster_settings import ClusterSettings
+from stowplan_autoscaling.loading.deleting import not_deleted
 from stowplan_autoscaling.loading.manifests import Files, Manifest
 from stowplan_autoscaling.loading.providers.buffers import placeholders
 from stowplan_autoscaling.loading.providers.charges import cost_gaps, surcharges_of
@@ -28,14 +29,14 @@ from stowplan_autoscaling.spec.node_pools import InstanceType, ProviderSpec
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.supply import SupplySpec
-from stowplan_autoscaling.supply.pools import ON_DEMAND, Offer, Pool
+from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, ON_DEMAND, Offer, Pool
 
 from .catalogs import catalog_of
 from .from_spec import check_stock_outs, node_offers, pool_of, pools_of
 from .group_edits import assume_new_types
 from .instance_types import Estimate, InstanceTypes
 from .karpenter_flags import KarpenterFlags
-from .members import offering_of, strangers
+from .members import members_of, offering_of, strangers
 from .objects import CLAIM, KARPENTER, POOL, STOWPLAN, PoolObjects
 from .own import OPERATOR, OwnPool, as_operated, beside_karpenter, check_running, with_members
 from .reservations import with_commitments
@@ -129,6 +130,12 @@ def _without_surcharges(objects: Sequence[Manifest], offers: Mapping[str, Offer]
             yield instance_type, offer.capacity_type, offer.price
 
 
+def _as_deleted(pool: Pool) -> Pool:
+    """Return the pool of a deleted NodePool. Its NodeClaims are deleted with it, whatever its budgets say."""
+    spec = pool.spec.model_copy(update={"initial": 0, "max": 0})
+    return replace(pool, spec=spec, replicas=0, drifted=frozenset(pool.given), is_deleted=True)
+
+
 class _ObjectPools:
     """This class builds the pools that objects describe. `spec` gets the node autoscaler and provider they ask for."""
 
@@ -189,7 +196,8 @@ class _ObjectPools:
                         types.add(machine, f"spec.machines[{index}]")
                 pool = pool_of(own.pool(), self.spec, types, self.objects, "spec")
                 found.append(replace(pool, origin=manifest.described))
-        if not self._karpenters and not self._waiting:
+        deleted = [pool for pool in self._pool_objects.deleted_pools if self._nodes_of(pool)]
+        if not self._karpenters and not self._waiting and not deleted:
             return found
         # Importing Karpenter's engine takes time that other simulations need not spend.
         from .karpenter import KarpenterPools, UnusableError
@@ -204,7 +212,19 @@ class _ObjectPools:
             is_needed = is_last_hope or self._pool_objects.before(manifest) is not manifest
             with self._about(manifest, tolerated=() if is_needed else (UnusableError,)):
                 found.append(maker.pool(manifest, self.objects))
+        written = {pool.name for pool in self.spec.node_pools}
+        for manifest in deleted:
+            drained: set[str] = set()
+            if self.spec.supply.karpenter is not None and manifest.name not in written:
+                with self._about(manifest, tolerated=(UnusableError,)):
+                    found.append(_as_deleted(maker.pool(manifest, self.objects)))
+                    drained.update(found[-1].given)
+            if self._nodes_of(manifest) - drained:
+                self._notices.gap(not_deleted([manifest.described]))
         return found
+
+    def _nodes_of(self, node_pool: Manifest) -> set[str]:
+        return set(members_of(node_pool.name, self.objects, (KARPENTER_POOL_LABEL,)))
 
     def as_karpenter_sees(self, pools: Sequence[Pool], types: InstanceTypes) -> tuple[Pool, ...]:
         """Return the pools with their sliced GPUs and NodeOverlays. Raises InputError."""

@@ -21,6 +21,15 @@ REASONS: Final = {
         "none matches its node selector, affinity and tolerations",
         f"make them match a node again. If this is meant, {_IF_MEANT}",
     ),
+    "daemon-label": Cause(
+        "it selects nodes by the label {said}, which the change alters in pool {by}",
+        f"keep that label, or change its selector too. If this is meant, {_IF_MEANT}",
+    ),
+    "daemon-untolerated": Cause(
+        "it does not tolerate the new taint {said} of pool {by}",
+        f"let it tolerate that taint. If this is meant, {_IF_MEANT}",
+    ),
+    "daemon-leaves": Cause("it no longer matches {said}"),
     # These quote a controller or the scheduler, where a rehearsal has found no rule that binds.
     "unplaced": Cause("{said}"),
     "not-admitted": Cause("{said}"),
