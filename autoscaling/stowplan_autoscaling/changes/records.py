@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Final, Literal
@@ -13,13 +14,14 @@ from stowplan_autoscaling.loading.changed_fields import SIMULATION, changed_chec
 from stowplan_autoscaling.loading.fields import ARGUMENTS, CONTROLLERS, RULES, SCALERS, Use, use_of
 from stowplan_autoscaling.loading.kinds import ObjectKind
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.owners import image_names, template_of
+from stowplan_autoscaling.loading.owners import at, image_names, template_of
 from stowplan_autoscaling.results.review import Bearing
 
 from .bearing import Surroundings, bearing_of_edit, bearing_of_object, bearing_of_use, outgrows_limit
 
 _WHOLE: Final = Leaf((), "", None, None)
 _STOPPED: Final = Leaf(("spec",), "stopping this controller", old=False, new=True)
+_PORT: Final = re.compile(r"ontainers\.ports\.(containerPort|protocol)$")
 _OF_RUNNING_JOB: Final = ("spec.parallelism", "spec.suspend")
 _HEAP_REMEDY: Final = "the heap now reaches the memory limit: raise the limit, or lower the heap"
 
@@ -118,6 +120,8 @@ def records_of(whole: ChangeRecord, row: ObjectKind, around: Surroundings) -> It
         yield from flags
     for record in fields:
         leaf, use = record.leaf, use_of(RULES[row.key], record.leaf.path)
+        if _PORT.search(leaf.path) and _binds_host_port(now, leaf):
+            use = Use.PLACEMENT
         if ARGUMENTS.search(leaf.path) and (is_heap_too_large or CONTROLLERS.search(images)):
             use = Use.AS_RECORDED
         if is_heap_too_large and leaf.path.endswith("resources.limits.memory"):
@@ -130,6 +134,12 @@ def records_of(whole: ChangeRecord, row: ObjectKind, around: Surroundings) -> It
             yield replace(record, use=applied, bearing="unknown")
         else:
             yield replace(record, use=applied, bearing=bearing_of_edit(was, now, leaf, use, around))
+
+
+def _binds_host_port(workload: Manifest, port: Leaf) -> bool:
+    """Return whether the port with a changed field is one of the node, as all are on the host's network."""
+    is_on_host = bool(at(template_of(workload), "spec").get("hostNetwork"))
+    return is_on_host or any(version.get("hostPort") for version in port.holders)
 
 
 def _flag_records(
@@ -158,7 +168,7 @@ def _flag_records(
 
 def _use_of_edit(record: ChangeRecord, was: Manifest, use: Use) -> Use | None:
     """Return how a run uses a changed field of an existing object, or None if it only seems to have changed."""
-    leaf, is_applied = record.leaf, record.printable is not None
+    leaf, is_applied = record.leaf, record.printable is not None or use is Use.DRIFT
     if was.dumped and leaf.old is None and leaf.path == "spec.subnetSelectorTerms":
         # The field is required, so a dump that lacks it was stripped of it.
         return None

@@ -76,6 +76,8 @@ class _Scaler:
     activation: str
     default: float | None = None  # of the target; None: must be given
     whole: bool = True  # whether amounts are integers
+    options: tuple[str, ...] = ()
+    """The other keys that are read, here or in `queues.py`."""
 
 
 def _named(metadata: Mapping[str, str], name: str) -> str:
@@ -92,10 +94,24 @@ _KAFKA: Final = _Scaler(
     ("lagThreshold",),
     "activationLagThreshold",
     10,
+    options=(
+        "topic",
+        "partitionLimitation",
+        "allowIdleConsumers",
+        "ensureEvenDistributionOfPartitions",
+        "limitToPartitionsWithLag",
+    ),
 )
 _REDIS: Final = _Scaler(lambda m: f"redis-{m['listName']}", ("listName",), ("listLength",), "activationListLength", 5)
 _SCALERS: Final[Mapping[str, _Scaler]] = {
-    "prometheus": _Scaler(lambda _: "prometheus", ("query",), ("threshold",), "activationThreshold", whole=False),
+    "prometheus": _Scaler(
+        lambda _: "prometheus",
+        ("query",),
+        ("threshold",),
+        "activationThreshold",
+        whole=False,
+        options=("ignoreNullValues",),
+    ),
     "rabbitmq": _Scaler(
         lambda m: f"rabbitmq-{quote_plus(m['queueName'])}",
         ("queueName",),
@@ -103,6 +119,7 @@ _SCALERS: Final[Mapping[str, _Scaler]] = {
         "activationValue",
         20,
         whole=False,
+        options=("mode", "protocol", "host", "excludeUnacknowledged"),
     ),
     "aws-sqs-queue": _Scaler(
         lambda m: f"aws-sqs-{_named(m, 'queueURL').rstrip('/').rpartition('/')[2]}",
@@ -110,6 +127,7 @@ _SCALERS: Final[Mapping[str, _Scaler]] = {
         ("queueLength",),
         "activationQueueLength",
         5,
+        options=("scaleOnInFlight",),
     ),
     "cron": _Scaler(label_of, ("timezone", "start", "end", "desiredReplicas"), ("",), "", 1),
     **dict.fromkeys(KAFKA, _KAFKA),
@@ -215,8 +233,7 @@ def _other_scaler(trigger: ScaleTrigger, path: str) -> _Scaler:
     if not trigger.type or (default is None and not any(map(trigger.metadata.get, _TARGETS))):
         message = "must be a scaler of KEDA with its target in the metadata, such as targetValue or threshold"
         raise FieldError(f"{path}.type", f"{shown(trigger.type)}: {message}")
-    activation = min((name for name in trigger.metadata if name.startswith("activation")), default="")
-    return _Scaler(lambda _: trigger.type, (), _TARGETS, activation, default, whole=False)
+    return _Scaler(lambda _: trigger.type, (), _TARGETS, _activation_key(trigger.metadata), default, whole=False)
 
 
 def target_key(scaler: str, metadata: Mapping[str, str]) -> str | None:
@@ -224,6 +241,21 @@ def target_key(scaler: str, metadata: Mapping[str, str]) -> str | None:
     keys = _SCALERS[scaler].target if scaler in _SCALERS else _TARGETS
     default = keys[0] if len(keys) == 1 else None
     return next((key for key in keys if metadata.get(key)), default) or None
+
+
+def read_keys(scaler: str, metadata: Mapping[str, str]) -> set[str]:
+    """Return the keys of a trigger's metadata that a run reads."""
+    if scaler in _RESOURCES:
+        return {"type", "value", "containerName"}
+    if scaler in _SCALERS:
+        known = _SCALERS[scaler]
+        return {*known.needs, *known.target, known.activation, *known.options}
+    keys = {target_key(scaler, metadata) or "", _activation_key(metadata)}
+    return keys | {"queueLengthStrategy"} if scaler == "azure-queue" else keys
+
+
+def _activation_key(metadata: Mapping[str, str]) -> str:
+    return min((str(name) for name in metadata if str(name).startswith("activation")), default="")
 
 
 def is_http(metadata: Mapping[str, str], *, has_http_host: bool = False) -> bool:

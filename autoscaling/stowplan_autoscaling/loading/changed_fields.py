@@ -12,6 +12,7 @@ from stowplan_autoscaling.inputs.leaves import Leaf, Object, changed_leaves
 from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
+from .class_defaults import without_defaults
 from .kinds import FLAG_CHECKSUM
 from .manifests import Manifest
 from .owners import RECORDED_POD, at, simulated_target_of, template_of
@@ -104,14 +105,14 @@ def changed_fields(old: Object | None, new: Object | None, *, ignores_order: boo
     is_node = at(new or old).get("kind") == "Node"
     return [
         leaf
-        for leaf in changed_leaves(old, new, ignores_order=ignores_order)
+        for leaf in changed_leaves(without_defaults(old), without_defaults(new), ignores_order=ignores_order)
         if (is_node or leaf.keys[0] != "status") and _is_changed(leaf.path, leaf.old, leaf.new)
     ]
 
 
 def changed_checksums(old: Object | None, new: Object | None) -> list[Leaf]:
     """Return the withheld fields that differ between two stored versions of an object. Their values are checksums."""
-    leaves = changed_leaves(at(old, WITHHELD), at(new, WITHHELD))
+    leaves = changed_leaves(at(without_defaults(old), WITHHELD), at(without_defaults(new), WITHHELD))
     return [
         leaf._replace(keys=tuple(leaf.path.split("."))) for leaf in leaves if not FLAG_CHECKSUM.fullmatch(leaf.path)
     ]

@@ -1,7 +1,8 @@
 """This module lists the fields of each kind that a run uses, and the kinds and fields without bearing on capacity.
 
 A path has no list indexes, and the longest path in a kind's rules decides. A kind or a field without a rule is not
-simulated, so a new rule can only make an answer stronger.
+simulated, so a new rule can only make an answer stronger. A field below a rule is simulated only if its reader keeps it
+(see `readers`).
 """
 
 from __future__ import annotations
@@ -27,6 +28,8 @@ class Use(Enum):
     NO_BEARING = "has no bearing on capacity"
     ROLLOUT = ()
     TIMING = ("Any",)
+    DRIFT = ("Nodes", "Any")
+    """A run uses only that a change of it replaces the nodes."""
     PLACEMENT = ("Any", "Nodes")
     CPU = ("Any", "Nodes", "CPU")
     MEMORY = ("Any", "Nodes", "Memory")
@@ -52,6 +55,8 @@ def _under(prefix: str, rules: Rules) -> dict[str, Use]:
 _METADATA: Final = _under("metadata", _rules(rollout="labels", no_bearing="annotations name namespace finalizers"))
 _RESOURCES: Final = _rules(
     placement="resources",
+    # The scheduler reads the pod's resourceClaims. These only say which container gets the device.
+    no_bearing="resources.claims",
     cpu="resources.requests.cpu resources.limits.cpu",
     memory="resources.requests.memory resources.limits.memory",
 )
@@ -71,8 +76,13 @@ _CONTAINER: Final = {
         "stdinOnce terminationMessagePath terminationMessagePolicy tty volumeDevices volumeMounts workingDir",
     ),
 }
+_CLAIM: Final = _rules(
+    placement="accessModes resources selector storageClassName volumeAttributesClassName volumeMode volumeName",
+    no_bearing="dataSource dataSourceRef",
+)
 _POD_SPEC: Final = {
     **_RESOURCES,
+    **_under("volumes.ephemeral.volumeClaimTemplate.spec", _CLAIM),
     **_under("containers", _CONTAINER),
     **_under("initContainers", _CONTAINER),
     **_rules(
@@ -87,9 +97,14 @@ _POD_SPEC: Final = {
     ),
 }
 _TEMPLATE: Final = _under("template", {**_METADATA, **_under("spec", _POD_SPEC)})
-_CLAIM: Final = _rules(
-    placement="accessModes resources selector storageClassName volumeAttributesClassName volumeMode volumeName",
-    no_bearing="dataSource dataSourceRef",
+_PERSISTENT_VOLUME: Final = _rules(
+    placement="accessModes capacity claimRef nodeAffinity persistentVolumeReclaimPolicy storageClassName "
+    "volumeAttributesClassName volumeMode awsElasticBlockStore.volumeID azureDisk.diskURI cinder.volumeID csi.driver "
+    "csi.volumeHandle csi.volumeAttributes.numberOfReplicas gcePersistentDisk.pdName portworxVolume.volumeID",
+    # The rest says how the kubelet mounts the volume.
+    no_bearing="awsElasticBlockStore azureDisk azureFile cephfs cinder claimRef.apiVersion claimRef.fieldPath "
+    "claimRef.kind csi fc flexVolume flocker gcePersistentDisk glusterfs hostPath iscsi local mountOptions nfs "
+    "photonPersistentDisk portworxVolume quobyte rbd scaleIO storageos vsphereVolume",
 )
 _WORKLOAD: Final = {
     **_TEMPLATE,
@@ -122,7 +137,11 @@ _HPA: Final = _rules(replicas="behavior maxReplicas metrics minReplicas scaleTar
 _KEDA: Final = _rules(
     replicas="maxReplicaCount minReplicaCount pollingInterval triggers",
     as_recorded="triggers.metadata.query",
-    no_bearing="triggers.authenticationRef triggers.metadata.serverAddress envSourceContainerName",
+    no_bearing="triggers.authenticationRef envSourceContainerName scaleTargetRef.envSourceContainerName",
+) | _under(
+    "triggers.metadata",
+    # These say how a scaler connects to its source, and not what it reads there.
+    _rules(no_bearing="authModes enableTLS identityOwner sasl serverAddress timeout tls unsafeSsl"),
 )
 _SCALED_OBJECT: Final = _KEDA | _rules(
     replicas="advanced cooldownPeriod fallback idleReplicaCount initialCooldownPeriod scaleTargetRef"
@@ -136,7 +155,10 @@ _SCALED_JOB: Final = {
     ),
 }
 _VPA: Final = {
-    **_rules(memory="targetRef updatePolicy.updateMode updatePolicy.minReplicas"),
+    **_rules(
+        memory="targetRef.kind targetRef.name updatePolicy.updateMode updatePolicy.minReplicas",
+        no_bearing="targetRef.apiVersion",
+    ),
     **_under(
         "resourcePolicy.containerPolicies",
         _rules(
@@ -146,18 +168,20 @@ _VPA: Final = {
     ),
 }
 _NODE_CLASS: Final = _rules(
-    placement="amiFamily amiSelectorTerms blockDeviceMappings ephemeralStorage instanceStorePolicy maxPods "
-    "osDiskSizeGB disks.boot disks.sizeGiB",
+    placement="amiFamily amiSelectorTerms.alias blockDeviceMappings blockDeviceMappings.ebs.volumeSize "
+    "ephemeralStorage.size instanceStorePolicy maxPods osDiskSizeGB disks.boot disks.sizeGiB",
     as_recorded="imageFamily imageSelectorTerms kubelet kubeletConfiguration subnetSelectorTerms userData vnetSubnetID",
-    no_bearing="associatePublicIPAddress context detailedMonitoring instanceProfile metadataOptions role "
-    "securityGroupSelectorTerms tags",
+    # These change neither the size nor the zones of a node.
+    drift="amiSelectorTerms associatePublicIPAddress blockDeviceMappings.ebs context detailedMonitoring "
+    "ephemeralStorage.iops ephemeralStorage.kmsKeyID ephemeralStorage.throughput instanceProfile labels "
+    "metadataOptions networkTags role securityGroupSelectorTerms serviceAccount tags",
 ) | {
     f"{part}.{name}": Use.PLACEMENT
     for part in ("kubelet", "kubeletConfiguration")
     for name in ("evictionHard", "kubeReserved", "maxPods", "podsPerCore", "systemReserved")
 }
 _WHOLE_SPEC: Final = _rules(placement="spec")
-"""These rules are for a kind whose reader refuses, or names, any field that it does not use."""
+"""These rules leave it to the kind's reader which fields are simulated."""
 
 _BY_KIND: Final[Mapping[str, Rules]] = {
     **dict.fromkeys(("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet"), _under("spec", _WORKLOAD)),
@@ -165,23 +189,35 @@ _BY_KIND: Final[Mapping[str, Rules]] = {
         kind: _under("spec", _WORKLOAD | {path: _USE_OF_EFFECT[effect] for path, effect in converter.effects.items()})
         for kind, converter in CONVERTERS.items()
     },
-    **{kind.name: _under("spec", _NODE_CLASS) for kind, _ in node_classes()},
+    **{
+        kind.name: _under("spec", _NODE_CLASS | dict.fromkeys(kind.updated_in_place, Use.NO_BEARING))
+        for kind, _ in node_classes()
+    },
     **dict.fromkeys(
-        "CapacityBuffer NodeOverlay "
-        "CSINode DeviceClass DeviceTaintRule NodePool PersistentVolume PodDisruptionBudget PodGroup ResourceClaim "
-        "ResourceClaimTemplate ResourceQuota ResourceSlice SchedulerProfile VolumeAttachment".split(),
+        "CapacityBuffer DeviceTaintRule NodeOverlay NodePool PodDisruptionBudget PodGroup ResourceQuota ResourceSlice "
+        "SchedulerProfile VolumeAttachment".split(),
         _WHOLE_SPEC,
     ),
     "CronJob": _under("spec", _CRON_JOB),
     "CSIDriver": _rules(
         placement="spec.attachRequired spec.preventPodSchedulingIfMissing spec.storageCapacity", no_bearing="spec"
     ),
+    "CSINode": _rules(placement="spec", no_bearing="spec.drivers.nodeID"),
+    # Only a device's driver understands its config.
+    "DeviceClass": _rules(placement="spec", as_recorded="spec.config"),
+    "ResourceClaim": _rules(placement="spec", as_recorded="spec.devices.config"),
+    "ResourceClaimTemplate": _rules(placement="spec", as_recorded="spec.spec.devices.config"),
     "CSIStorageCapacity": _rules(placement="capacity maximumVolumeSize nodeTopology storageClassName"),
     "HorizontalPodAutoscaler": _under("spec", _HPA),
     "Job": _under("spec", _JOB),
     "LimitRange": _rules(memory="spec"),
     "Namespace": _rules(placement="metadata.labels.stowplan.io/profile", no_bearing="spec"),
-    "Node": _rules(placement="metadata.labels spec.taints spec.unschedulable status", no_bearing="spec"),
+    "Node": _rules(
+        placement="metadata.labels spec.taints spec.unschedulable status",
+        no_bearing="spec status.addresses status.conditions.lastHeartbeatTime status.conditions.lastTransitionTime "
+        "status.conditions.message status.daemonEndpoints status.nodeInfo status.volumesAttached status.volumesInUse",
+    ),
+    "PersistentVolume": _under("spec", _PERSISTENT_VOLUME),
     "PersistentVolumeClaim": _under("spec", _CLAIM),
     "Pod": _under("spec", _POD_SPEC),
     "PodTemplate": _TEMPLATE,

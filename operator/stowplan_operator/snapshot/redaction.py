@@ -20,6 +20,7 @@ from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.inputs.scaler_metrics import ARRIVAL_METRICS, scaler_metrics
 from stowplan_autoscaling.inputs.shapes import OTHERS, WITHHELD, Keep, Shape, checksum, fields
 from stowplan_autoscaling.loading import kept_fields
+from stowplan_autoscaling.loading.class_defaults import with_completed_fields
 from stowplan_autoscaling.loading.downward import READS, reads_of
 from stowplan_autoscaling.loading.heaps import HEAPS, heaps_of
 from stowplan_autoscaling.loading.kept_fields import SECRET_NAME
@@ -61,7 +62,7 @@ def redact(value: Object, *, is_baseline: bool = False) -> Object:
     # A stored object no longer shows the flags that were withheld.
     of_flags = {} if earlier and meta.get("uid") else flag_checksums(value)
     walk = _Walk(is_manifest=row is not None and not meta.get("uid"))
-    kept = walk.kept(value, row.kept if row else _NAME_ONLY, "")
+    kept = walk.kept(with_completed_fields(value), row.kept if row else _NAME_ONLY, "")
     value.clear()
     value.update(kept)
     for name, facts in derived.items():

@@ -13,7 +13,19 @@ from .records import Cloud, KarpenterProvider, NodeClassKind, Object, Service, U
 FARGATE: Final = ("eks.amazonaws.com/compute-type", "fargate")
 AUTO_MODE: Final = ("eks.amazonaws.com/compute-type", "auto")
 EC2_NODE_CLASS: Final = NodeClassKind(
-    "EC2NodeClass", "ec2nodeclasses", "karpenter.k8s.aws", ("v1", "v1beta1"), "karpenter.k8s.aws/instance-"
+    "EC2NodeClass",
+    "ec2nodeclasses",
+    "karpenter.k8s.aws",
+    ("v1", "v1beta1"),
+    "karpenter.k8s.aws/instance-",
+    defaults={
+        "metadataOptions": {
+            "httpEndpoint": "enabled",
+            "httpProtocolIPv6": "disabled",
+            "httpPutResponseHopLimit": 1,
+            "httpTokens": "required",
+        }
+    },
 )
 AUTO_MODE_CLASS: Final = NodeClassKind(
     "NodeClass", "nodeclasses", "eks.amazonaws.com", ("v1",), "eks.amazonaws.com/instance-"

@@ -11,7 +11,25 @@ from stowplan_autoscaling.kernel import MINUTE
 from .records import Cloud, KarpenterProvider, NodeClassKind, Object, Service, Upgrades
 
 AKS_NODE_CLASS: Final = NodeClassKind(
-    "AKSNodeClass", "aksnodeclasses", "karpenter.azure.com", ("v1beta1", "v1alpha2"), "karpenter.azure.com/sku-"
+    "AKSNodeClass",
+    "aksnodeclasses",
+    "karpenter.azure.com",
+    ("v1beta1", "v1alpha2"),
+    "karpenter.azure.com/sku-",
+    defaults={
+        "imageFamily": "Ubuntu",
+        "osDiskSizeGB": 128,
+        "gpu": {"mode": "Driver"},
+        "kubelet": {
+            "containerLogMaxFiles": 5,
+            "containerLogMaxSize": "50Mi",
+            "cpuCFSQuota": True,
+            "cpuCFSQuotaPeriod": "100ms",
+            "cpuManagerPolicy": "none",
+            "topologyManagerPolicy": "none",
+        },
+    },
+    updated_in_place=("tags",),
 )
 
 _SPOT: Final = ("kubernetes.azure.com/scalesetpriority", "spot")

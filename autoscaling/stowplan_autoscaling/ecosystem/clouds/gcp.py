@@ -12,7 +12,12 @@ from .records import Cloud, KarpenterProvider, NodeClassKind, Object, Service, U
 
 MACHINE_FAMILY: Final = "cloud.google.com/machine-family"
 GCE_NODE_CLASS: Final = NodeClassKind(
-    "GCENodeClass", "gcenodeclasses", "karpenter.k8s.gcp", ("v1alpha1",), "karpenter.k8s.gcp/instance-"
+    "GCENodeClass",
+    "gcenodeclasses",
+    "karpenter.k8s.gcp",
+    ("v1alpha1",),
+    "karpenter.k8s.gcp/instance-",
+    defaults={"gpuDriverVersion": "default"},
 )
 
 _SPOT: Final = "cloud.google.com/gke-spot"

@@ -71,6 +71,10 @@ class NodeClassKind(NamedTuple):
     group: str
     versions: tuple[str, ...]
     type_prefix: str
+    defaults: Mapping[str, Any] = {}
+    """The API server fills in these fields of spec. It also completes a mapping that is given in part."""
+    updated_in_place: tuple[str, ...] = ()
+    """The provider's drift code ignores these fields of spec, so a change of one replaces no node."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -11,6 +11,8 @@ from stowplan_autoscaling.ecosystem.clouds import node_classes
 from stowplan_autoscaling.ecosystem.clouds.aws import AUTO_MODE_CLASS
 from stowplan_autoscaling.inputs.decode import field_path, without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
+from stowplan_autoscaling.loading.changed_fields import changed_checksums, changed_fields
+from stowplan_autoscaling.loading.fields import RULES, use_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.prices.reservations import BOTTLEROCKET, GIB, WINDOWS, NodeSettings
@@ -54,8 +56,8 @@ def class_of(claim: ClaimSpec, before: ClaimSpec, objects: PoolObjects, warnings
         warnings.append(
             f"{kind} {ref.name} is not among the objects: its nodes get the default kubelet settings and disk"
         )
-    settings, images = _settings(manifest, claim, objects, warnings)
-    earlier, earlier_images = _settings(old and objects.before(old), before, objects, [])
+    settings = _settings(manifest, claim, objects, warnings)
+    earlier = _settings(old and objects.before(old), before, objects, [])
     status = at(objects.before(manifest).value, "status") if manifest else {}
     zones = {str(each["zone"]): str(each.get("zoneID", "")) for each in entries(status, "subnets") if each.get("zone")}
     reservations = tuple(
@@ -71,8 +73,19 @@ def class_of(claim: ClaimSpec, before: ClaimSpec, objects: PoolObjects, warnings
     node_class = NodeClass(
         settings=settings, before=None if earlier == settings else earlier, cloud=cloud, prefix=prefix
     )
-    has_changed = (settings, images) != (earlier, earlier_images)
+    has_changed = claim.kubelet != before.kubelet or settings.family != earlier.family
+    if manifest is not None:
+        has_changed = has_changed or _replaces_nodes(objects.before(manifest), manifest)
     return ResolvedClass(node_class, zones, labels, has_changed, reservations, is_absent=manifest is None)
+
+
+def _replaces_nodes(old: Manifest, new: Manifest) -> bool:
+    """Return whether a simulated field of a class changes, even one of which only a checksum is known."""
+    rules = RULES.get((group_of(new), new.kind), {})
+    leaves = [*changed_fields(old.value, new.value), *changed_checksums(old.value, new.value)]
+    # The provider hashes the family that it resolves, which an alias may name as well as amiFamily.
+    paths = [leaf.path for leaf in leaves if leaf.keys[0] == "spec" and leaf.path != "spec.amiFamily"]
+    return any(use_of(rules, path).is_simulated for path in paths)
 
 
 def _find(claim: ClaimSpec, objects: PoolObjects) -> Manifest | None:
@@ -81,13 +94,10 @@ def _find(claim: ClaimSpec, objects: PoolObjects) -> Manifest | None:
     return next((each for each in classes if ref.kind in {"", each.kind}), None)
 
 
-def _settings(
-    manifest: Manifest | None, claim: ClaimSpec, objects: PoolObjects, warnings: list[str]
-) -> tuple[NodeSettings, object]:
-    """The settings, and what selects the image."""
+def _settings(manifest: Manifest | None, claim: ClaimSpec, objects: PoolObjects, warnings: list[str]) -> NodeSettings:
     is_known = manifest is not None and group_of(manifest) == _PROVIDERS.get(manifest.kind, ("",))[0]
     if manifest is None or not is_known:
-        return _of_spec(ClassSpec(), Kubelet.model_validate(claim.kubelet or {}), "the NodePool", warnings), ()
+        return _of_spec(ClassSpec(), Kubelet.model_validate(claim.kubelet or {}), "the NodePool", warnings)
     is_old = manifest not in objects.all
     try:
         value = without_nulls(manifest.value).get("spec", {})
@@ -104,7 +114,7 @@ def _settings(
         raise InputError.of(manifest.place, manifest.described, error) from None
     if re.search(r"max-?pods", str(value.get("userData", "")), re.IGNORECASE) and settings.max_pods is None:
         warnings.append(f"{manifest.described}: maxPods in userData is not read: set spec.kubelet.maxPods too")
-    return settings, spec.ami_selector_terms
+    return settings
 
 
 def _check_spelling(value: Mapping[str, Any], known: list[str], field: str) -> None:
