@@ -16,6 +16,7 @@ from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.results.coverage import Coverage
 from stowplan_autoscaling.results.node_map import AskedObjects
 from stowplan_autoscaling.results.notes import Note
+from stowplan_autoscaling.results.releases import AfterReleases
 from stowplan_autoscaling.results.report import Finding as RunFinding
 from stowplan_autoscaling.results.report import ReportPart
 from stowplan_autoscaling.results.review import Review
@@ -180,6 +181,8 @@ class CandidateReport(ReportPart, frozen=True, kw_only=True):
     """The monthly rise that a cost gate reads in place of the difference, even if that is noise."""
     explanations: tuple[Finding, ...] = ()
     """The rules that held the replicas and chose the nodes, in the first seed."""
+    after_releases: AfterReleases | None = None
+    """Set if a replay cannot judge its profile. `metrics` stay the replay's, while its differences in cost use this."""
 
     def predicted(self, metric: str) -> Band | None:
         """Return the values of a metric, or None if the candidate has none of its own."""

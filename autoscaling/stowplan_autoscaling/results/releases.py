@@ -1,0 +1,91 @@
+"""The records of rehearsed releases. docs/reference/rules/profiles.md has the rules."""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+import msgspec
+
+from .report import ReportPart
+
+RELEASES: Final = "releases"
+"""The `check` of a ruling that the rehearsed releases gave."""
+
+Obstacle = Literal["", "quick", "too-many-pods", "stalled"]
+"""Why the effect of a profile is not known."""
+
+
+class Reading(ReportPart, frozen=True, kw_only=True):
+    """A settled cluster. The tuples name the workloads whose several replicas all share one node, or one zone."""
+
+    nodes: int
+    monthly_cost: float
+    on_one_node: tuple[str, ...] = ()
+    in_one_zone: tuple[str, ...] = ()
+    pending: dict[str, int] = msgspec.field(default_factory=dict)
+    """The number of pods without a node, by workload."""
+
+
+class ReleaseRun(ReportPart, frozen=True, kw_only=True):
+    """One side of a rehearsal with one seed. `start` is the cluster before any release, and `rounds` after each round.
+
+    If a rollout does not finish, the run ends there and names the workload in `stalled`.
+    """
+
+    digest: str
+    start: Reading
+    rounds: tuple[Reading, ...]
+    stalled: str = ""
+    holdup: str = ""
+    """What the scheduler or the controller said about the pod that the stalled rollout waits for."""
+
+
+class ReleasedState(ReportPart, frozen=True, kw_only=True):
+    """The nodes of a cluster and their cost, as means over the rounds that are read and over the seeds."""
+
+    nodes: float
+    monthly_cost: float
+
+
+class AfterReleases(ReportPart, frozen=True, kw_only=True):
+    """What another way of scheduling does once rollouts have replaced the pods, on both sides.
+
+    `before` is the cluster without it and `after` with it. Both are None if there is an `obstacle`.
+    """
+
+    is_whole_change: bool
+    """Whether the candidate changes nothing but how pods are scored or routed."""
+    obstacle: Obstacle = ""
+    stalled: str = ""
+    """The workload whose rollout did not finish, if that is the obstacle."""
+    before: ReleasedState | None = None
+    after: ReleasedState | None = None
+    rises: tuple[float, ...] = ()
+    """How much more a month costs with the profile, in each seed."""
+    is_clear: bool = False
+    """Whether all seeds agree in sign, and the difference is over half the price of a node."""
+    freed_nodes: float = 0.0
+    """The nodes that the releases free without the profile, or 0 unless every seed frees some."""
+    restarts_one_side: bool = False
+    """Whether the replay restarts workloads only with the change, as it does if their schedulerName changes."""
+    replayed_rise: float = 0.0
+    """How much more a month costs in the replay, or 0 if that is noise. A cost gate reads this too."""
+
+    @property
+    def rise(self) -> float:
+        """Return how much more a month costs with the profile, or 0 unless that is clear."""
+        if self.before is None or self.after is None or not self.is_clear:
+            return 0.0
+        return self.after.monthly_cost - self.before.monthly_cost
+
+    @property
+    def share(self) -> float | None:
+        """Return `rise` as a share of the cost without the profile, or None if there is no such cost."""
+        if self.before is None or not self.before.monthly_cost:
+            return None
+        return self.rise / self.before.monthly_cost
+
+    @property
+    def sets_cost(self) -> bool:
+        """Return whether its effect is the candidate's difference in cost."""
+        return self.is_whole_change and self.is_clear
