@@ -56,12 +56,14 @@ from .judging.judge import Decision, judge
 from .judging.outcomes import BILLS, COSTS, FOOTPRINT, with_workloads
 from .judging.ranking import Differences, goal_report
 from .judging.redundancy import with_comparable_risks
+from .judging.releases import Rehearsal
 from .judging.statistics import BOOTSTRAP_SEED, RESAMPLES, band, paired, quantile
 from .judging.workloads import has_fewer_replicas, workload_effects
 from .measuring import Measures, RunCurve
 from .monthly.seeds import median_transition, shrinkage, transition_gaps, with_settled_nodes
 from .plan import Plan
 from .pricing.choice import Prices
+from .profile_credit import ProfileCredit
 from .reviewing import rehearsal_gaps, review_of, rulings_of, with_rollouts
 from .settings import Settings, changes, effects_of, settings_of_all, settings_report
 from .today.findings import findings_of_today
@@ -86,10 +88,12 @@ def report_of(
     backtest: Backtest | None = None,
     *,
     checked: Sequence[Ruling] = (),
+    rehearsals: Mapping[str, Rehearsal | None] | None = None,
 ) -> ComparisonReport:
     """Return the comparison of the finished runs. `stopped` says why the others did not finish.
 
-    `checked` is harm that was found outside these runs.
+    `checked` is harm that was found outside these runs. `rehearsals` has the releases of the candidates whose profile
+    needs them, or None for those that are not finished.
     """
     names = [candidate.name for candidate in plan.candidates]
     whole = plan.whole
@@ -110,14 +114,18 @@ def report_of(
         defaults = tuple(map(_by_the_month, defaults))
     own = plan.goals if plan.first.spec.goals else ()
     by_name = {metric.name: metric for metric in metrics}
-    differences = _differences(plan, metrics, found, own, defaults)
+    profiles = ProfileCredit(plan, found, rehearsals or {})
+    differences = _differences(plan, metrics, profiles.credited_runs, own, defaults)
     review = review_of(whole, changed)
     if review is not None:
-        review = with_rollouts(review, whole, changed, found)
-        checked = [*rulings_of(review), *checked]
-    decisions = _decisions(plan, changed, found, differences, defaults, by_name, checked, backtest, prices)
+        review = profiles.with_harms(with_rollouts(review, whole, changed, found))
+        checked = [*rulings_of(review), *profiles.side_effects(), *checked]
+    decisions = _decisions(
+        plan, changed, profiles.credited_runs, differences, defaults, by_name, checked, backtest, prices
+    )
     for name, decision in decisions.items():
         differences |= {(name, plan.baseline, metric): judged for metric, judged in decision.differences.items()}
+    differences = {key: profiles.with_share(difference) for key, difference in differences.items()}
     runs = {name: [each for each in _of(plan, name, found) if each is not None] for name in names}
     first = allocation_of(plan.first, runs[plan.baseline], plan.by)
     allocations = {name: allocation_of(plan.loaded[name], runs[name], plan.by, first) for name in changed}
@@ -156,7 +164,7 @@ def report_of(
     report = ComparisonReport(
         schema=SCHEMA,
         name=plan.name,
-        is_complete=all(cell in found for cell in plan.cells),
+        is_complete=profiles.is_complete and all(cell in found for cell in plan.cells),
         start=format_time(spec.start),
         duration=spec.duration / 1e9,
         seeds=plan.seeds,
@@ -182,6 +190,7 @@ def report_of(
                 _candidate(plan, index, bands[name], settings, found, stopped or {}, scaled),
                 allocation=allocations.get(name, first),
                 workloads=workloads.get(name, ()),
+                after_releases=profiles.effects.get(name),
             )
             for index, name in enumerate(names)
         ),

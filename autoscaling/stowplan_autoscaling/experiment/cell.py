@@ -10,6 +10,7 @@ import msgspec
 
 from stowplan_autoscaling.cosim import run
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.kernel import LivelockError
 from stowplan_autoscaling.results import FolderSink, RunReport, UnfinishedError, read_summary
 from stowplan_scheduler import __version__
 
@@ -64,6 +65,8 @@ def run_cell(
 
     A drill goes on from `settled`, if that is given.
     """
+    if loaded.released:
+        return _run_releases(loaded, folder, progress or (lambda _: None), stop or (lambda: False))
     length = loaded.spec.duration / 1e9
 
     def reached(seconds: float) -> None:
@@ -86,6 +89,24 @@ def run_cell(
         write_measures(folder, measure(folder, report, loaded, stop))
     except CutShortError as error:
         return CellResult(INTERRUPTED if stop is not None and stop() else FAILED, str(error))
+    return CellResult(COMPLETE)
+
+
+def _run_releases(
+    loaded: LoadedSimulation, folder: str, progress: Callable[[float], None], stop: Callable[[], bool]
+) -> CellResult:
+    from stowplan_autoscaling.cosim.releases import StoppedError
+
+    from .release_cell import run_releases
+
+    try:
+        run_releases(loaded, folder, progress, stop)
+    except StoppedError:
+        return CellResult(INTERRUPTED, INTERRUPTED)
+    except LivelockError as error:
+        return CellResult(FAILED, f"spec.bounds.eventsPerInstant: {error}")
+    except OSError as error:
+        return CellResult(FAILED, f"{folder}: cannot be written: {error.strerror}")
     return CellResult(COMPLETE)
 
 

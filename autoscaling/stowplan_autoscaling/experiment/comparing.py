@@ -19,7 +19,8 @@ from .fix_patches import write_fix_patches
 from .local import LocalExecutor
 from .measuring import Measures
 from .plan import BACKTEST, Plan
-from .runner import Runner
+from .release_runs import ProfileChecks
+from .runner import Progress, Runner
 from .wording import counted
 from .wording.parts import poor_replay
 from .wording.provisional import first_figures
@@ -55,23 +56,28 @@ def compare(
     `try_fixes` gets the complete comparison, and returns it with what a run of its fixes has shown.
     """
     runner, listener = Runner(root, plan.load, stop), listener or Silent()
+    profiles = ProfileChecks(plan, runner, executor, listener)
     with claimed(root):
-        report = _compare(plan, runner, executor, listener, early)
+        report = _compare(plan, runner, executor, listener, profiles, early)
         ahead: list[Cell] = []
         while report.is_complete and report.needs_more_seeds and plan.can_grow:
             plan = plan.with_another_seed()
             if early is not None:
                 early(f"undecided after {counted(len(report.seeds), 'seed')}; adding one, up to {plan.most_seeds}")
+            if profiles.rehearsals and isinstance(listener, Progress):
+                listener.step("comparing", len(plan.candidates))
             spare = _for_idle_cores(plan, runner, executor)
             ahead += spare
-            report = _compare(plan, runner, executor, listener, None, spare)
+            report = _compare(plan, runner, executor, listener, profiles, None, spare)
         if report.is_complete:
             _discard([cell for cell in ahead if cell not in plan.cells], runner)
         if more_rulings is not None and report.is_complete:
             # The verdict so far must not pass for the answer if the further checks do not finish.
             Path(root, COMPARISON_FILE).unlink()
             checked = [each for name in plan.loaded if name != plan.baseline for each in more_rulings(name)]
-            report = report_of(plan, runner.found, None, report.backtest, checked=checked)
+            report = report_of(
+                plan, runner.found, None, report.backtest, checked=checked, rehearsals=profiles.rehearsals
+            )
             write_comparison(report, root)
         if try_fixes is not None and report.is_complete:
             report = try_fixes(report)
@@ -105,6 +111,7 @@ def _compare(
     runner: Runner,
     executor: Executor,
     listener: Listener,
+    profiles: ProfileChecks,
     early: Callable[[str], None] | None,
     spare: Sequence[Cell] = (),
 ) -> ComparisonReport:
@@ -117,7 +124,7 @@ def _compare(
             listener.progress(cell, 1.0)
     stopped: dict[Cell, str] = {}
     failures: list[str] = []
-    teller = _EarlyLines(plan, root, early)
+    teller = _EarlyLines(plan, root, early, has_figures=not profiles.changes)
     teller.reused(found)
     try:
         with closing(runner.run([*missing, *spare], executor, listener)) as done:
@@ -130,9 +137,12 @@ def _compare(
                     stopped[cell] = result.message
                 if result.state == FAILED:
                     failures.append(f"{cell}: {result.message}")
+        if not failures:
+            profiles.rehearse(plan)
     finally:
         judged = {cell: found[cell] for cell in plan.runs if cell in found}
-        report = report_of(plan, judged, stopped, backtest_of(plan.first, _baseline_runs(plan, root, found)))
+        backtest = backtest_of(plan.first, _baseline_runs(plan, root, found))
+        report = report_of(plan, judged, stopped, backtest, rehearsals=profiles.rehearsals)
         write_comparison(report, root)
     if failures:
         raise Failures(failures, report)
@@ -147,9 +157,10 @@ def _baseline_runs(plan: Plan, root: str, found: dict[Cell, Measures]) -> list[s
 class _EarlyLines:
     """This class reports the backtest and the first figures once each, as soon as they exist, unless all is done."""
 
-    def __init__(self, plan: Plan, root: str, tell: Callable[[str], None] | None) -> None:
+    def __init__(self, plan: Plan, root: str, tell: Callable[[str], None] | None, *, has_figures: bool) -> None:
+        """`has_figures` is false if the replay alone would mislead, as it does about a profile."""
         self._plan, self._root, self._tell = plan, root, tell
-        self._has_backtest = self._has_figures = False
+        self._has_backtest, self._owes_figures = False, has_figures
 
     def reused(self, found: dict[Cell, Measures]) -> None:
         """Report which runs are reused, and what they show."""
@@ -168,6 +179,6 @@ class _EarlyLines:
                 self._has_backtest = True
                 if doubt := poor_replay(backtest):
                     self._tell(f"provisional: {doubt}")
-        for line in () if self._has_figures else first_figures(self._plan, found):
-            self._has_figures = True
+        for line in first_figures(self._plan, found) if self._owes_figures else ():
+            self._owes_figures = False
             self._tell(line)

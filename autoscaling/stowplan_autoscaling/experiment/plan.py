@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import pairwise, permutations
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, Literal
 
 from stowplan_autoscaling.extenders import ExtenderFunction
 from stowplan_autoscaling.inputs.errors import InputError, shown
@@ -40,6 +40,9 @@ MOST_SEEDS: Final = 8
 BACKTEST: Final = "_backtest"
 """Stands for a candidate in the cell of the backtest. No candidate can have this name."""
 
+ReleaseRehearsals = Literal["none", "limited", "any size"]
+"""For which clusters releases are rehearsed to judge a profile. With "any size", they also get all the plan's seeds."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Plan:
@@ -69,6 +72,7 @@ class Plan:
     """Whether a change of workloads alone gets the rebuilt cluster, although its pods are replaced in the runs too."""
     rehearsed: dict[tuple[str, ...], RolloutFindings] = field(default_factory=dict, compare=False, repr=False)
     """The rehearsed rollouts by the two digests and the candidate's name, so that added seeds reuse them."""
+    release_rehearsals: ReleaseRehearsals = "limited"
     small_run: SmallRun | None = None
     """Set if `loaded` has only the workloads that the change can reach."""
 
@@ -205,6 +209,7 @@ def plan_of(
         only=tuple(only),
         asked=asked,
         most_seeds=most_seeds,
+        release_rehearsals="limited" if seeds is None else "any size",
     )
 
 

@@ -7,7 +7,7 @@ from contextlib import closing
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 
 from .cell import COMPLETE, FAILED, Cell, finished, folder_of, run_cell
 from .executor import Done, Executor, Listener, Load
@@ -18,6 +18,7 @@ class RunFailedError(RuntimeError):
     """A run could not be finished. The message says why."""
 
 
+@runtime_checkable
 class Progress(Listener, Protocol):
     """A Progress is a Listener that is also told what the next runs are for."""
 

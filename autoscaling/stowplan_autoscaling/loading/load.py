@@ -143,6 +143,8 @@ class LoadedSimulation:
     extenders: Mapping[str, ExtenderFunction] = field(default_factory=dict)
     failing_pools: frozenset[str] = frozenset()
     """The node groups whose scale-ups fail in the real cluster."""
+    released: Mapping[str, str] = field(default_factory=dict)
+    """If this has workloads, a run rehearses their releases, in which they get these scheduler names."""
 
     @property
     def name(self) -> str:

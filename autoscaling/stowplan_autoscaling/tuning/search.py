@@ -22,6 +22,7 @@ from .figures import Demanded, Figures, read_samples
 from .finalists import Grid, Subject, grids_of
 from .job_groups import JobGroups
 from .losses import Loss, Rehearse, with_more_reserve
+from .profiles import credit_of
 from .queues import QueueSearch, is_speed_known, why_target_stays
 from .rules import ARM64, BALANCED, HPA, SPOT, Budget, Rules
 from .settings import Setting
@@ -342,13 +343,27 @@ class Search:
             others = [each for each in changes if not each.opportunity]
             changes = [*(each for each, _, _ in self._race(advice, others, heat, -_CLEAR_LOSS, reserve)), *shown]
         for change, best, run in self._race(advice, changes, self.trials.split, CLUSTER_GAIN, reserve):
+            saving = self._own_saving(change, best, run, reserve)
+            if saving is None:
+                continue
             if self.doubt:
                 self.opportunities.setdefault(described(change), effect(change, best, run, (), self.doubt))
             elif change.opportunity in {"", BALANCED, *self.rules.include}:
                 self.opportunities.pop(described(change), None)
                 with_churn = replace(change, reason=f"{change.reason} Churn: {churn(best, run)}.")
-                return advice.plus(with_churn, best.searched.cost - run.searched.cost)
+                return advice.plus(with_churn, saving)
         return advice
+
+    def _own_saving(self, change: Change, best: Run, run: Run, reserve: float) -> float | None:
+        """Return what a change saves by its own doing, or None if that is too little or is not known."""
+        credit = credit_of(best, run, self.trials, self.budget.stop(reserve))
+        if credit is None:
+            self._cut_short(f"trying settings of {change.subject}")
+        elif credit.saving > CLUSTER_GAIN * best.searched.cost:
+            return credit.saving
+        else:
+            self.dropped[described(change)] = credit.objection or "any rollout would free the same nodes"
+        return None
 
     def _race(
         self, advice: Advice, changes: Sequence[Change], seconds: int, gain: float, reserve: float

@@ -5,10 +5,10 @@ A condition is a status with hyphens for its spaces, such as `not-evaluated`.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
 from typing import Final, get_args
 
-from stowplan_autoscaling.experiment.comparison import ComparisonReport, Rank, Status
+from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Rank, Status
 from stowplan_autoscaling.experiment.judging.later_cost import cost_rulings
 from stowplan_autoscaling.experiment.judging.outcomes import COSTS
 from stowplan_autoscaling.experiment.wording import money, share_of
@@ -90,6 +90,9 @@ def cost_objections(report: ComparisonReport, limit: float, *, is_percent: bool)
         if rebuilt and rebuilt.costs_more and _exceeds(rebuilt, limit, is_percent=is_percent):
             (later,) = cost_rulings([rebuilt])
             lines.append(f"{name} {later.text}, and the limit is {limit:g}{'%' if is_percent else ''}")
+        if monthly is not None:
+            stated = 0.0 if monthly.is_noise else monthly.median
+            lines += _profile_objections(report, candidate, stated, limit, is_percent=is_percent)
         if difference is None:
             continue
         rise, share, basis = 0.0 if difference.is_noise else difference.median, difference.share, ""
@@ -110,6 +113,29 @@ def cost_objections(report: ComparisonReport, limit: float, *, is_percent: bool)
         elif round(rise, 1) > limit:
             lines.append(f"{name} costs {money(rise, report.currency)} a month more{basis}, and the limit is {limit:g}")
     return lines
+
+
+def _profile_objections(
+    report: ComparisonReport, candidate: CandidateReport, stated: float, limit: float, *, is_percent: bool
+) -> Iterator[str]:
+    """Yield a line for each rise beyond the `stated` one and the limit, in the replay or after rehearsed releases."""
+    effect = candidate.after_releases
+    if effect is None:
+        return
+    today = next(side.metrics["costPerMonth"].median for side in report.candidates if side.is_baseline)
+    rises = (
+        (effect.rise, effect.share, "once rollouts have replaced the pods"),
+        (effect.replayed_rise, effect.replayed_rise / today if today else None, "in the replay"),
+    )
+    for rise, share, when in rises:
+        if round(rise, 1) <= max(round(stated, 1), 0):
+            continue
+        if is_percent and (share is None or round(100 * share, 2) > limit):
+            amount = "" if share is None else f"{share_of(share)} "
+            yield f"{candidate.name} costs {amount}more {when}, and the limit is {limit:g}%"
+        elif not is_percent and round(rise, 1) > limit:
+            amount = money(rise, report.currency)
+            yield f"{candidate.name} costs {amount} a month more {when}, and the limit is {limit:g}"
 
 
 def _exceeds(rebuilt: RebuiltComparison, limit: float, *, is_percent: bool) -> bool:

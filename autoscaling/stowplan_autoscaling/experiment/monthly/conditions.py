@@ -25,6 +25,7 @@ _MARGIN: Final = 600
 """The seconds that an autoscaler may need, after its timer, to look at a node again and drain it."""
 _LARGER: Final = 1.2
 _LONGEST_TIMER: Final = 3 * 3600
+_LONGEST_WAIT: Final = 24 * 3600
 
 
 def can_settle(loaded: LoadedSimulation) -> bool:
@@ -86,14 +87,22 @@ def patience_of(loaded: LoadedSimulation) -> float:
     return _MARGIN + max((timer for timer in _timers(loaded) if timer <= _LONGEST_TIMER), default=0.0)
 
 
-def _timers(loaded: LoadedSimulation) -> Iterator[float]:
-    spec = loaded.spec
-    yield spec.controllers.hpa.downscale_stabilization / SECOND
+def scale_down_wait(loaded: LoadedSimulation) -> float:
+    """Return the longest time in seconds for which the node autoscaler keeps a spare node, and at most a day."""
+    return min(max(_node_timers(loaded), default=0.0), _LONGEST_WAIT)
+
+
+def _node_timers(loaded: LoadedSimulation) -> Iterator[float]:
     for pool in loaded.pools:
-        if (timing := pool.spec.autoscaling or spec.supply.cluster_autoscaler) is not None:
+        if (timing := pool.spec.autoscaling or loaded.spec.supply.cluster_autoscaler) is not None:
             yield max(timing.scale_down_unneeded_time, timing.scale_down_delay_after_add) / SECOND
         else:
             yield (duration_of(pool.spec.disruption.consolidate_after) or 0) / SECOND
+
+
+def _timers(loaded: LoadedSimulation) -> Iterator[float]:
+    yield loaded.spec.controllers.hpa.downscale_stabilization / SECOND
+    yield from _node_timers(loaded)
     for scaler in loaded.of("HorizontalPodAutoscaler", "ScaledObject"):
         settings = at(scaler.value, "spec")
         hpa = at(settings, "advanced", "horizontalPodAutoscalerConfig") or settings

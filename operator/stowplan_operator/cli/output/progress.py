@@ -167,9 +167,9 @@ class Display:
         if self._share >= 1:
             self._status = f"{self._title}: evaluating the runs"
         self._advance(self._title, self._share, f"{count} runs")
-        if has_ended and cell.seed in self.seeds:
+        if has_ended and cell.seed in self.seeds and self._title == "comparing":
             self._log(f"{cell.candidate}: finished seed {self.seeds.index(cell.seed) + 1} of at most {len(self.seeds)}")
-        elif has_ended and not self._has_steps:
+        elif has_ended and not self._has_steps and self._title == "comparing":
             self._log(f"{cell}: finished, {count}")
 
     def simulated(self, name: str, duration: float, reached: float) -> None:

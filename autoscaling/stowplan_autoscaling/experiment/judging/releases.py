@@ -1,0 +1,175 @@
+"""Judge a profile by rehearsed releases. docs/reference/rules/profiles.md has the rules."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from statistics import fmean, median
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.experiment.comparison import Ruling
+from stowplan_autoscaling.experiment.static_wording import failed_check
+from stowplan_autoscaling.experiment.wording import counted, money, share_of
+from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.results.findings.causes.constraint import Constraint
+from stowplan_autoscaling.results.levels import rounded
+from stowplan_autoscaling.results.releases import RELEASES, AfterReleases, Obstacle, Reading, ReleasedState, ReleaseRun
+from stowplan_autoscaling.spec.errors import some_of
+
+from .outcomes import COSTS
+from .statistics import Sample, Weight, weigh
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.changes.scheduling import SchedulingChange
+    from stowplan_autoscaling.experiment.measuring import Measures
+    from stowplan_autoscaling.results.review import StaticFinding
+
+_MONTHLY: Final = "costPerMonth"
+_LATER: Final = "once rollouts have replaced the pods"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Rehearsal:
+    """The releases of one candidate. `before` has the runs without its profile and `after` those with it, by seed."""
+
+    change: SchedulingChange
+    obstacle: Obstacle = ""
+    before: Sequence[ReleaseRun] = ()
+    after: Sequence[ReleaseRun] = ()
+    restarted_baselines: Mapping[int, Measures] = field(default_factory=dict)
+    unrestarted_changes: Mapping[int, Measures] = field(default_factory=dict)
+    """These two have the replays with equal restarts, by seed. Each is empty if it would equal the baseline's."""
+
+    @cached_property
+    def effect(self) -> AfterReleases:
+        """Return the difference between the two sides."""
+        effect = AfterReleases(
+            is_whole_change=self.change.is_whole_change,
+            obstacle=self.obstacle,
+            restarts_one_side=bool(self.change.restarted),
+        )
+        if stalled := [run.stalled for run in (*self.before, *self.after) if run.stalled]:
+            effect = replace(effect, obstacle="stalled", stalled=stalled[0])
+        if effect.obstacle:
+            return effect
+        before, after = _state(self.before), _state(self.after)
+        rises = [_state([new]).monthly_cost - _state([old]).monthly_cost for old, new in self._seeds]
+        is_unanimous = min(rises) > 0 or max(rises) < 0
+        half_a_node = before.monthly_cost / max(before.nodes, 1) / 2
+        freed = [run.start.nodes - _state([run]).nodes for run in self.before]
+        return replace(
+            effect,
+            before=before,
+            after=after,
+            rises=tuple(map(rounded, rises)),
+            is_clear=is_unanimous and abs(fmean(rises)) > half_a_node,
+            freed_nodes=rounded(fmean(freed)) if min(freed) > 0 else 0.0,
+        )
+
+    def beside_replay(self, seeds: Sequence[tuple[Measures, Measures]]) -> AfterReleases:
+        """Return the effect with the rise in cost of the replays, which pair the candidate's with the baseline's."""
+        pairs = [(new.values[_MONTHLY], old.values[_MONTHLY]) for new, old in seeds if _MONTHLY in new.values]
+        if not pairs:
+            return self.effect
+        sample = Sample.of(pairs, "lower", 0.0)
+        if weigh(sample) is Weight.NOISE:
+            return self.effect
+        return replace(self.effect, replayed_rise=rounded(median(sample.steps)))
+
+    def credited(self, run: Measures, baseline: Measures, seconds: float) -> Measures:
+        """Return a candidate's replay of so many seconds, with the costs that are the change's own doing."""
+        effect, values = self.effect, dict(run.values)
+        if not effect.sets_cost and not effect.restarts_one_side:
+            return run
+        hours, nodes = seconds / 3600, 0.0
+        if effect.is_clear and effect.before and effect.after:
+            nodes = effect.after.nodes - effect.before.nodes
+        of_profile = {_MONTHLY: effect.rise, "cost": effect.rise * hours / HOURS_PER_MONTH, "nodeHours": nodes * hours}
+        old, new = self.restarted_baselines.get(run.seed, baseline), self.unrestarted_changes.get(run.seed, baseline)
+        for metric in COSTS:
+            if not all(metric in side.values for side in (run, baseline, old, new)):
+                continue
+            today, of_rest = baseline.values[metric], new.values[metric] - old.values[metric]
+            own = today + of_rest + of_profile[metric]
+            if own < today and not effect.is_whole_change:
+                # The saving of a mixed change counts only as far as its replay shows it, too.
+                own = min(max(own, run.values[metric]), today)
+            values[metric] = rounded(own)
+        return replace(run, values=values)
+
+    def harms(self) -> Iterator[StaticFinding]:
+        """Yield a finding for each workload whose pods lack a node only with the profile, in every seed."""
+        candidate = self.change.after.candidate
+        if not self.after or any(run.stalled for run in self.before):
+            return
+        if all(run.stalled for run in self.after):
+            first = self.after[0]
+            cause = Constraint("unplaced", said=first.holdup or "its new pods do not become ready")
+            yield failed_check(candidate, "rollout", first.stalled, cause, f"{first.stalled} cannot finish a rollout")
+        elif not self.effect.obstacle:
+            for name in self.after[0].rounds[-1].pending:
+                lost = min(_pending(new, name) - _pending(old, name) for old, new in self._seeds)
+                if lost > 0:
+                    cause = Constraint("unplaced", said="no node takes them")
+                    yield failed_check(
+                        candidate, "rollout", name, cause, f"{name} lacks {counted(lost, 'pod')} {_LATER}"
+                    )
+
+    def side_effects(self) -> Iterator[Ruling]:
+        """Yield a price for the redundancy that the profile takes away, and for a cost that no other ruling states."""
+        effect, candidate = self.effect, self.change.after.candidate
+        if effect.obstacle:
+            return
+        on_one_node = self._gathered(lambda reading: reading.on_one_node)
+        in_one_zone = [name for name in self._gathered(lambda reading: reading.in_one_zone) if name not in on_one_node]
+        for names, place in ((on_one_node, "on one node"), (in_one_zone, "in one zone")):
+            if names:
+                text = f"puts all replicas of {some_of(names, 1)} {place}, {_LATER}"
+                yield Ruling(candidate=candidate, kind="price", text=text, workload=names[0], check=RELEASES)
+        if effect.rise > 0 and not effect.is_whole_change and not effect.restarts_one_side:
+            amount = money(effect.rise, self.change.after.prices.currency)
+            text = f"costs about {amount} a month ({share_of(effect.share or 0.0)}) more {_LATER}"
+            yield Ruling(candidate=candidate, kind="price", text=text, check=RELEASES)
+
+    @property
+    def _seeds(self) -> list[tuple[ReleaseRun, ReleaseRun]]:
+        return list(zip(self.before, self.after, strict=True))
+
+    def _gathered(self, together: Callable[[Reading], Sequence[str]]) -> list[str]:
+        """Return the workloads whose replicas the profile puts together, the most often first.
+
+        That must happen in half of the readings more than without it. Where every seed has more such workloads, chance
+        decides only which are hit, so all that are hit more often count.
+        """
+        rises = Counter[str]()
+        is_trend = True
+        for old, new in self._seeds:
+            without, with_profile = (
+                [name for reading in _read([run]) for name in together(reading)] for run in (old, new)
+            )
+            rises.update(with_profile)
+            rises.subtract(without)
+            is_trend = is_trend and len(with_profile) > len(without)
+        least = 1 if is_trend else len(_read(self.after)) / 2
+        return sorted((name for name, rise in rises.items() if rise >= least), key=lambda name: (-rises[name], name))
+
+
+def _read(runs: Sequence[ReleaseRun]) -> list[Reading]:
+    """Return the readings that count. After the first round, today's placement still shows."""
+    return [reading for run in runs for reading in run.rounds[1:]]
+
+
+def _state(runs: Sequence[ReleaseRun]) -> ReleasedState:
+    readings = _read(runs)
+    return ReleasedState(
+        nodes=rounded(fmean(reading.nodes for reading in readings)),
+        monthly_cost=rounded(fmean(reading.monthly_cost for reading in readings)),
+    )
+
+
+def _pending(run: ReleaseRun, workload: str) -> int:
+    return min(reading.pending.get(workload, 0) for reading in _read([run]))

@@ -1,0 +1,61 @@
+"""Bring the rehearsed releases of a comparison's candidates into its costs and its review."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.results.levels import rounded
+
+from .judging.outcomes import BILLS
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.results.releases import AfterReleases
+    from stowplan_autoscaling.results.review import Review
+
+    from .cell import Cell
+    from .comparison import Difference, Ruling
+    from .judging.releases import Rehearsal
+    from .measuring import Measures
+    from .plan import Plan
+
+
+class ProfileCredit:
+    """The `effects` of the candidates' profiles, and the `credited_runs`, whose costs are the change's own doing."""
+
+    def __init__(self, plan: Plan, found: Mapping[Cell, Measures], rehearsals: Mapping[str, Rehearsal | None]) -> None:
+        self._baseline = plan.baseline
+        self._rehearsals = {name: rehearsal for name, rehearsal in rehearsals.items() if rehearsal is not None}
+        self.is_complete = len(self._rehearsals) == len(rehearsals)
+        self.credited_runs = dict(found)
+        self.effects: dict[str, AfterReleases] = {}
+        today = {cell.seed: run for cell, run in found.items() if cell.candidate == plan.baseline}
+        for name, rehearsal in self._rehearsals.items():
+            cells = [cell for cell in plan.cells if cell.candidate == name]
+            self.effects[name] = rehearsal.beside_replay([(found[cell], today[cell.seed]) for cell in cells])
+            for cell in cells:
+                seconds = plan.first.spec.duration / 1e9
+                self.credited_runs[cell] = rehearsal.credited(found[cell], today[cell.seed], seconds)
+
+    def with_harms(self, review: Review) -> Review:
+        """Return the review with the harm that only the releases show."""
+        known = {(finding.candidate, finding.workload) for finding in review.findings}
+        harms = (harm for rehearsal in self._rehearsals.values() for harm in rehearsal.harms())
+        new = [harm for harm in harms if (harm.candidate, harm.workload) not in known]
+        return replace(review, findings=(*review.findings, *new))
+
+    def side_effects(self) -> Iterator[Ruling]:
+        """Yield the lasting side effects of all profiles."""
+        for rehearsal in self._rehearsals.values():
+            yield from rehearsal.side_effects()
+
+    def with_share(self, difference: Difference) -> Difference:
+        """Return a difference that the releases set as a share of the cost after them, and any other as it is."""
+        effect = self.effects.get(difference.candidate)
+        if effect is None or difference.baseline != self._baseline or difference.metric not in BILLS:
+            return difference
+        if not effect.sets_cost or effect.share is None:
+            return difference
+        return replace(difference, share=rounded(effect.share))

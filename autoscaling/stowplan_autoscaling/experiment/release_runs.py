@@ -1,0 +1,191 @@
+"""Decide whether a candidate's profile needs a rehearsal of releases, and run that on an executor."""
+
+from __future__ import annotations
+
+import shutil
+from collections import Counter
+from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import closing
+from dataclasses import dataclass, replace
+from hashlib import sha256
+from pathlib import Path
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from stowplan_autoscaling.changes.scheduling import SchedulingChange, scheduling_change
+from stowplan_autoscaling.results.records import TABLES, PodRecord
+from stowplan_scheduler import __version__
+
+from .cell import COMPLETE, FAILED, Cell, folder_of
+from .executor import Silent
+from .judging.releases import Rehearsal
+from .release_cell import stored_releases
+from .run_tables import read_rows
+from .runner import Progress, RunFailedError, Runner
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.results.releases import Obstacle, ReleaseRun
+
+    from .executor import Executor, Listener
+    from .measuring import Measures
+    from .plan import Plan, ReleaseRehearsals
+
+_FOLDER: Final = "releases"
+_LEAST_SEEDS: Final = 4
+_MOST_PODS: Final = 2000
+
+
+class Replay(NamedTuple):
+    """A finished replay of one side."""
+
+    loaded: LoadedSimulation
+    folder: str
+    measures: Measures
+
+
+class ProfileChecks:
+    """The rehearsals of a comparison. Only a real cluster gets them, as a user's own Simulation runs as written."""
+
+    def __init__(self, plan: Plan, runner: Runner, executor: Executor, listener: Listener) -> None:
+        self._runner = runner
+        self._progress = listener if isinstance(listener, Progress) else Silent()
+        self._rehearser = Rehearser(
+            root=runner.root,
+            executor=executor,
+            stop=runner.stop,
+            progress=self._progress,
+            extent=plan.release_rehearsals,
+        )
+        self.changes: dict[str, SchedulingChange] = {}
+        """The candidates that may need a rehearsal."""
+        if plan.first.spec.recording is not None and plan.small_run is None:
+            for name, loaded in plan.loaded.items():
+                if name != plan.baseline and (change := scheduling_change(plan.first, loaded)):
+                    self.changes[name] = change
+        self.rehearsals: dict[str, Rehearsal | None] = dict.fromkeys(self.changes)
+        """The rehearsal of each candidate that needs one, or None while it is not finished."""
+
+    def rehearse(self, plan: Plan) -> None:
+        """Run what the finished replays of a plan call for. Raises as `Rehearser.rehearse` does."""
+        self.rehearsals = dict.fromkeys(self.rehearsals)
+        if any(cell not in self._runner.found for cell in plan.cells):
+            return
+        for name in list(self.rehearsals):
+            seeds = list(zip(self._replays(plan, plan.baseline), self._replays(plan, name), strict=True))
+            if needs_rehearsal(self.changes[name], *seeds[0]):
+                self.rehearsals[name] = self._rehearser.rehearse(self.changes[name], seeds)
+            else:
+                del self.rehearsals[name]
+
+    def _replays(self, plan: Plan, candidate: str) -> list[Replay]:
+        root, found = self._runner.root, self._runner.found
+        cells = (cell for cell in plan.cells if cell.candidate == candidate)
+        return [Replay(plan.load(cell), folder_of(cell, root), found[cell]) for cell in cells]
+
+
+def needs_rehearsal(change: SchedulingChange, before: Replay, after: Replay) -> bool:
+    """Return whether two replays leave open what a profile does to the cost."""
+    if not any(_mean_pods(after, change.moves).values()):
+        return False
+    affected = {*change.moves, *change.others}
+    return bool(change.restarted) or any(_has_scheduled_few(side, affected) for side in (before, after))
+
+
+def _mean_pods(replay: Replay, workloads: Collection[str]) -> dict[str, float]:
+    return {name: footprint.pods for name, footprint in (replay.measures.footprints or {}).items() if name in workloads}
+
+
+def _has_scheduled_few(replay: Replay, workloads: Collection[str]) -> bool:
+    """Return whether a replay scheduled under half of the workloads' pods. A busy workload speaks only for its own."""
+    rows = read_rows(replay.folder, TABLES[PodRecord], "workload", "scheduled", "attempts")
+    scheduled = Counter(workload for workload, seconds, attempts in rows if seconds and int(attempts))
+    pods = _mean_pods(replay, workloads)
+    return sum(min(scheduled[name], count) for name, count in pods.items()) < sum(pods.values()) / 2
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Rehearser:
+    """Runs rehearsals in a folder below `root`, and reuses those that are stored there."""
+
+    root: str
+    executor: Executor
+    stop: Callable[[], bool]
+    progress: Progress
+    extent: ReleaseRehearsals = "limited"
+
+    def rehearse(self, change: SchedulingChange, seeds: Sequence[tuple[Replay, Replay]]) -> Rehearsal | None:
+        """Return the rehearsal, or None if it was stopped. `seeds` pairs the baseline's replays with the candidate's.
+
+        Raises RunFailedError, OSError, and what the executor raises.
+        """
+        _, replay = seeds[0]
+        rehearsal = Rehearsal(change=change, obstacle=self._obstacle(change, replay))
+        if not rehearsal.obstacle:
+            runs = self._releases(change, len(seeds) if self.extent == "any size" else 0)
+            if runs is None:
+                return None
+            rehearsal = replace(rehearsal, before=runs[::2], after=runs[1::2])
+        does_more = not change.is_whole_change or any(_mean_pods(replay, change.others).values())
+        if not change.restarted or not does_more or rehearsal.effect.sets_cost:
+            return rehearsal
+        pairs = [replace(change, before=old.loaded, after=new.loaded).with_equal_restarts() for old, new in seeds]
+        name = change.after.candidate
+        baselines = self._replayed(f"{name}.baseline", [old for old, _ in pairs] if change.resized else [])
+        changes = self._replayed(f"{name}.change", [new for _, new in pairs])
+        if baselines is None or changes is None:
+            return None
+        return replace(rehearsal, restarted_baselines=baselines, unrestarted_changes=changes)
+
+    def _obstacle(self, change: SchedulingChange, replay: Replay) -> Obstacle:
+        if self.extent == "none":
+            return "quick"
+        if self.extent == "limited" and sum(_mean_pods(replay, change.moves).values()) > _MOST_PODS:
+            return "too-many-pods"
+        return ""
+
+    def _releases(self, change: SchedulingChange, wanted_seeds: int) -> list[ReleaseRun] | None:
+        """Return the runs seed by seed, the one without the profile first, or None if they were stopped."""
+        root, name = str(Path(self.root, _FOLDER)), change.after.candidate
+        sides = dict(zip((f"{name}.old-profile", f"{name}.new-profile"), change.sides(), strict=True))
+        loaded: dict[Cell, LoadedSimulation] = {}
+        for seed in range(max(wanted_seeds, _LEAST_SEEDS)):
+            for side, simulation in sides.items():
+                seeded = _with_seed(simulation, change.after.spec.seed + seed)
+                loaded[Cell(len(loaded), side, seeded.spec.seed)] = seeded
+
+        def stored(cell: Cell) -> ReleaseRun | None:
+            return stored_releases(folder_of(cell, root), loaded[cell].digest)
+
+        if missing := [cell for cell in loaded if stored(cell) is None]:
+            for cell in missing:
+                shutil.rmtree(folder_of(cell, root), ignore_errors=True)
+            self._run(missing, loaded, root)
+        runs = [run for run in map(stored, loaded) if run is not None]
+        return runs if len(runs) == len(loaded) else None
+
+    def _run(self, cells: Sequence[Cell], loaded: Mapping[Cell, LoadedSimulation], root: str) -> None:
+        if self.stop():
+            return
+        what = "rehearsing rollouts with the profile and without it"
+        self.progress.step(what, len(cells))
+        done = self.executor.run(cells, loaded.__getitem__, root, stop=self.stop, listener=self.progress)
+        with closing(done):
+            for cell, result in done:
+                if result.state == FAILED:
+                    raise RunFailedError(f"{what}: {cell}: {result.message}")
+                if result.state == COMPLETE:
+                    self.progress.progress(cell, 1.0)
+
+    def _replayed(self, name: str, simulations: Sequence[LoadedSimulation]) -> dict[int, Measures] | None:
+        """Return the replays of some simulations by seed, or None if they were stopped."""
+        loaded = {Cell(number, name, simulation.spec.seed): simulation for number, simulation in enumerate(simulations)}
+        runner = Runner(str(Path(self.root, _FOLDER)), loaded.__getitem__, self.stop)
+        missing = runner.missing(list(loaded))
+        runner.step("replaying with the same restarts on both sides", missing, self.executor, self.progress)
+        return {cell.seed: run for cell, run in runner.found.items()} if len(runner.found) == len(loaded) else None
+
+
+def _with_seed(loaded: LoadedSimulation, seed: int) -> LoadedSimulation:
+    """Return a side with another seed. It has no load, so no random series has to be drawn again."""
+    digest = sha256(f"{loaded.digest} {seed} {__version__}".encode()).hexdigest()
+    return replace(loaded.with_seed(seed), digest=digest)
