@@ -156,7 +156,7 @@ def _is_of_scheduling(record: ChangeRecord) -> bool:
     if kind == SIMULATION:
         return not {"schedulerName", "schedulerFor"}.isdisjoint(keys)
     if kind == "Namespace":
-        return PROFILE_LABEL in keys
+        return record.action == "added" or PROFILE_LABEL in keys
     return kind == SCHEDULER or (record.action == "changed" and keys[-1:] == ("schedulerName",))
 
 

@@ -313,6 +313,8 @@ def _warning_lines(plan: Plan) -> dict[str, str]:
 def _kept(report: ComparisonReport, root: str) -> str:
     runs = [run for candidate in report.candidates for run in candidate.runs]
     there = sum(run.is_complete for run in runs)
+    if there == len(runs):
+        return f"the replays are kept in {root}, and the rollouts are not all rehearsed; the same command resumes"
     return f"{there} of {len(runs)} runs are finished and kept in {root}; the same command resumes"
 
 

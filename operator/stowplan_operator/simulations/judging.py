@@ -47,7 +47,8 @@ def outcome_of(answer: Answer, *, has_change: bool, is_live: bool = False) -> Ou
 
 def gate_outcome(report: ComparisonReport, trial: Trial, runs: GateRuns, *, is_live: bool) -> Outcome:
     """Return the outcome of a gate. `is_live` says that the scenario is the real cluster. Raises RunError."""
-    if not runs.has_scheduled:
+    effect = next(side.after_releases for side in report.candidates if side.name == PROPOSED)
+    if not runs.has_scheduled and (effect is None or effect.obstacle):
         # Any profile would pass, whatever other schedulers do.
         advice = "lengthen spec.duration, or add spec.faults that move its pods"
         raise RunError(INVALID, f"no pod was scheduled by the profile, so the run cannot judge it: {advice}")

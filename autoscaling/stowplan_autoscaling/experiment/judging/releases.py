@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.results.review import StaticFinding
 
 _MONTHLY: Final = "costPerMonth"
+_SPREAD: Final = "A topologySpreadConstraint with DoNotSchedule keeps them apart under any profile."
 _LATER: Final = "once rollouts have replaced the pods"
 
 
@@ -129,7 +130,17 @@ class Rehearsal:
         for names, place in ((on_one_node, "on one node"), (in_one_zone, "in one zone")):
             if names:
                 text = f"puts all replicas of {some_of(names, 1)} {place}, {_LATER}"
-                yield Ruling(candidate=candidate, kind="price", text=text, workload=names[0], check=RELEASES)
+                title = f"all replicas of {some_of(names, 1)} would run {place}"
+                why = (f"The profile puts them together {_LATER}.", _SPREAD)
+                yield Ruling(
+                    candidate=candidate,
+                    kind="price",
+                    text=text,
+                    title=title,
+                    why=why,
+                    workload=names[0],
+                    check=RELEASES,
+                )
         if effect.rise > 0 and not effect.is_whole_change and not effect.restarts_one_side:
             amount = money(effect.rise, self.change.after.prices.currency)
             text = f"costs about {amount} a month ({share_of(effect.share or 0.0)}) more {_LATER}"
