@@ -1,4 +1,4 @@
-"""Show a cluster after ordinary releases. docs/reference/rules/profiles.md has the rules."""
+"""Show a cluster after ordinary releases. docs/reference/rules/monthly-cost.md has the rules."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The records of rehearsed releases. docs/reference/rules/profiles.md has the rules."""
+"""The records of rehearsed releases. docs/reference/rules/monthly-cost.md has the rules."""
 
 from __future__ import annotations
 

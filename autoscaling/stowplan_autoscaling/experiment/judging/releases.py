@@ -1,4 +1,4 @@
-"""Judge a profile by rehearsed releases. docs/reference/rules/profiles.md has the rules."""
+"""Judge a profile by rehearsed releases. docs/reference/rules/monthly-cost.md has the rules."""
 
 from __future__ import annotations
 

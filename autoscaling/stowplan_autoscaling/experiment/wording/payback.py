@@ -13,6 +13,7 @@ from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.results.undo import UndoReport
 
 from . import counted, money, parts, share_of
+from .profiles import why_unknown
 from .verdict import Verdict
 
 _MONTH: Final = HOURS_PER_MONTH * 3600
@@ -68,6 +69,14 @@ def _obstacle(report: ComparisonReport, without: CandidateReport, cost: Differen
         return "its undo is not evaluated"
     if not report.seeds:
         return "its undo was not simulated"
+    if (effect := without.after_releases) is not None and effect.is_whole_change:
+        if effect.obstacle:
+            return why_unknown(effect)
+        was_to_save = (
+            report.review is not None and report.review.undo and (report.review.undo.predicted_saving or 0) > 0
+        )
+        if was_to_save and cost is not None and cost.outcome == "no difference":
+            return "the nodes are packed by now, and a few rollouts without the profile do not clearly add any"
     return "no node has a price" if cost is None else ""
 
 
@@ -86,8 +95,16 @@ def _median(candidate: CandidateReport, metric: str) -> float:
     return 0.0 if band is None else band.median
 
 
+def _with_change(report: ComparisonReport, current: CandidateReport) -> float:
+    """Return what a month costs with the change, in the runs that the saving is from."""
+    effect = report.candidates[-1].after_releases
+    if effect is not None and effect.sets_cost and effect.before is not None:
+        return effect.before.monthly_cost
+    return current.metrics[parts.MONTHLY].median
+
+
 def _result(report: ComparisonReport, current: CandidateReport, cost: Difference) -> Verdict:
-    without = current.metrics[parts.MONTHLY].median + cost.median
+    without = _with_change(report, current) + cost.median
     amount = f"{money(abs(cost.median), report.currency)} a month{_share(cost.median, without)}"
     effect = f"saves {amount}" if cost.median > 0 else f"costs {amount} more"
     if not cost.median:
@@ -113,7 +130,7 @@ def _costs(report: ComparisonReport, undo: UndoReport, current: CandidateReport,
             if total.name == "cost":
                 lines.append(f"recorded: {money(total.recorded * _MONTH / report.backtest.duration, report.currency)}")
     if cost is not None:
-        monthly = current.metrics[parts.MONTHLY].median
+        monthly = _with_change(report, current)
         lines.append(f"simulated with the change: {money(monthly, report.currency)}")
         lines.append(f"simulated without the change: {money(monthly + cost.median, report.currency)}")
     if undo.predicted_saving is not None:
