@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.ecosystem.clouds import group_of
 from stowplan_autoscaling.edits.instruction import instruction
 from stowplan_autoscaling.edits.remedy import Remedy, Setting
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.pools.autoscaler_groups import pool_name_of
+from stowplan_autoscaling.loading.pools.group_objects import GROUP
 from stowplan_autoscaling.results.findings import is_broken, sentence, with_action
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
-from stowplan_autoscaling.results.records import TABLES, PodRecord
+from stowplan_autoscaling.results.records import TABLES, NodeRecord, PodRecord
 
 from .edit_effect import EditEffect, RunState, effect_on
 from .run_tables import read_rows
@@ -190,6 +195,7 @@ class _Trial:
             # The other edits may owe their success to this one, which no command will have.
             self._results |= lacking
             return False
+        pools = _pools_by_workload(after) if makers else {}
         # The first finding with some edits is the gravest, and decides their helpers.
         for found in reversed(batch):
             if found.edits in lacking:
@@ -197,7 +203,7 @@ class _Trial:
             else:
                 sharing = (other for other in self._findings if other.edits == found.edits)
                 ended = [other for other in sharing if not has_gaps and self._shows_end_of(other, after)]
-                helpers = [maker for maker in makers if _shares_room(found, maker)]
+                helpers = [maker for maker in makers if _needs_room_of(found, maker, pools)]
                 self._results[found.edits] = _Result("harmless", helpers=helpers, ended=ended)
         return True
 
@@ -279,8 +285,27 @@ def _makes_room(found: RunFinding) -> bool:
     return has_trait(found, _LACKS_ROOM) and any(edit.object not in found.objects for edit in found.edits)
 
 
-def _shares_room(found: Finding, maker: Finding) -> bool:
-    """Return whether the repair of a finding may need the nodes, or the quota, that another one's edits add."""
-    namespaces = {"", *(Key.parse(name).namespace for name in found.objects)}
-    is_in_reach = any(Key.parse(edit.object).namespace in namespaces for edit in maker.edits)
-    return found.edits != maker.edits and is_broken(found) and is_in_reach
+def _pools_by_workload(run: ShortRun) -> dict[str, set[str]]:
+    """Return the pools and node groups in which each workload had pods, by the names that an edit gives them."""
+    pool_of = {node.name: pool_name_of(group_of(labels_of_node(node))) for node in run.loaded.of("Node")}
+    for node, pool in read_rows(run.folder, TABLES[NodeRecord], "node", "pool"):
+        pool_of[node] = run.origins.node_groups.get(pool, pool)
+    pools: dict[str, set[str]] = defaultdict(set)
+    for workload, node in read_rows(run.folder, TABLES[PodRecord], "workload", "node"):
+        pools[workload].add(pool_of.get(node, ""))
+    return pools
+
+
+def _needs_room_of(found: Finding, maker: Finding, pools: Mapping[str, set[str]]) -> bool:
+    """Return whether the repair of a finding used the pool, or the quota, that another one's edits enlarge."""
+    if found.edits == maker.edits or not is_broken(found):
+        return False
+    namespaces = {Key.parse(name).namespace for name in found.objects}
+    used = {pool for name in (*found.objects, *found.involved) for pool in pools.get(name, ())}
+    for key in (Key.parse(edit.object) for edit in maker.edits):
+        if key.kind in {"NodePool", GROUP}:
+            if key.name in used:
+                return True
+        elif not key.namespace or key.namespace in namespaces:
+            return True
+    return False

@@ -66,12 +66,21 @@ class ShortRuns:
 
     `write_today` writes the Simulation of the end of the plan's history, with the same candidates, and returns its
     path. Without a history it returns "", and the plan's own Simulation serves. It is called before the first run.
+    Without `needs_load`, that Simulation has the snapshot's load.
     The methods raise InputError and UnfinishedError.
     """
 
-    def __init__(self, plan: Plan, write_today: Callable[[], str], folder: str, stop: Callable[[], bool]) -> None:
+    def __init__(
+        self,
+        plan: Plan,
+        write_today: Callable[[], str],
+        folder: str,
+        stop: Callable[[], bool],
+        *,
+        needs_load: bool = True,
+    ) -> None:
         self._plan, self._write_today, self._folder = plan, write_today, folder
-        self.stop = stop
+        self.stop, self._needs_load = stop, needs_load
         self._unedited: dict[str, ShortRun] = {}
 
     @cached_property
@@ -85,7 +94,7 @@ class ShortRuns:
 
     def has_lost_history(self, short: ShortRun) -> bool:
         """Return whether a run has the snapshot's load, because the history's last minutes have too few samples."""
-        return self._plan.first.recording is not None and short.loaded.recording is None
+        return self._needs_load and self._plan.first.recording is not None and short.loaded.recording is None
 
     def unedited(self, candidate: str) -> ShortRun:
         """Return the run of a candidate as it is. It is made only once."""

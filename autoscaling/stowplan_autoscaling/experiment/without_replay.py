@@ -1,4 +1,4 @@
-"""Describe a cluster without replaying its history: recorded figures, and the findings of a short run of today."""
+"""Describe a cluster without replaying its history: recorded figures, its survey, and the causes that a run finds."""
 
 from __future__ import annotations
 
@@ -11,14 +11,15 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from stowplan_autoscaling.ecosystem.clouds import is_serverless
+from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.loading.checks.known import labels_of_node
-from stowplan_autoscaling.results import RunReport, UnfinishedError
+from stowplan_autoscaling.results import UnfinishedError
 from stowplan_autoscaling.results.findings.causes.traits import Trait
-from stowplan_autoscaling.results.findings.edits import Fixes
 from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.node_map import read_node_map
 from stowplan_autoscaling.results.survey import read_survey, read_symptoms, summed, surveyed_pools
+from stowplan_scheduler import __version__
 
 from .assembling import report_of
 from .comparison import ComparisonReport, Scope
@@ -27,32 +28,32 @@ from .pricing.placement import Placement
 from .pricing.recorded import RecordedCluster
 from .recorded_costs import Capacity, RecordedCosts
 from .runner import RunFailedError
-from .spare_replicas import spare_replica_findings
-from .today.findings import NODE_KEPT
+from .today.short_run import Suspects, as_prediction
+from .wording import counted, money
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.results.report import Finding
 
     from .plan import Plan
-    from .short_runs import ShortRuns
+    from .short_runs import ShortRun, ShortRuns
 
 
-def describe_cluster(plan: Plan, runs: ShortRuns, capacities: Mapping[str, Capacity]) -> ComparisonReport:
+def describe_cluster(
+    plan: Plan, suspects: Suspects, runs: ShortRuns | None, capacities: Mapping[str, Capacity]
+) -> ComparisonReport:
     """Return the comparison of a plan's baseline alone, which is incomplete if the run was stopped.
 
-    Raises InputError, RunFailedError.
+    Without `runs`, nothing is simulated. Raises InputError, RunFailedError.
     """
     plan = replace(plan, seeds=plan.seeds[:1], cells=plan.cells[:1])
     try:
-        today = runs.unedited(plan.baseline)
+        short = None if runs is None else runs.unedited(plan.baseline)
     except UnfinishedError as error:
         raise RunFailedError(f"the run of today's state: {error}") from None
-    short = today.report
-    found = {plan.cells[0]: _measures(plan.first, today.loaded, short, capacities)} if short.complete else {}
-    report = report_of(plan, found)
-    if not short.complete:
-        return report
+    if short is not None and not short.report.complete:
+        return report_of(plan, {})
+    report = report_of(plan, {plan.cells[0]: _measures(plan.first, suspects, short, capacities)})
     # No run is stored, since its figures would pass for those of the history.
     candidate = msgspec.structs.replace(report.candidates[0], runs=())
     metrics = tuple(metric for metric in report.metrics if metric.name in candidate.metrics)
@@ -62,22 +63,14 @@ def describe_cluster(plan: Plan, runs: ShortRuns, capacities: Mapping[str, Capac
     )
 
 
-def _without_inventions(findings: Sequence[Finding], whole: LoadedSimulation) -> list[Finding]:
-    """Return a short run's findings without its own kept nodes, and without harm to pods that are really Ready."""
-    node_map = read_node_map(Path(whole.source).parent)
-    if node_map is None:
-        return list(findings)
-    troubled = {pod.owner for pod in node_map.pods if not pod.node}
-    troubled.update(name for symptom in read_symptoms(whole.source) for name in symptom.objects)
-    troubled.update(incident.workload for incident in (whole.spec.recording.incidents if whole.spec.recording else ()))
-    healthy = {pod.owner for pod in node_map.pods} - troubled
-
-    def is_invented(found: Finding) -> bool:
-        is_preempted = found.code == "pods-preempted" or found.evidence.get("reason") == "preempted"
-        ends_pods = is_preempted or found.cost.outage_seconds > 0 or has_trait(found, Trait.LACKS_MEMORY)
-        return ends_pods and healthy.issuperset(found.objects)
-
-    return [found for found in findings if found.code != NODE_KEPT and not is_invented(found)]
+def running_sentence(whole: LoadedSimulation, suspects: Suspects) -> str:
+    """Return the line of progress for the short run, with what is known before it ends."""
+    facts = []
+    if whole.has_prices:
+        monthly = RecordedCluster(Placement(whole)).hourly * HOURS_PER_MONTH
+        facts.append(f"{money(monthly, whole.prices.currency)} a month")
+    facts.append(counted(suspects.broken_workloads, "broken workload"))
+    return f"simulating some minutes of today's state ({', '.join(facts)})"
 
 
 def _with_survey(metrics: Mapping[str, float], whole: LoadedSimulation) -> dict[str, float]:
@@ -95,47 +88,40 @@ def _with_survey(metrics: Mapping[str, float], whole: LoadedSimulation) -> dict[
     return values
 
 
-def _placed_beside_pending(whole: LoadedSimulation) -> dict[str, int]:
-    """Return how many pods have a node, for each workload with pods stuck in Pending. A run may place them all."""
-    stuck = [symptom.objects[0] for symptom in read_symptoms(whole.source) if symptom.cause == "pending"]
-    node_map = read_node_map(Path(whole.source).parent) if stuck else None
+def _placed_pods(whole: LoadedSimulation, findings: Sequence[Finding]) -> dict[str, int]:
+    """Return how many pods have a node, for each workload that lacks some. The other replicas pay for no node."""
+    unplaced = (found for found in findings if has_trait(found, Trait.LACKS_NODE | Trait.REFUSED))
+    lacking = {name for found in unplaced for name in found.objects}
+    if whole.recording is None:
+        lacking.update(symptom.objects[0] for symptom in read_symptoms(whole.source) if symptom.cause == "pending")
+    node_map = read_node_map(Path(whole.source).parent) if lacking else None
     if node_map is None:
         return {}
     placed = Counter(pod.owner for pod in node_map.pods if pod.node)
-    return {name: placed[name] for name in stuck}
+    return {name: placed[name] for name in lacking}
 
 
 def _measures(
-    whole: LoadedSimulation, today: LoadedSimulation, short: RunReport, capacities: Mapping[str, Capacity]
+    whole: LoadedSimulation, suspects: Suspects, short: ShortRun | None, capacities: Mapping[str, Capacity]
 ) -> Measures:
-    cluster = RecordedCluster(Placement(whole))
-    # Within minutes, it is chance which pods lose their node. Such findings are left to the replay.
-    findings = [found for found in short.finding_details if not has_trait(found, Trait.CHURN)]
-    findings = _without_inventions(findings, whole)
-    # Replicas that are Pending or refused pay for no node.
-    unplaced = (found for found in findings if has_trait(found, Trait.LACKS_NODE | Trait.REFUSED))
-    lacking = {name for found in unplaced for name in found.objects}
-    hosts = Placement(today).hosts
-    placed = {name: hosts[name].total() for name in lacking}
-    if whole.recording is None:
-        placed |= _placed_beside_pending(whole)
-    costs = RecordedCosts(cluster, capacities, placed)
-    down = {str(symptom.evidence.get("down")) for symptom in read_symptoms(whole.source)}
-    findings += map(Fixes(today).added_to, spare_replica_findings(today, lacking | down))
+    started = suspects.started
+    findings = suspects.explained_by(short.report.finding_details) if short else []
+    explanations = short.report.explanations if short else ()
+    costs = RecordedCosts(RecordedCluster(Placement(whole)), capacities, _placed_pods(whole, findings))
     return Measures(
         schema=SCHEMA,
-        version=short.inputs.version,
-        kubernetes=short.inputs.kubernetes,
+        version=__version__,
+        kubernetes=whole.spec.kubernetes.tag,
         digest=whole.digest,
         seed=whole.spec.seed,
-        currency=short.cost.currency if short.cost else "",
+        currency=whole.prices.currency if whole.has_prices else "",
         values=_with_survey(costs.metrics(), whole),
         curves=(),
         findings=(),
-        finding_details=tuple(findings),
-        warnings=short.warnings,
-        is_estimate=short.cost is not None and short.cost.estimated,
+        finding_details=(*findings, *started.spare_replicas),
+        warnings=whole.warnings,
+        is_estimate=started.is_estimate,
         footprints=costs.footprints(),
         namespace_costs=costs.namespace_costs(),
-        explanations=short.explanations,
+        explanations=tuple(as_prediction(explanation, started.readings) for explanation in explanations),
     )

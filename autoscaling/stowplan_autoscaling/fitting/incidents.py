@@ -10,6 +10,7 @@ import numpy as np
 
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 
+from .eviction_causes import evicted_for_other_causes
 from .history import History, Series, Signal, on_grid
 from .output import quantity
 from .pod_groups import Member, groups_of
@@ -97,8 +98,9 @@ def incidents(objects: Sequence[Object], history: History | None) -> list[dict[s
                 found.setdefault((key, container), {})["throttled"] = quantity(round(share, 2))
     holders = _holders(objects, owners)
     peaks = owners.grouped([*history.of(Signal.PEAK_MEMORY), *history.of(Signal.LARGEST_MEMORY)])
+    not_for_memory = evicted_for_other_causes(objects, owners, peaks, history.start)
     for key, count in _evictions(objects, history, owners).items():
-        overuse = _overuse(holders.get(key, []), peaks.get(key, []))
+        overuse = {} if key in not_for_memory else _overuse(holders.get(key, []), peaks.get(key, []))
         found.setdefault((key, ""), {}).update(evictions=count, **overuse)
     for (key, container), entry in found.items():
         for failure, resource in (("throttled", "cpu"), ("oomKills", "memory")):

@@ -14,8 +14,10 @@ import msgspec
 import numpy as np
 
 from stowplan_autoscaling.cosim.diagnosis.snapshot_map import snapshot_map
-from stowplan_autoscaling.cosim.diagnosis.survey import started_cluster, survey_nodes
+from stowplan_autoscaling.cosim.diagnosis.survey import started_cluster
 from stowplan_autoscaling.experiment.pool_sizes import pool_sizes
+from stowplan_autoscaling.experiment.today.detectors import dump_findings
+from stowplan_autoscaling.experiment.today.started import read_cluster
 from stowplan_autoscaling.inputs.config_maps import HPA_SYNC_PERIOD
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
@@ -29,7 +31,7 @@ from stowplan_autoscaling.loading.recording import COST, NODES, SECONDS
 from stowplan_autoscaling.loading.running_schedulers import snapshot_data
 from stowplan_autoscaling.results.node_map import NODE_MAP_FILE
 from stowplan_autoscaling.results.quotes import MESSAGES_FILE
-from stowplan_autoscaling.results.survey import POOL_SIZES_FILE, SURVEY_FILE, SYMPTOMS_FILE
+from stowplan_autoscaling.results.survey import POOL_SIZES_FILE, STARTED_FILE, SURVEY_FILE, SYMPTOMS_FILE
 from stowplan_autoscaling.spec.merging import merged
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 from stowplan_autoscaling.spec.recording import Gap
@@ -71,7 +73,7 @@ from .replayed import measure_replayed
 from .rewind import no_longer_rebuilt, pinned_nodes, rewound
 from .snapshot import Object, Owners, dig, key_of
 from .startups import SANDBOX, kubelet_spec, provider_spec, recorded_starts
-from .symptoms import symptoms_of
+from .symptoms import dump_of
 from .timeline import timeline_spec
 from .trust import check_history, trimmed
 from .usage import usage_entries
@@ -80,6 +82,8 @@ from .workloads import Workload, workloads_of
 from .zones import likely_zones
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.experiment.today.dump import Dump
+    from stowplan_autoscaling.results.report import Finding
     from stowplan_autoscaling.results.review import ObjectChange
     from stowplan_autoscaling.spec.timeline import Change as Recorded
     from stowplan_scheduler.framework.handle import PluginFactory
@@ -186,6 +190,8 @@ class Settings:
     all_rows: bool = False
     keeps_placement: bool = False
     """Pods begin where they are today, as a drill needs them, and not where they were at the start of the window."""
+    keeps_load: bool = False
+    """The load is the snapshot's, and a history gives only prices and owners."""
     surveys_nodes: bool = False
     """Without a change, the directory also says what keeps each node of the snapshot."""
     asked_pods: Sequence[str] = ()
@@ -232,12 +238,13 @@ def fit(
     report("reading the snapshot", 0, 0)
     snapshot = cache(partial((snapshots or LastSnapshot()).load, spec, dict(out.files), settings))
     survey = {MESSAGES_FILE: msgspec.json.encode(messages)} if messages else {}
-    if symptoms := symptoms_of(objects, history, messages):
+    dump = dump_of(objects, history, messages)
+    if symptoms := dump_findings(dump):
         survey[SYMPTOMS_FILE] = msgspec.json.encode(symptoms)
     if settings.surveys_nodes and change is None:
         survey[POOL_SIZES_FILE] = msgspec.json.encode(pool_sizes(snapshot()))
-        survey |= _surveyed(objects, history, snapshot(), settings)
-    if history is None:
+        survey |= _surveyed(objects, history, snapshot(), settings, dump, symptoms)
+    if history is None or settings.keeps_load:
         fitted = _finished(spec | _of_present_load(objects, change, snapshot()), objects, None, out)
     else:
         # Only these inputs reach the fit, so that no other difference between two questions can make it stale.
@@ -261,14 +268,20 @@ def fit(
 
 
 def _surveyed(
-    objects: Sequence[Object], history: History | None, snapshot: LoadedSimulation, settings: Settings
+    objects: Sequence[Object],
+    history: History | None,
+    snapshot: LoadedSimulation,
+    settings: Settings,
+    dump: Dump,
+    symptoms: Sequence[Finding],
 ) -> dict[str, bytes]:
-    """Return the files that say which pods each node of the snapshot has, and what keeps it."""
+    """Return the files that say which pods each node of the snapshot has, what keeps it, and what else is found."""
     cluster = started_cluster(snapshot, taken_at(objects) or snapshot.spec.start)
     node_map = with_last_usage(snapshot_map(cluster, settings.asked_pods), objects, history)
     node_map = with_other_schedulers(node_map, objects)
-    nodes = survey_nodes(cluster, node_map)
-    return {NODE_MAP_FILE: msgspec.json.encode(node_map), SURVEY_FILE: msgspec.json.encode(nodes)}
+    nodes, started = read_cluster(cluster, node_map, dump, symptoms)
+    parts = {NODE_MAP_FILE: node_map, SURVEY_FILE: nodes, STARTED_FILE: started}
+    return {path: msgspec.json.encode(part) for path, part in parts.items()}
 
 
 def snapshot_spec(

@@ -15,11 +15,12 @@ from .report import Finding, ReportPart
 SURVEY_FILE: Final = "data/nodes.json"
 POOL_SIZES_FILE: Final = "data/pool-sizes.json"
 SYMPTOMS_FILE: Final = "data/symptoms.json"
+STARTED_FILE: Final = "data/started.json"
 NAME_FILE: Final = "data/cluster-name.txt"
 
 _Part = TypeVar("_Part", bound=ReportPart)
 
-NodeState = Literal["spare", "replaceable", "needed", "unmanaged", "not-ready"]
+NodeState = Literal["spare", "replaceable", "needed", "unmanaged", "not-ready", "leaving"]
 
 
 class NodeBlocker(ReportPart, frozen=True, kw_only=True):
@@ -108,6 +109,36 @@ class PoolSize(ReportPart, frozen=True, kw_only=True):
     needed: int
     fixed: int
     minimum: int
+
+
+class HpaReading(ReportPart, frozen=True, kw_only=True):
+    """The status of a workload's HPA. `metric` is empty unless the HPA reads a utilization, which is in percent."""
+
+    replicas: int
+    metric: str = ""
+    value: int = 0
+    target: int = 0
+
+
+class StartedCluster(ReportPart, frozen=True, kw_only=True):
+    """What the snapshot shows before any pod moves, besides its nodes and its symptoms."""
+
+    findings: tuple[Finding, ...] = ()
+    spare_replicas: tuple[Finding, ...] = ()
+    """Only an answer without a replay has these, since a replay shows the outages themselves."""
+    unsettled: tuple[str, ...] = ()
+    """The workloads and autoscalers that are not at rest, so that a run may find why."""
+    readings: dict[str, HpaReading] = {}
+    is_estimate: bool = False
+    """Whether the price of any node is an estimate."""
+
+
+def read_started(source: str) -> StartedCluster | None:
+    """Return what is stored beside a Simulation file. A question about a change, and version 0.9, store nothing."""
+    try:
+        return msgspec.json.decode((Path(source).parent / STARTED_FILE).read_bytes(), type=StartedCluster)
+    except (OSError, msgspec.DecodeError):
+        return None
 
 
 def read_survey(source: str) -> tuple[SurveyedNode, ...]:

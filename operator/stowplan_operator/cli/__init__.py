@@ -8,6 +8,9 @@ arguments cannot be used. Errors are single lines on standard error that begin w
 
 from __future__ import annotations
 
+import atexit
+import gc
+
 import click
 
 from stowplan_scheduler import __version__
@@ -73,6 +76,8 @@ def cli() -> None:
 def main() -> None:
     """Run the entry point `stowplan`."""
     ignore_lost_log()
+    # Python would otherwise search all objects of the cluster for garbage before the prompt returns.
+    atexit.register(gc.freeze)
     cli(prog_name="stowplan")
 
 

@@ -184,9 +184,8 @@ class _Driver:
     def without_replay(self, loaded: Plan, present: Present) -> ComparisonReport:
         """Return the answer about the cluster of a written Simulation, which does not run."""
         with self._listener.running(loaded, self._results) as progress:
-            progress.step("simulating some minutes of today's state", 0)
             self._present = present
-            report = self._described(loaded, present)
+            report = self._described(loaded, present, progress)
             return self._with_tried_fixes(loaded, report, progress) if report.is_complete else report
 
     def _keep_present(self, prepared: Prepared) -> None:
@@ -198,22 +197,33 @@ class _Driver:
         self._shows_present_first = self._listener.shows_early_figures and prepared.change is None and is_long
         with self._listener.loading():
             try:
-                self._present = Present.of(prepared)
+                self._present = Present.of(prepared, is_kept_long=self._question.replays)
             except InputError:
                 # A replay answers without it, and tries no fix.
                 if not self._question.replays:
                     raise
 
-    def _runs_of(self, loaded: Plan, present: Present) -> ShortRuns:
+    def _runs_of(self, loaded: Plan, present: Present, *, needs_load: bool = True) -> ShortRuns:
+        """Return the short runs. The first call decides whether they have the recorded load."""
         if self._short_runs is None:
             folder = self._lock.enter_context(TemporaryDirectory(prefix="stowplan-"))
-            self._short_runs = present.short_runs(loaded, folder, self._question.stop)
+            self._short_runs = present.short_runs(loaded, folder, self._question.stop, needs_load=needs_load)
         return self._short_runs
 
-    def _described(self, loaded: Plan, present: Present) -> ComparisonReport:
-        from stowplan_autoscaling.experiment.without_replay import describe_cluster
+    def _described(self, loaded: Plan, present: Present, progress: Progress | None = None) -> ComparisonReport:
+        """Return the answer about today. It has a short run only if a finding needs one, or for the details."""
+        from stowplan_autoscaling.experiment.today.short_run import Suspects
+        from stowplan_autoscaling.experiment.without_replay import describe_cluster, running_sentence
 
-        return describe_cluster(loaded, self._runs_of(loaded, present), present.capacities)
+        question, suspects = self._question, Suspects(loaded.first)
+        is_detailed = question.tries_small_edits or bool(question.only)
+        # The fixes for the findings of a replay are tried on the same runs.
+        runs = self._runs_of(loaded, present, needs_load=is_detailed or question.replays or suspects.need_load)
+        if not (is_detailed or suspects.need_run):
+            return describe_cluster(loaded, suspects, None, present.capacities)
+        if progress is not None:
+            progress.step(running_sentence(loaded.first, suspects), 0)
+        return describe_cluster(loaded, suspects, runs, present.capacities)
 
     def _with_tried_fixes(self, loaded: Plan, report: ComparisonReport, progress: Progress) -> ComparisonReport:
         from stowplan_autoscaling.experiment.fix_run import with_tried_fixes

@@ -22,42 +22,45 @@ from stowplan_autoscaling.inputs.errors import InputError
 from .steps import Prepared
 
 
+def _no_files(_: bool) -> dict[str, bytes]:
+    return {}
+
+
 @dataclass(frozen=True, slots=True, repr=False)
 class Present:
     """The Simulation of a history's last minutes, and the history's nodes. Both are empty without a history."""
 
-    files: Callable[[], Mapping[str, bytes]] = dict
-    """Returns the files of that Simulation. It may raise InputError."""
+    files: Callable[[bool], Mapping[str, bytes]] = _no_files
+    """Returns the files of that Simulation, with the recorded load or with the snapshot's. It may raise InputError."""
     capacities: Mapping[str, Capacity] = field(default_factory=dict)
 
     @classmethod
-    def of(cls, prepared: Prepared) -> Present:
-        """Keep the end of the history that a Simulation was written from. Raises InputError."""
+    def of(cls, prepared: Prepared, *, is_kept_long: bool = True) -> Present:
+        """Keep the end of the history that a Simulation was written from. It is fitted only when a run needs it."""
         if prepared.history is None:
             return cls()
         history, objects, change = trimmed(prepared.history, Output()), prepared.cluster.objects, prepared.change
         settings = replace(prepared.settings, surveys_nodes=False, keeps_placement=True)
         latest = history_since(history, history.end - SHORT_RUN)
-        if change is None:
-            files = _fit_latest(prepared.sources.fit, objects, latest, None, settings)
-            return cls(lambda: files, _capacities(history))
-        # Most changes need no fix, so the fit waits for one. Bytes need a fraction of the objects' memory meanwhile.
-        packed = pickle.dumps((objects, latest))
-        return cls(partial(_fit_packed, packed, change, settings))
+        capacities = _capacities(history) if change is None else {}
+        if not is_kept_long:
+            return cls(partial(_fit_latest, prepared.sources.fit, objects, latest, change, settings), capacities)
+        # Bytes need a fraction of the objects' memory while the replay runs.
+        return cls(partial(_fit_packed, pickle.dumps((objects, latest)), change, settings), capacities)
 
-    def short_runs(self, plan: Plan, folder: str, stop: Callable[[], bool]) -> ShortRuns:
+    def short_runs(self, plan: Plan, folder: str, stop: Callable[[], bool], *, needs_load: bool = True) -> ShortRuns:
         """Return the short runs of a plan's cluster, which keep their files in an empty folder."""
 
         def write_today() -> str:
-            files = self.files()
+            files = self.files(needs_load)
             return write_directory(str(Path(folder, "today")), files) if files else ""
 
-        return ShortRuns(plan, write_today, folder, stop)
+        return ShortRuns(plan, write_today, folder, stop, needs_load=needs_load)
 
 
-def _fit_packed(packed: bytes, change: Change, settings: Settings) -> dict[str, bytes]:
+def _fit_packed(packed: bytes, change: Change | None, settings: Settings, needs_load: bool) -> dict[str, bytes]:
     objects, latest = pickle.loads(packed)  # noqa: S301 - its own bytes
-    return _fit_latest(fit, objects, latest, change, settings)
+    return _fit_latest(fit, objects, latest, change, settings, needs_load)
 
 
 def _fit_latest(
@@ -66,9 +69,10 @@ def _fit_latest(
     latest: History,
     change: Change | None,
     settings: Settings,
+    needs_load: bool,
 ) -> dict[str, bytes]:
     try:
-        return fitter(objects, latest, change, settings)
+        return fitter(objects, latest, change, replace(settings, keeps_load=not needs_load))
     except InputError:
         # Those minutes have too few samples, so the load is that of the snapshot.
         return fitter(objects, None, change, settings)

@@ -148,7 +148,7 @@ def test_replicas_that_a_quota_refuses_are_a_finding(tmp_path: Path) -> None:
     )
     assert (early.workloads[0].never_made, early.findings) == (0, ())
     assert late.workloads[0].never_made == 10
-    assert late.findings[0].startswith("Deployment shop/web has 10 replicas without a pod at the end; ResourceQuota")
+    assert late.findings[0].startswith("Deployment shop/web has 10 replicas without a pod; ResourceQuota")
 
 
 @pytest.mark.slow

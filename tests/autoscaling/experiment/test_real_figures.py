@@ -82,4 +82,4 @@ def test_every_question_gives_a_pending_pod_the_duration_that_the_cluster_shows(
     del pod["spec"]["nodeName"]
     pod["metadata"]["creationTimestamp"] = YESTERDAY
     pod["status"] = {"phase": "Pending"}
-    assert "1 pod still Pending at the end, for up to 25 h" in plan(tmp_path, cluster, "--quiet", *options)
+    assert "1 pod still Pending, for up to 25 h" in plan(tmp_path, cluster, "--quiet", *options)

@@ -69,12 +69,15 @@ def test_the_message_and_the_fix_are_made_from_the_parts():
 def test_a_workload_that_is_down_says_so_first_and_has_the_command_for_its_log():
     evidence = {"detail": "container app: Error", "pods": 1, "pod": "web-0", "container": "app", "restarts": 63}
     found = finding("broken-in-snapshot", OBJECTS[:1], cause="crash", down=OBJECTS[0], lasted=14400, **evidence)
-    quote = ClusterQuote(text="Liveness probe failed", count=190, age_seconds=120)
+    quote = ClusterQuote(text="Liveness probe failed", reason="Unhealthy", count=190, age_seconds=120)
     card = finding_card(replace(found, quote=quote))
     assert card.title == "Deployment shop/web has had no ready pod for 4 h"
-    assert [line.label for line in card.lines] == ["Why", "Cluster", "Next"]
+    assert [line.label for line in card.lines] == ["Why", "Events", "", "Next"]
     assert "restarted 63 times" in card.lines[0].text
-    assert card.lines[1].text == '"Liveness probe failed" (190 times, last 2 min before the snapshot)'
+    assert [line.text for line in card.lines[1:3]] == [
+        "Unhealthy (190 times, latest 2 min ago)",
+        '"Liveness probe failed"',
+    ]
     assert [line.label for line in card.public_lines] == ["Why", "Next"]
     assert card.command == "kubectl logs -n shop web-0 -c app --previous"
 

@@ -1,4 +1,4 @@
-"""Today's state is fitted at once for an answer about a cluster, and only for a fix in an answer about a change."""
+"""Today's state is fitted only when a run needs it."""
 
 import pytest
 
@@ -32,5 +32,5 @@ def test_a_change_fits_the_last_ten_minutes_only_when_a_fix_needs_them(monkeypat
     today = present.Present.of(prepared)
     assert windows == []
     settings = Settings(catalog=cluster.catalog, keeps_placement=True)
-    assert today.files() == fit(cluster.objects, history_since(history, history.end - 600), change, settings)
+    assert today.files(True) == fit(cluster.objects, history_since(history, history.end - 600), change, settings)
     assert windows == [600]

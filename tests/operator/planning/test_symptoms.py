@@ -127,7 +127,7 @@ def test_a_failing_hpa_names_the_sidecar_without_a_request():
 @pytest.mark.slow
 def test_a_symptom_comes_before_the_cost_and_no_change_is_said_to_fix_it(tmp_path):
     text = plan(tmp_path, pending(shop()), "--quiet")
-    assert "Something is wrong with shop/web. This cluster costs" in text
+    assert text.index("Deployment shop/web has 1 pod stuck in Pending.") < text.index("This cluster costs")
     assert "1. Deployment shop/web has 1 pod stuck in Pending" in text
     text = plan(tmp_path, pending(shop()), "--set", "hpa/web:max=12")
     assert "Deployment shop/web has 1 pod stuck in Pending" in text.partition("Already a problem")[2]

@@ -92,12 +92,8 @@ class Diagnosis:
         prices = FindingCost() if cost is None else FindingCost(currency=cost.currency, is_estimate=cost.estimated)
         what_if = self._check() if report.complete else None
         if what_if is not None:
-            found += [*concentrations(what_if, self._real), *broken_spreads(what_if)]
-            found += [*node_overheads(what_if), *groups_at_maximum(self._assembly, what_if)]
-            found += [
-                *self._choices.oversized(what_if, prices),
-                *inert_settings(self._assembly, [rules for *_, rules in self._hpas(report)]),
-            ]
+            found += [*self._of_placement(what_if, prices), *groups_at_maximum(self._assembly, what_if)]
+            found += inert_settings(self._assembly, [rules for *_, rules in self._hpas(report)])
         found += [
             *self._kept.charges.findings(prices, self._real),
             *self._losses,
@@ -109,15 +105,39 @@ class Diagnosis:
         if (recording := self._world.spec.recording) is not None:
             found += recorded_findings(unrepaired(recording.incidents, self._world.simulation, report))
         found += list(self._other_failures(report, found))
-        fixes = FixTrial(self._reasons.placement, what_if).fixes
-        found = sorted(self._reasons.completed(found, report), key=rank)
-        found = [self._worded(fixes.added_to(self._involving(one))) for one in found]
+        found = self._with_fixes(sorted(self._reasons.completed(found, report), key=rank), what_if)
         recorded = {str(entry.target) for entry in self._world.spec.demand if entry.usage is not None}
         return [
             merged([replace(each, evidence={**each.evidence, "unit": USAGE_UNIT})])
             if each.cost.unserved and recorded.intersection(each.objects)
             else each
             for each in found
+        ]
+
+    def placement_findings(self, prices: FindingCost) -> list[Finding]:
+        """Return the findings about where the pods are at this moment, with their fixes. They need no run."""
+        what_if = WhatIf(self._world, self._assembly.book, self._assembly.stores)
+        return self._with_fixes([*self._of_placement(what_if, prices), *self._losses_in(what_if)], what_if)
+
+    def setting_findings(self) -> list[Finding]:
+        """Return the findings about settings, with their fixes. KEDA must have had the time to create its HPAs."""
+        world, scaled = self._world, scaled_objects(self._world)
+        hpas = sorted(world.server.all("HorizontalPodAutoscaler").items())
+        rules = [ReplicaRules(world, hpa, scaled.get(key)) for key, hpa in hpas]
+        return self._with_fixes([*inert_settings(self._assembly, rules), *vertical_findings(world)], None)
+
+    def _with_fixes(self, found: Sequence[Finding], what_if: WhatIf | None) -> list[Finding]:
+        if not found:
+            return []
+        fixes = FixTrial(self._reasons.placement, what_if).fixes
+        return [self._worded(fixes.added_to(self._involving(one))) for one in found]
+
+    def _of_placement(self, what_if: WhatIf, prices: FindingCost) -> list[Finding]:
+        return [
+            *concentrations(what_if, self._real),
+            *broken_spreads(what_if),
+            *node_overheads(what_if),
+            *self._choices.oversized(what_if, prices),
         ]
 
     def _involving(self, found: Finding) -> Finding:
@@ -149,14 +169,16 @@ class Diagnosis:
         requested = sum(count.cpu for count in assembly.book.nodes.values())
         if requested > _GROWTH * self._requested:
             self._requested = requested
-            working = [pool for pool in world.simulation.pools if pool.name not in world.simulation.failing_pools]
-            pools = [] if rules is None else working
-            provided = {
-                name for gap in world.simulation.gaps if gap.code == "nodes-on-demand" for name in gap.workloads
-            }
-            found = losses(what_if, pools, self._sizes, self._real)
-            self._losses = [loss for loss in found if not provided.issuperset(loss.objects)]
+            self._losses = self._losses_in(what_if)
         return what_if
+
+    def _losses_in(self, what_if: WhatIf) -> list[Finding]:
+        simulation = self._world.simulation
+        working = [pool for pool in simulation.pools if pool.name not in simulation.failing_pools]
+        pools = [] if rules_of(self._assembly, what_if) is None else working
+        provided = {name for gap in simulation.gaps if gap.code == "nodes-on-demand" for name in gap.workloads}
+        found = losses(what_if, pools, self._sizes, self._real)
+        return [loss for loss in found if not provided.issuperset(loss.objects)]
 
     def _hpas(self, report: RunReport) -> Iterator[tuple[HorizontalPodAutoscaler, AutoscalerReport, ReplicaRules]]:
         scaled = scaled_objects(self._world)

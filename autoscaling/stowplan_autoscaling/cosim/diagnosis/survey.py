@@ -1,4 +1,4 @@
-"""Find what keeps each node of a snapshot, before any simulated autoscaler has changed the cluster."""
+"""Survey a snapshot before any pod has moved: where its pods are, and what keeps each node."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from stowplan_autoscaling.results.survey import SurveyedNode
 from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
 
 from .blockers import USUAL_TIMER, rules_of
+from .diagnosis import Diagnosis
 from .kept_nodes import HOURS_A_MONTH, DrainRound, is_timer
 from .node_ages import NodeAges
 from .sizes import Sizes
@@ -26,28 +27,45 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.assembly import Assembly
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.results.node_map import NodeMap
+    from stowplan_autoscaling.results.report import Finding, FindingCost
     from stowplan_autoscaling.supply.machines import Machine
 
 _WARM_UP: Final = 5 * SECOND
 """In this time, budgets get their status and the node autoscaler sees the cluster."""
+_ANY_BURST: Final = 1_000_000
+"""The controllers get this burst, so that no budget waits for its status behind a rate limit."""
 
 
 def started_cluster(snapshot: LoadedSimulation, taken: int) -> Assembly:
     """Return a snapshot before its first event. `taken` is its time, which decides the budgets that apply."""
     # No autoscaler removes a node while the cluster settles.
-    spec = snapshot.spec.model_copy(update={"start": taken + MINUTE, "settle": MINUTE})
+    controllers = snapshot.spec.controllers.model_copy(update={"client_burst": _ANY_BURST})
+    spec = snapshot.spec.model_copy(update={"start": taken + MINUTE, "settle": MINUTE, "controllers": controllers})
     settling = replace(snapshot, simulation=snapshot.simulation.model_copy(update={"spec": spec}))
     assembly = Run(settling, None, None, NullSink()).assembly
     assembly.start()
     return assembly
 
 
-def survey_nodes(assembly: Assembly, node_map: NodeMap) -> list[SurveyedNode]:
-    """Return the nodes of the map of a `started_cluster`, which this runs for some seconds."""
+def survey(assembly: Assembly, node_map: NodeMap, prices: FindingCost) -> tuple[list[SurveyedNode], list[Finding]]:
+    """Return the nodes of the map of a `started_cluster`, and its findings. This runs it for some seconds."""
+    diagnosis = Diagnosis(assembly)
+    findings = diagnosis.placement_findings(prices)
+    assembly.kernel.run(assembly.kernel.now + _WARM_UP)
+    findings += diagnosis.setting_findings()
+    given = assembly.world.simulation.of("Node")
+    deleted = {node.name for node in given if node.value["metadata"].get("deletionTimestamp")}
+    nodes = [
+        msgspec.structs.replace(node, state="leaving", blockers=(), saving=0.0) if node.name in deleted else node
+        for node in _nodes(assembly, node_map)
+    ]
+    return nodes, findings
+
+
+def _nodes(assembly: Assembly, node_map: NodeMap) -> list[SurveyedNode]:
     nodes = _described(node_map)
     if assembly.provider is None:
         return nodes
-    assembly.kernel.run(assembly.kernel.now + _WARM_UP)
     if isinstance(assembly.supply, KarpenterLoop):
         _end_short_timers(assembly.supply, assembly.provider.machines, assembly.kernel.now)
     what_if = WhatIf(assembly.world, assembly.book, assembly.stores)

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
+from itertools import product
 
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.dump_fields import Object, controller_key, key_of, seconds_of
-from stowplan_autoscaling.loading.owners import dig
+from stowplan_autoscaling.loading.dump_fields import Object, controller_key, key_of, seconds_of, target_key
+from stowplan_autoscaling.loading.owners import at, dig, entries
 from stowplan_autoscaling.results.quotes import ClusterMessage
 from stowplan_autoscaling.results.supply_findings import STUCK
 
@@ -25,7 +26,7 @@ class Dump:
         now: float | None,
         top_owner: Callable[[Key], Key],
     ) -> None:
-        self.now = now
+        self.now, self.top_owner = now, top_owner
         self.objects = [value for value in objects if not dig(value, "metadata", "deletionTimestamp")]
         self.deleted = [value for value in objects if dig(value, "metadata", "deletionTimestamp")]
         """The objects that are being deleted. They are not among `objects`."""
@@ -52,6 +53,16 @@ class Dump:
     def live_pods(self, workload: Key) -> list[Object]:
         """Return the pods of a workload that have not ended."""
         return [pod for pod in self.pods.get(workload, ()) if dig(pod, "status", "phase") in ("Pending", "Running")]
+
+    def missing_request(self, hpa: Object) -> str:
+        """Name a container that lacks a request which an HPA needs. Only pods show injected sidecars."""
+        metrics = (at(metric, "resource") for metric in entries(at(hpa, "spec"), "metrics"))
+        resources = [str(metric.get("name")) for metric in metrics if dig(metric, "target", "type") == "Utilization"]
+        for resource, pod in product(resources, self.pods.get(target_key(hpa), ())):
+            for container in entries(at(pod, "spec"), "containers"):
+                if not any(resource in at(part, "resources", "requests") for part in (pod["spec"], container)):
+                    return f"the container {container.get('name')} has no {resource} request"
+        return ""
 
     def messages_of(self, value: Object) -> Sequence[ClusterMessage]:
         """Return the messages about an object itself."""

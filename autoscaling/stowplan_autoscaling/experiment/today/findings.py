@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import asdict
@@ -15,13 +13,12 @@ from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.edits import Fixes
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.findings.wording import has_trait
-from stowplan_autoscaling.results.kept_charges import KeptCharges, KeptNode
-from stowplan_autoscaling.results.node_map import read_node_map
 from stowplan_autoscaling.results.quotes import read_messages
 from stowplan_autoscaling.results.report import FindingCost
-from stowplan_autoscaling.results.survey import read_survey, read_symptoms
+from stowplan_autoscaling.results.survey import read_started, read_survey, read_symptoms
 
-from .idle_autoscaler import is_idle_autoscaler, nodes_of_today, with_missing_scale_up
+from .idle_autoscaler import is_idle_autoscaler, with_missing_scale_up
+from .kept_nodes import kept_node_findings
 from .merging import one_for_each_fault, restated
 from .quoting import with_quotes
 from .recorded_hpas import recorded_hpa_findings
@@ -41,37 +38,23 @@ def findings_of_today(of_runs: Sequence[Finding], plan: Plan, runs: Mapping[int,
     symptoms = [
         with_missing_scale_up(found, first_run.explanations, messages) for found in read_symptoms(plan.whole.source)
     ]
-    kept: list[report.Finding] = []
     if len(plan.candidates) == 1:
         # No candidate has these findings, so every change would seem to fix them.
         symptoms = [*recorded_hpa_findings(plan.first), *symptoms]
-        kept = list(_kept_nodes(plan, first_run))
-        of_runs = list(_beside_survey(of_runs, kept, symptoms, plan))
-    if not symptoms and not kept:
-        return with_quotes(of_runs, plan)
-    fixes = Fixes(plan.first)
-
-    def completed(found: report.Finding) -> Finding:
-        fixed = fixes.added_to(found)
-        return Finding(**asdict(fixed), text=sentence(fixed), seeds=plan.seeds)
-
-    if kept:
-        of_runs = sorted([*of_runs, *map(completed, kept)], key=rank)
-    return with_quotes(one_for_each_fault(list(map(completed, symptoms)), of_runs), plan)
+        kept = kept_node_findings(plan, FindingCost(currency=first_run.currency, is_estimate=first_run.is_estimate))
+        started = read_started(plan.source)
+        if started is not None:
+            of_runs = [found for found in of_runs if not has_trait(found, Trait.OF_ONE_MOMENT)]
+        surveyed = [_stated(found, plan) for found in (*kept, *(started.findings if started else ()))]
+        of_runs = sorted([*_beside_survey(of_runs, kept, symptoms, plan), *surveyed], key=rank)
+    if symptoms:
+        fixes = Fixes(plan.first)
+        of_runs = one_for_each_fault([_stated(fixes.added_to(found), plan) for found in symptoms], of_runs)
+    return with_quotes(of_runs, plan)
 
 
-def _kept_nodes(plan: Plan, run: Measures) -> Iterator[report.Finding]:
-    """Yield a finding for each cause that keeps nodes of the survey, with their price of today."""
-    nodes = [node for node in nodes_of_today(plan) if node.saving and node.blockers]
-    node_map = read_node_map(Path(plan.source).parent) if nodes else None
-    owners: dict[str, set[str]] = defaultdict(set)
-    for pod in node_map.pods if node_map else ():
-        if not pod.belongs_to_node:
-            owners[pod.node].add(pod.owner)
-    charges = KeptCharges()
-    charges.add(KeptNode(node.name, node.saving, node.blockers, owners[node.name]) for node in nodes)
-    prices = FindingCost(currency=run.currency, is_estimate=run.is_estimate)
-    return charges.findings(prices, {node.name for node in nodes})
+def _stated(found: report.Finding, plan: Plan) -> Finding:
+    return Finding(**asdict(found), text=sentence(found), seeds=plan.seeds)
 
 
 def _beside_survey(

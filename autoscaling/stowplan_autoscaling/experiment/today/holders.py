@@ -15,6 +15,7 @@ from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.report import Finding
 
 from .dump import Dump
+from .unsettled import is_below_target
 
 Pods = Mapping[Key, Sequence[Object]]
 """The pods of a snapshot, by workload."""
@@ -69,22 +70,7 @@ def selector_sharer(hpa: Object, dump: Dump) -> Key | None:
         if workload != target and workload.namespace == target.namespace
         if selects(selector, at(pod, "metadata", "labels"))
     )
-    return matched.most_common(1)[0][0] if matched and _is_below_target(hpa) else None
-
-
-def _is_below_target(hpa: Object) -> bool:
-    """Return whether no utilization in an HPA's status is above its target, and it has no other kind of metric."""
-    readings = {
-        dig(metric, "resource", "name"): dig(metric, "resource", "current", "averageUtilization")
-        for metric in entries(at(hpa, "status"), "currentMetrics")
-    }
-    metrics = entries(at(hpa, "spec"), "metrics")
-    for metric in metrics:
-        reading = readings.get(dig(metric, "resource", "name"))
-        target = dig(metric, "resource", "target", "averageUtilization")
-        if not isinstance(reading, int) or not isinstance(target, int) or reading > target:
-            return False
-    return bool(metrics)
+    return matched.most_common(1)[0][0] if matched and is_below_target(hpa) else None
 
 
 def _running(pods: Pods) -> Iterator[tuple[Key, Object]]:

@@ -8,7 +8,7 @@ from msgspec.structs import asdict, replace
 
 from stowplan_autoscaling.experiment.comparison import Finding
 from stowplan_autoscaling.results import report
-from stowplan_autoscaling.results.findings import merged, sentence
+from stowplan_autoscaling.results.findings import is_broken, merged, sentence
 from stowplan_autoscaling.results.findings.causes import faults
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import all_codes, has_trait
@@ -39,6 +39,36 @@ def one_for_each_fault(read: Sequence[Finding], simulated: Sequence[Finding]) ->
         _with_facts(found, [shown[subject] for subject in _subjects(found) if subject in shown]) for found in simulated
     ]
     return [*(found for found in read if caused.isdisjoint(_subjects(found))), *with_facts]
+
+
+def one_for_each_object(findings: Sequence[Finding]) -> list[Finding]:
+    """Return the findings with each further fault of a broken object told under its first, unless both have edits."""
+    kept: list[Finding] = []
+    places: dict[tuple[str, ...], int] = {}
+    for found in findings:
+        place = places.setdefault(found.objects, len(kept)) if is_urgent(found) and found.title else len(kept)
+        if place == len(kept) or (found.edits and kept[place].edits):
+            kept.append(found)
+            continue
+        first = kept[place]
+        lead = found if found.edits or not first.fix else first
+        quoting = first if first.quote else found
+        kept[place] = replace(
+            lead,
+            title=first.title,
+            where=first.where,
+            why=tuple(dict.fromkeys((*first.why, f"{found.title}.", *found.why))),
+            evidence=found.evidence | first.evidence if lead is first else first.evidence | found.evidence,
+            quote=quoting.quote,
+            further_quotes=quoting.further_quotes,
+            text=first.text,
+        )
+    return kept
+
+
+def is_urgent(found: Finding) -> bool:
+    """Return whether a finding is about something that does not work today, and that most clusters do not have."""
+    return is_broken(found) and not has_trait(found, Trait.COMMON)
 
 
 def _subjects(found: Finding) -> list[tuple[str, str]]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator
-from itertools import product
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.inputs.keys import Key
@@ -218,7 +217,7 @@ class _Statuses:
             is_pinned = bad.cause == "at-max" and spec.get("minReplicas", 1) == spec.get("maxReplicas")
             since = condition.get("lastTransitionTime")
             if not is_pinned and self._dump.has_lasted(since):
-                if reason == "FailedGetResourceMetric" and (missing := self._missing_request(value)):
+                if reason == "FailedGetResourceMetric" and (missing := self._dump.missing_request(value)):
                     return _Symptom("no-request", missing, since)
                 if bad.cause == "at-max" and (sharer := selector_sharer(value, self._dump)):
                     return _Symptom("shared-selector", since=since, by=str(sharer))
@@ -239,16 +238,6 @@ class _Statuses:
         wanted = {"StatefulSet": dig(workload, "spec", "replicas"), "DaemonSet": status.get("desiredNumberScheduled")}
         count = wanted.get(key.kind)
         return isinstance(count, int) and len(self._dump.pods.get(key, ())) < count
-
-    def _missing_request(self, hpa: Object) -> str:
-        """Name a container that lacks a request which an HPA needs. Only pods show injected sidecars."""
-        metrics = (at(metric, "resource") for metric in entries(at(hpa, "spec"), "metrics"))
-        resources = [str(metric.get("name")) for metric in metrics if dig(metric, "target", "type") == "Utilization"]
-        for resource, pod in product(resources, self._dump.pods.get(target_key(hpa), ())):
-            for container in entries(at(pod, "spec"), "containers"):
-                if not any(resource in at(part, "resources", "requests") for part in (pod["spec"], container)):
-                    return f"the container {container.get('name')} has no {resource} request"
-        return ""
 
     def _is_left_cordoned(self, node: Object) -> bool:
         """Return whether a node has been cordoned for long, and not by an autoscaler that is removing it."""

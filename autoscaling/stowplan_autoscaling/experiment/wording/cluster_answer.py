@@ -7,21 +7,20 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-import msgspec
-
 from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, FindingCard, FindingList, Listing, Paragraph
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding
 from stowplan_autoscaling.experiment.idle_requests import IDLE_REQUESTS
-from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.results.findings.templates import named
+from stowplan_autoscaling.experiment.today.merging import is_urgent, one_for_each_object
+from stowplan_autoscaling.results.findings import is_broken
+from stowplan_autoscaling.results.findings.templates import capitalized
 from stowplan_autoscaling.results.findings.wording import brief_of
-from stowplan_autoscaling.spec.errors import some_of
 
 from . import cost_tables, counted, money, parts, seconds
 from .asked import asked_blocks, asked_sentences
+from .cluster_headline import broken_headline
 from .explanations import cluster_explanations
 from .finding_cards import Patches, edit_command, finding_card
-from .finding_order import CARDS, cluster_findings, is_small, is_urgent, without_risks_of_the_broken
+from .finding_order import CARDS, cluster_findings, is_small, without_risks_of_the_broken
 from .jobs import job_sentence
 from .narrowing import selection_sentence
 from .nodes import node_table, pool_size_table, pool_table
@@ -50,22 +49,33 @@ def cluster_answer(
     details: bool = False,
 ) -> Answer:
     """Return the answer. `options` name the cluster and its history, and each suggested command repeats them."""
-    findings = _one_for_each_object(without_risks_of_the_broken(cluster_findings(report)))
-    is_broken = any(map(is_urgent, findings))
+    findings = one_for_each_object(without_risks_of_the_broken(cluster_findings(report)))
+    broken = [found for found in findings if is_urgent(found)]
+    # While a workload is down, the money gets one line.
+    is_brief = any("down" in found.evidence for found in broken) and not (details or report.only)
     cost, other_cost = _cost_sentences(report)
-    sentences = (
-        *asked_sentences(report),
-        _broken_sentence(findings),
-        cost,
-        selection_sentence(report),
-        parts.poor_replay(report.backtest),
+    money_sentences = [cost, selection_sentence(report)]
+    problems = _finding_blocks(
+        report, findings, options, patches or {}, is_whole=details or bool(report.only), is_brief=is_brief
     )
-    problems = _finding_blocks(report, findings, options, patches or {}, is_whole=details or bool(report.only))
-    money_table, why = cost_tables.money_table(report), cluster_explanations(report)
+    money_table, pools, why = cost_tables.money_table(report), pool_table(report), cluster_explanations(report)
+    if is_brief:
+        money_table, pools = replace(money_table, is_folded=True), replace(pools, is_folded=True)
+    if broken:
+        headline = Paragraph(
+            " ".join([*asked_sentences(report), broken_headline(broken)]), "headline", badge=Cell("broken", "bad")
+        )
+        body = [*problems, Paragraph(" ".join(filter(None, money_sentences)), is_apart=True), money_table, why]
+    else:
+        is_fine = not report.only and not any(map(is_broken, findings))
+        sentences = [*asked_sentences(report), "Nothing is broken." if is_fine else "", *money_sentences]
+        headline = Paragraph(" ".join(filter(None, sentences)), "headline")
+        body = [money_table, why, *problems]
     checked, further = _checked(report)
     fullness = "" if report.only else _fullness(report)
-    if money_table.rows and _has_history(report):
-        # The split of the money says the same.
+    further.append(other_cost)
+    if is_brief or (money_table.rows and _has_history(report)):
+        # The split of the money says the same, or a workload that is down matters more.
         further.insert(0, fullness)
         fullness = ""
     usage = (fullness, _gpus(report), job_sentence(report.candidates[0]))
@@ -73,13 +83,13 @@ def cluster_answer(
     asks_who_pays = bool(report.only or (allocation and allocation.label))
     blocks: list[Block] = [
         parts.incomplete(report),
-        Paragraph(" ".join(filter(None, sentences)), "headline", badge=Cell("broken", "bad") if is_broken else None),
+        headline,
         *asked_blocks(report),
-        *([*problems, money_table, why] if is_broken else [money_table, why, *problems]),
-        pool_table(report),
+        *body,
+        pools,
         Paragraph(" ".join(filter(None, usage)), is_apart=True),
         *(cost_tables.who_pays(report) if with_costs and asks_who_pays and not details else ()),
-        Listing("Checked", list(filter(None, [other_cost, *checked]))),
+        Listing("Not certain", list(filter(None, [parts.poor_replay(report.backtest), *checked]))),
         Listing("Further assumptions", list(filter(None, further)), is_folded=True),
         pool_size_table(report),
         node_table(report),
@@ -92,25 +102,6 @@ def cluster_answer(
 
 
 # ---- the headline ----------------------------------------------------------------------------------------------------
-
-
-def _broken_sentence(findings: Sequence[Finding]) -> str:
-    """Name the objects that do not work today, or return "" if all do."""
-    broken = [found for found in findings if found.objects and is_urgent(found)]
-    down = list(dict.fromkeys(str(found.evidence["down"]) for found in broken if "down" in found.evidence))
-    # An autoscaler usually has the name of its workload.
-    names = list(dict.fromkeys(_short_name(found.objects[0]) for found in broken))
-    if not down:
-        return f"Something is wrong with {some_of(names, 2)}." if names else ""
-    text = f"{named(down)} {'is' if len(down) == 1 else 'are'} down"
-    if others := len(set(names) - set(map(_short_name, down))):
-        text += f", and {counted(others, 'other object')} {'has' if others == 1 else 'have'} a fault"
-    return f"{text}."
-
-
-def _short_name(name: str) -> str:
-    key = Key.parse(name)
-    return key.path if key.namespace else name
 
 
 def _cost_sentences(report: ComparisonReport) -> tuple[str, str]:
@@ -133,37 +124,22 @@ def _cost_sentences(report: ComparisonReport) -> tuple[str, str]:
     if today is None or not _has_history(report) or abs(today - mean) <= _SAME_COST * mean:
         return f"{start} {money(mean, report.currency)} a month, on {nodes}.", " ".join(others)
     others.append(f"The snapshot has {nodes}, at {money(today, report.currency)} a month.")
-    return f"{start} {money(mean, report.currency)} a month on average.", " ".join(others)
+    return f"{start} {money(mean, report.currency)} a month, on average over {seconds(report.duration)}.", " ".join(
+        others
+    )
 
 
 # ---- findings --------------------------------------------------------------------------------------------------------
 
 
-def _one_for_each_object(findings: Sequence[Finding]) -> list[Finding]:
-    """Return the findings with each further fault of a broken object told under its first, unless both have edits."""
-    kept: list[Finding] = []
-    places: dict[tuple[str, ...], int] = {}
-    for found in findings:
-        place = places.setdefault(found.objects, len(kept)) if is_urgent(found) and found.title else len(kept)
-        if place == len(kept) or (found.edits and kept[place].edits):
-            kept.append(found)
-            continue
-        first = kept[place]
-        lead = found if found.edits or not first.fix else first
-        kept[place] = msgspec.structs.replace(
-            lead,
-            title=first.title,
-            where=first.where,
-            why=tuple(dict.fromkeys((*first.why, f"{found.title}.", *found.why))),
-            evidence=found.evidence | first.evidence if lead is first else first.evidence | found.evidence,
-            quote=first.quote or found.quote,
-            text=first.text,
-        )
-    return kept
-
-
 def _finding_blocks(
-    report: ComparisonReport, findings: Sequence[Finding], options: Sequence[str], patches: Patches, *, is_whole: bool
+    report: ComparisonReport,
+    findings: Sequence[Finding],
+    options: Sequence[str],
+    patches: Patches,
+    *,
+    is_whole: bool,
+    is_brief: bool,
 ) -> list[Block]:
     """Return the findings that matter most as cards, and a line for each of the others."""
 
@@ -174,17 +150,32 @@ def _finding_blocks(
         return shown
 
     if not findings:
-        return [Paragraph("There are no findings.", is_apart=True)]
+        return [Paragraph("There are no findings.", is_apart=True), Listing("", _waiting_nodes(report))]
     if is_whole:
         return [FindingList(list(map(card, findings)), most=CARDS + 1)]
-    count = min(sum(not is_small(found, report) for found in findings), CARDS)
+    if is_brief:
+        findings = sorted(findings, key=lambda found: not is_urgent(found))
+        count = min(sum(map(is_urgent, findings)), CARDS)
+    else:
+        count = min(sum(not is_small(found, report) for found in findings), CARDS)
     rest = findings[count:]
     title = "Smaller findings" if all(is_small(found, report) for found in rest) else "More findings"
     return [
         FindingList(list(map(card, findings[:count]))),
-        Listing(title, [brief_of(found) or found.text for found in rest], most=_BRIEFS, least=3),
+        Listing(
+            title, [*(brief_of(found) or found.text for found in rest), *_waiting_nodes(report)], most=_BRIEFS, least=3
+        ),
         FindingList(list(map(card, rest)), title=f"{title}, in full", is_folded=True, first_number=count + 1),
     ]
+
+
+def _waiting_nodes(report: ComparisonReport) -> list[str]:
+    """Return the line about the nodes that could go and that no finding counts, if there are any."""
+    count = sum(node.state == "spare" and not node.blockers for node in report.nodes)
+    if not count or report.only:
+        return []
+    nodes, them = capitalized(counted(count, "node")), "it" if count == 1 else "them"
+    return [f"{nodes} could go, and only the autoscaler's usual timers keep {them}."]
 
 
 # ---- how the figures were made ---------------------------------------------------------------------------------------
@@ -192,7 +183,7 @@ def _finding_blocks(
 
 def _checked(report: ComparisonReport) -> tuple[list[str], list[str]]:
     """Return the sentences on how the figures were made: those for the screen, and those for the details."""
-    shown, further = list(_method(report)), []
+    shown, further = list[str](), list(_method(report))
     coverage = report.coverage
     (shown if coverage and coverage.gaps else further).extend(parts.coverage_lines(coverage))
     for note in parts.notes_of(report):
@@ -200,6 +191,8 @@ def _checked(report: ComparisonReport) -> tuple[list[str], list[str]]:
         if note.code == "missing-series" and coverage is not None:
             count = len(coverage.load.missing_series)
             shown.append(f"The history lacks {count:,} series. --details names them, and what they would show.")
+    if report.backtest is not None and report.backtest.missed_waits:
+        shown.append(parts.backtest_sentence(report.backtest))
     if not report.scope.is_replayed:
         shown.append("Run `stowplan plan` without --no-replay to also find outages and node churn.")
     return shown, further

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from stowplan_autoscaling.answers.blocks import FindingCard, LabelledLine
 from stowplan_autoscaling.experiment import comparison
@@ -24,7 +24,7 @@ def finding_card(found: Finding, command: str = "", *, seeds: int = 0) -> Findin
         why.append(f"This happened in {len(found.seeds)} of {seeds} seeds.")
     lines = [LabelledLine("Where", found.where), LabelledLine("Why", " ".join(why))]
     if found.quote is not None:
-        lines.append(LabelledLine("Cluster", quoted(found.quote), is_private=True))
+        lines += _quote_lines([found.quote, *found.further_quotes])
     if action := found.action or action_of(found):
         lines.append(LabelledLine(action.label, action.text))
         command = command if found.edits else action.command
@@ -42,14 +42,26 @@ def finding_card(found: Finding, command: str = "", *, seeds: int = 0) -> Findin
     )
 
 
-def quoted(quote: ClusterQuote) -> str:
-    """Return the cluster's words, with how often and when it said them."""
+def _quote_lines(quotes: Sequence[ClusterQuote]) -> Iterator[LabelledLine]:
+    """Yield two lines for each quote: its reason with its count and age, and the cluster's words."""
+    previous = ""
+    for quote in quotes:
+        label = "Status" if quote.is_status else "Events"
+        yield LabelledLine("" if label == previous else label, _heading(quote), is_private=True)
+        if quote.text:
+            yield LabelledLine("", f'"{quote.text}"', is_private=True)
+        previous = label
+
+
+def _heading(quote: ClusterQuote) -> str:
     facts = [f"{quote.count:,} times"] if quote.count > 1 else []
     if quote.age_seconds is not None:
-        ago = f"{seconds(max(round(quote.age_seconds), 0))} before the snapshot"
-        facts.append(f"last {ago}" if facts else ago)
-    text = f'"{quote.text}"' if quote.text else quote.reason
-    return f"{text} ({', '.join(facts)})" if text and facts else text
+        ago = f"{seconds(max(round(quote.age_seconds), 0))} ago"
+        facts.append(f"latest {ago}" if facts else ago)
+    if quote.source:
+        facts.append(f"from {quote.source}")
+    reason = quote.reason or "Message"
+    return f"{reason} ({', '.join(facts)})" if facts else reason
 
 
 def edit_command(found: Finding, options: Sequence[str], patches: Patches | None = None) -> str:

@@ -8,6 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding
+from stowplan_autoscaling.experiment.today.merging import is_urgent
 from stowplan_autoscaling.results.findings import is_broken, merged, rank, top
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM_CODES
@@ -19,11 +20,6 @@ CARDS: Final = 4
 """A screen has room for this many whole findings."""
 _SMALL_SHARE: Final = 0.02
 _RISKS: Final = Trait.RISK | Trait.RISK_OF_LOSS
-
-
-def is_urgent(found: Finding) -> bool:
-    """Return whether a finding is about something that does not work today, and that most clusters do not have."""
-    return is_broken(found) and not has_trait(found, Trait.COMMON)
 
 
 def is_small(found: Finding, report: ComparisonReport) -> bool:

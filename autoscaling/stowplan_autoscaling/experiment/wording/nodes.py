@@ -38,6 +38,7 @@ _STATES: Final[dict[NodeState, str]] = {
     "needed": "its pods fit on no other node that stays",
     "unmanaged": "no node autoscaler manages it",
     "not-ready": "it is NotReady",
+    "leaving": "its deletion has not finished",
 }
 """What keeps a node without a blocker, in the order of the table."""
 
@@ -61,9 +62,9 @@ def pool_table(report: ComparisonReport) -> Table:
     """Return the nodes, the cost and the requests of each pool. It is folded if the question is about some objects."""
     pools = surveyed_pools(report.nodes)
     has_prices = any(pool.monthly is not None for pool in pools)
-    columns = [Column("Pool", "name", longest=30), Column("Nodes", "figure"), Column("Could go", "figure")]
+    columns = [Column("Pool", "name", longest=30), Column("Nodes now", "figure"), Column("Could go", "figure")]
     if has_prices:
-        columns.append(Column(f"{report.currency} a month".strip(), "figure"))
+        columns.append(Column(f"{report.currency} a month now".strip(), "figure"))
     columns.append(Column("CPU requested", "figure"))
     rows = []
     for pool in pools:

@@ -80,7 +80,7 @@ CODES: Final[Mapping[str, Code]] = {
     ),
     "pods-pending": Code(
         when="Pods have been without a node for ten minutes or more at the end of the run.",
-        title="{object} has {pods:pod} still Pending at the end, for up to {longest:duration}",
+        title="{object} has {pods:pod} still Pending, for up to {longest:duration}",
         why=("{detail:the scheduler says: %}",),
         traits=Trait.LACKS_NODE | Trait.LIMITS_GROWTH | Trait.NORMAL_FOR_PLACEHOLDERS,
         fault=faults.NO_NODE,
@@ -94,7 +94,7 @@ CODES: Final[Mapping[str, Code]] = {
     ),
     "replicas-not-created": Code(
         when="Replicas have been without a pod for ten minutes or more at the end of the run.",
-        title="{object} has {replicas:replica} without a pod at the end",
+        title="{object} has {replicas:replica} without a pod",
         why=("{detail:the API server says: %}",),
         traits=Trait.REFUSED | Trait.LIMITS_GROWTH,
         fault=faults.NOT_CREATED,
@@ -268,6 +268,7 @@ CODES: Final[Mapping[str, Code]] = {
         title="{vpa} and an HPA both scale {object} on {resource}",
         why=("each moves what the other one measures",),
         fix="take that resource out of the VPA's controlledResources",
+        traits=Trait.OF_ONE_MOMENT,
     ),
     "hpa-failing": Code(
         when="An HPA could not compute a replica count in at least 20 syncs and 10% of all syncs, or in every sync of "
@@ -287,7 +288,7 @@ CODES: Final[Mapping[str, Code]] = {
     "setting-without-effect": Code(
         when="A rule can never be reached, or matches nothing.",
         causes=autoscalers.INERT | nodes.INERT | pod_rules.INERT,
-        traits=Trait.BROKEN,
+        traits=Trait.BROKEN | Trait.OF_ONE_MOMENT,
     ),
     # ---- nodes -------------------------------------------------------------------------------
     "node-kept": Code(
@@ -296,7 +297,10 @@ CODES: Final[Mapping[str, Code]] = {
         title="{nodes:node} {nodes:is|are} not needed, but {nodes:stays|stay}",
         where="{names}",
         brief="{nodes:node}{amount: (%)} {nodes:stays|stay} because {cause}",
-        why=("{seen:the % shows this, but not the snapshot}",),
+        why=(
+            "{seen:the % shows this, but not the snapshot}",
+            "{timers:in %, pods also come and go too often for consolidateAfter to pass}",
+        ),
         causes=eviction.KEPT | pod_rules.KEPT | nodes.KEPT,
         is_collective=True,
         fault=faults.NODE_STAYS,

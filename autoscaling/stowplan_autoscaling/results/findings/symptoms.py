@@ -127,12 +127,9 @@ CODES: Final = {
             "deleting": Cause(title=_DRAINING, fault=faults.DRAIN),
             "deleting-budget": Cause(_NO_EVICTION, eviction.OPEN_BUDGET, title=_DRAINING, fault=faults.DRAIN),
             "shared-selector": Cause(
-                (
-                    "the selector of its workload also matches the pods of {by}",
-                    "the HPA counts those pods as its own",
-                ),
+                "its selector also matches the pods of {by}",
                 "find a label that only its own pods have, for a new workload with that selector",
-                title="{object} stays at its maxReplicas, although its metrics are below their targets",
+                title="{object} stays at its maxReplicas below its target",
                 traits=Trait.CONCLUSIVE,
                 fault=faults.AT_MAXIMUM,
             ),
@@ -142,8 +139,8 @@ CODES: Final = {
                 fault=faults.EVICTED,
             ),
             "restarts": Cause(
-                "the last restart was {ago:duration} ago{exit_code:, with the exit code %}",
-                _LAST_LOG,
+                fix=_LAST_LOG,
+                if_known=("the last restart was {ago:duration} ago", "its exit code was {exit_code}"),
                 title="the container {container} of {object} has restarted {restarts:time}",
                 fault=faults.CRASHES,
             ),
@@ -181,7 +178,7 @@ CODES: Final = {
                 "delete the autoscaler if its workload is gone for good",
             ),
         },
-        traits=Trait.BROKEN | Trait.NOT_SCALING,
+        traits=Trait.BROKEN | Trait.NOT_SCALING | Trait.OF_ONE_MOMENT,
         fault=faults.NOT_SCALING,
     ),
 }

@@ -30,6 +30,7 @@ _KEDA_QUEUE: Final = re.compile(r"s\d+-(rabbitmq|aws-sqs|redis|kafka)-(?P<name>.
 """KEDA names a metric after the trigger's position, its type and its queue, as in s0-rabbitmq-mail."""
 _OPTIONAL: Final = {
     **dict.fromkeys(("detail", "said", "present", "policies", "meant", "claims", "also", "decided", "by", "seen"), ""),
+    "timers": "",
     "bound": "limit of the node pool",
     "operation": "upgrade",
 }

@@ -41,6 +41,9 @@ def _higher_maximum(problem: Problem) -> Remedy:
         scalers = filter(None, map(problem.origins.scaler_of, problem.objects))
         return Remedy(settings=[Setting(scaler.described, "max", str(2 * bounds_of(scaler)[1])) for scaler in scalers])
     wanted = problem.evidence.get("wanted")
+    if float(problem.evidence.get("value", 0)) < float(problem.evidence.get("target", 0)):
+        # It is not the load that holds the HPA at its maximum.
+        return Remedy()
     return on_objects(_KINDS, {"max": str(wanted)})(problem) if wanted else Remedy()
 
 

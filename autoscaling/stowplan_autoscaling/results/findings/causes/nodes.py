@@ -116,17 +116,18 @@ def _highest_weight(problem: Problem, pool: Manifest) -> Values:
     return {"spec.weight": str(weight)} if weight <= _MOST_WEIGHT else {}
 
 
-def _consolidate_after(pool: Manifest) -> float:
+def consolidate_after(pool: Manifest) -> float:
+    """Return a NodePool's consolidateAfter in nanoseconds, which is infinite for Never."""
     text = at(pool.value, "spec", "disruption").get("consolidateAfter") or "0s"
     return inf if text == "Never" else parse_duration(text)
 
 
 def _consolidate_sooner(pool: Manifest) -> Values:
-    return {"consolidateAfter": "1m"} if _consolidate_after(pool) > parse_duration("1m") else {}
+    return {"consolidateAfter": "1m"} if consolidate_after(pool) > parse_duration("1m") else {}
 
 
 def _consolidate_later(pool: Manifest) -> Values:
-    return {"consolidateAfter": "30m"} if _consolidate_after(pool) < parse_duration("30m") else {}
+    return {"consolidateAfter": "30m"} if consolidate_after(pool) < parse_duration("30m") else {}
 
 
 def _without_type(problem: Problem, pool: Manifest) -> Values:

@@ -1,0 +1,95 @@
+"""Find the objects of a snapshot that are not at rest. Only about these may a short run add a finding."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from stowplan_autoscaling.inputs.keys import LONG_RUNNING
+from stowplan_autoscaling.keda.objects import PAUSE, PAUSE_REPLICAS, PAUSE_SCALE_OUT
+from stowplan_autoscaling.loading.dump_fields import Object, condition_of, key_of, target_key
+from stowplan_autoscaling.loading.owners import at, dig, entries
+from stowplan_autoscaling.results.survey import HpaReading
+
+from .dump import Dump
+
+_HPA: Final = "HorizontalPodAutoscaler"
+_PAUSES: Final = frozenset({PAUSE, PAUSE_REPLICAS, PAUSE_SCALE_OUT})
+_HOLDS_BACK: Final = frozenset({"TooManyReplicas", "ScaleUpLimit"})
+
+
+def lacking_pods(dump: Dump) -> set[str]:
+    """Return the workloads that have a pod without a ready node, or fewer pods than they want."""
+    nodes = {key_of(node).name for node in dump.of("Node") if _is_ready(node)}
+    lacking = {
+        key for key in dump.pods if any(dig(pod, "spec", "nodeName") not in nodes for pod in dump.live_pods(key))
+    }
+    for workload in dump.of(*LONG_RUNNING):
+        wanted = dig(workload, "status", "desiredNumberScheduled") or dig(workload, "spec", "replicas")
+        is_on_top = dump.top_owner(key_of(workload)) == key_of(workload)
+        if is_on_top and isinstance(wanted, int) and len(dump.live_pods(key_of(workload))) < wanted:
+            lacking.add(key_of(workload))
+    return {str(key.simulated) for key in lacking}
+
+
+def unsettled_scalers(dump: Dump) -> Iterator[str]:
+    """Yield the autoscalers that are paused, held back or failing, and their workloads."""
+    for scaler in dump.of("ScaledObject", "ScaledJob"):
+        if not _PAUSES.isdisjoint(at(scaler, "metadata", "annotations")):
+            yield str(key_of(scaler))
+    for hpa in dump.of(_HPA):
+        if not _is_at_rest(hpa, dump):
+            yield from (str(key_of(hpa)), str(target_key(hpa).simulated))
+
+
+def hpa_readings(dump: Dump) -> dict[str, HpaReading]:
+    """Return what the status of each workload's HPA says."""
+    readings = {}
+    for hpa in dump.of(_HPA):
+        replicas = len(dump.live_pods(target_key(hpa)))
+        own = [
+            HpaReading(replicas=replicas, metric=name, value=value, target=goal)
+            for name, value, goal in utilizations(hpa)
+        ]
+        highest = max(own, key=lambda reading: reading.value / reading.target, default=HpaReading(replicas=replicas))
+        readings[str(target_key(hpa).simulated)] = highest
+    return readings
+
+
+def utilizations(hpa: Object) -> list[tuple[str, int, int]]:
+    """Return the resource, the reading and the target of each utilization that an HPA's status has."""
+    current = {
+        str(dig(metric, "resource", "name")): dig(metric, "resource", "current", "averageUtilization")
+        for metric in entries(at(hpa, "status"), "currentMetrics")
+    }
+    found = []
+    for metric in entries(at(hpa, "spec"), "metrics"):
+        name, target = str(dig(metric, "resource", "name")), dig(metric, "resource", "target", "averageUtilization")
+        if isinstance(reading := current.get(name), int) and isinstance(target, int) and target > 0:
+            found.append((name, reading, target))
+    return found
+
+
+def is_below_target(hpa: Object) -> bool:
+    """Return whether all metrics of an HPA are utilizations, and none of them reads above its target."""
+    known = utilizations(hpa)
+    is_all_known = bool(known) and len(known) == len(entries(at(hpa, "spec"), "metrics"))
+    return is_all_known and all(reading <= target for _, reading, target in known)
+
+
+def _is_at_rest(hpa: Object, dump: Dump) -> bool:
+    replicas, most = len(dump.live_pods(target_key(hpa))), dig(hpa, "spec", "maxReplicas")
+    if not replicas:
+        return True
+    limited = condition_of(hpa, "ScalingLimited")
+    if limited.get("status") == "True" and limited.get("reason") in _HOLDS_BACK:
+        return False
+    if condition_of(hpa, "ScalingActive").get("status") == "False" or dump.missing_request(hpa):
+        return False
+    return (
+        is_below_target(hpa) or not isinstance(most, int) or replicas < most or most == dig(hpa, "spec", "minReplicas")
+    )
+
+
+def _is_ready(node: Object) -> bool:
+    return str(condition_of(node, "Ready").get("status", "True")) == "True"
