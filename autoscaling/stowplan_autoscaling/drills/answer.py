@@ -18,8 +18,8 @@ from stowplan_autoscaling.answers.blocks import (
     Table,
     Tone,
 )
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.answers.durations import seconds
-from stowplan_autoscaling.answers.sentences import as_sentences
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
 from stowplan_autoscaling.experiment.wording.harm_cards import gap_card
@@ -45,20 +45,29 @@ def answer_of(report: DrillReport) -> Answer:
     report = RealNames(report.rollouts).view(report)
     worst = max((drill.status for drill in report.drills), key=lambda status: SEVERITY[status], default="not evaluated")
     gaps = {gap.text: gap_card(gap) for drill in report.drills for gap in drill.gaps}
-    findings = [f"{drill.title}: {found.message}" for drill in report.drills for found in drill.findings]
+    cards, further = harm_cards(report)
     blocks: list[Block] = [
         Paragraph(wording.heading(report), "headline", badge=Cell(worst, _TONES.get(worst, ""))),
         *_tables(report),
-        FindingList(harm_cards(report), most=_CARDS),
+        FindingList(cards, most=_CARDS),
         FindingList(list(gaps.values()), title="Not evaluated", most=_CARDS),
         Listing("Smaller findings", small_findings(report), most=3),
         *_patches(report),
-        Listing("Checked", wording.checked(report), most=5, least=2),
-        Listing("Findings of each drill", findings, is_folded=True),
-        Listing("All fixes", wording.fixes(report), is_folded=True),
+        Listing("Not certain", [note.sentences for note in report.note_details if note.is_decisive], most=4, least=2),
+        FindingList(further, title="Other fixes and limits", is_folded=True),
+        Listing("Assumptions", _assumptions(report), is_folded=True),
         Listing("Warnings", report.warnings, is_folded=True),
     ]
     return Answer("drills" if report.name == WRITTEN_NAME else f"drills of {report.name}", blocks, lines=_LINES)
+
+
+def _assumptions(report: DrillReport) -> list[str]:
+    """Return the notes that decide nothing, the load of the drills, and why some do not apply."""
+    notes = [note.sentences for note in report.note_details if not note.is_decisive]
+    load = f"the load of the busiest moment ({report.start})" if report.is_peak else "the present load"
+    skipped = (drill for drill in report.drills if drill.status == "not applicable")
+    reasons = dict.fromkeys(f"The drill {drill.title} does not apply: {drill.summary}." for drill in skipped)
+    return [*(notes if report.note_details else map(sentence, report.notes)), f"The drills ran at {load}.", *reasons]
 
 
 def _patches(report: DrillReport) -> list[Listing]:
@@ -66,7 +75,7 @@ def _patches(report: DrillReport) -> list[Listing]:
     listings = []
     for written in report.patches:
         listings.append(Listing(f"Confirmed edits, in {written.folder}/", written.edits, is_folded=True))
-        listings.append(Listing("No patch does this", list(map(as_sentences, written.by_hand))))
+        listings.append(Listing("No patch does this", list(map(sentence, written.by_hand))))
     return listings
 
 
@@ -82,12 +91,12 @@ def _tables(report: DrillReport) -> list[Table]:
 
 def _table(title: str, report: DrillReport) -> Table:
     """Return a row for each drill. A column without a figure is left out."""
-    drills, rows = report.drills, [[name, status] for name, status, _ in rows_of(report)]
+    drills, rows = report.drills, [[name, status] for name, status in rows_of(report)]
     columns = [Column("Drill", "name"), Column("Result", "status")]
     kind = drills[0].kind
     if kind in _OF_TARGETS and all(drill.kind == kind and drill.target for drill in drills):
         columns[0] = Column(kind.capitalize(), "name")
-        rows = [[Cell(name.text.removeprefix(f"{kind} ")), status] for name, status in rows]
+        rows = [[Cell(_target(drill)), _status(drill)] for drill in drills]
     waiting = "Pods that wait for a new node" if _is_narrow(rows) else "Need a node"
     figures = {
         Column("Downtime", "figure"): [_downtime(drill) for drill in drills],
@@ -125,12 +134,29 @@ def _time_to_normal(drill: DrillResult) -> str:
     return "" if length is None else seconds(length) if length else "at once"
 
 
-def rows_of(report: DrillReport) -> list[tuple[Cell, Cell, Cell]]:
-    """Return the name, status and summary of each drill."""
+def rows_of(report: DrillReport) -> list[tuple[Cell, Cell]]:
+    """Return the name and the status of each drill."""
+    has_several = len({drill.candidate for drill in report.drills}) > 1
     rows = []
-    for drill, (name, status, summary) in zip(report.drills, wording.table_rows(report), strict=True):
-        # The nodes of a cluster share their domain, as in ip-10-0-1-7.eu-west-1.compute.internal.
-        host = drill.target.partition(".")[0]
-        short = name.replace(drill.target, host) if drill.kind in {"node", DRAIN} and not host.isdigit() else name
-        rows.append((Cell(short), Cell(status, _TONES.get(drill.status, "")), Cell(summary)))
+    for drill in report.drills:
+        name = f"{drill.kind} {_target(drill)}".strip()
+        rows.append((Cell(f"{drill.candidate}: {name}" if has_several else name), _status(drill)))
     return rows
+
+
+def _target(drill: DrillResult) -> str:
+    # The nodes of a cluster share their domain, as in ip-10-0-1-7.eu-west-1.compute.internal.
+    host = drill.target.partition(".")[0]
+    return host if drill.kind in {"node", DRAIN} and not host.isdigit() else drill.target
+
+
+def _status(drill: DrillResult) -> Cell:
+    """Return the status. With a change, it says what it was before."""
+    status, before = str(drill.status), drill.before
+    if before is not None and before.status != drill.status:
+        status += f" (was {before.status})"
+    elif before is not None and before.headroom != drill.headroom:
+        status += f" (was x{before.headroom:g})"
+    elif before is not None and before.is_worse:
+        status += " (worse)"
+    return Cell(status, _TONES.get(drill.status, ""))

@@ -19,6 +19,7 @@ from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.edits import respecting
 from stowplan_autoscaling.results.findings.wording import has_trait, shortage_has
+from stowplan_autoscaling.results.notes import Note
 from stowplan_autoscaling.results.report import NodeShare, Recovery
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
@@ -90,7 +91,7 @@ class CandidateDrills:
             )
             yield Drilled(position, result, outcome)
 
-    def notes(self) -> list[str]:
+    def notes(self) -> list[Note]:
         """Return what the results so far assume."""
         harms = [harm for runs in self._seen.values() for run in runs for harm in run.harms]
         short = self._focus.among(self._calm.recovery.short_before)
@@ -255,7 +256,8 @@ class CandidateDrills:
             if (result.status == "passed" or is_bearable) and _ends_findings(drill, result, fixes, accepted):
                 why_not = f"{drill.title} passes with it, but has a gap" if drill.gaps else ""
                 return (*(_with(fix, confirmed=not drill.gaps, why_not=why_not) for fix in fixes), *advice)
-            why_not = f"with it, {drill.title} ends {result.status}: {wording.summary(result, loaded.prices.currency)}"
+            facts = wording.summary(result, loaded.prices.currency, ", ")
+            why_not = f"with it, {drill.title} ends {result.status}: {facts}"
         return tuple(_with(fix, why_not=why_not) if fix.change else fix for fix in drill.fixes)
 
 

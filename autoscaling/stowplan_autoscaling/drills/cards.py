@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from stowplan_autoscaling.answers.blocks import FindingCard, LabelledLine
-from stowplan_autoscaling.answers.sentences import as_sentences
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
 from stowplan_autoscaling.experiment.wording import counted, money
 from stowplan_autoscaling.experiment.wording.finding_cards import finding_card
@@ -22,15 +22,30 @@ from .result import DrillReport, DrillResult, Fix
 _Seen = tuple[DrillResult, Finding]
 
 
-def harm_cards(report: DrillReport) -> list[FindingCard]:
-    """Return a card for each cause. Those of the gravest drills come first, and among them those with a fix."""
+def harm_cards(report: DrillReport) -> tuple[list[FindingCard], list[FindingCard]]:
+    """Return a card for each cause, the gravest first, and then the cards for --details.
+
+    Those are the limits of traffic drills that passed, and a cause's further fixes, which are for other objects.
+    """
     groups: dict[tuple[str, str], list[_Seen]] = defaultdict(list)
     for drill in sorted(report.drills, key=_gravity):
         for found in drill.findings:
             if not has_trait(found, Trait.HARMLESS):
                 groups[found.code, found.cause].append((drill, found))
     has_several = len({drill.candidate for drill in report.drills}) > 1
-    return [_card(same, has_several=has_several) for same in groups.values() if not _is_only_a_limit(same)]
+    cards, further = [], []
+    for same in groups.values():
+        actions: dict[str, LabelledLine] = {}
+        for drill, found in same:
+            for fix in sorted(drill.fixes, key=lambda fix: not fix.confirmed):
+                if fix.text and _is_for(fix, found):
+                    actions.setdefault(fix.text, _action(drill, fix, same[0][1]))
+        card = _card(same, has_several=has_several)
+        own = [replace(card, lines=[*card.lines, action]) for action in actions.values()] or [card]
+        if not _is_only_a_limit(same):
+            cards.append(own.pop(0))
+        further += own
+    return cards, further
 
 
 def small_findings(report: DrillReport) -> list[str]:
@@ -48,16 +63,18 @@ def small_findings(report: DrillReport) -> list[str]:
             texts.append(f"An hour then costs {new}, and not {old}")
         for text in texts:
             drills[text].append(_name(drill, has_several=has_several))
-    lines = {text: f"{as_sentences(text)[:-1]} ({some_of(names, 2)})." for text, names in drills.items()}
-    return list(lines.values())
+    return [f"In {_the_drills(names)}: {sentence(text)}" for text, names in drills.items()]
+
+
+def _the_drills(names: Sequence[str]) -> str:
+    return f"the {'drill' if len(names) == 1 else 'drills'} {some_of(names, 2)}"
 
 
 def _headroom(drill: DrillResult) -> str:
     text = f"the cluster serves {'at least' if drill.is_at_least else 'up to'} {drill.headroom:g} times the load"
     if drill.status == "passed" and drill.findings:
-        card = finding_card(drill.findings[0])
-        why = " ".join(line.text for line in card.lines if line.label == "Why")
-        return f"{text}. Beyond that, {card.title}. {why}".strip()
+        limit = drill.findings[0]
+        return " ".join([f"{text}. Beyond that, {finding_card(limit).title}.", *limit.why])
     return text
 
 
@@ -76,17 +93,14 @@ def _name(drill: DrillResult, *, has_several: bool) -> str:
 
 
 def _card(same: Sequence[_Seen], *, has_several: bool) -> FindingCard:
-    drill, found = same[0]
+    found = same[0][1]
     card = finding_card(found)
     names = list(dict.fromkeys(_name(own, has_several=has_several) for own, _ in same))
-    where = [f"In the {'drill' if len(names) == 1 else 'drills'} {some_of(names, 2)}."]
+    where = [f"In {_the_drills(names)}."]
     if others := list(dict.fromkeys(name for _, other in same for name in other.objects if name not in found.objects)):
         where.append(f"Also {named(others)}.")
-    where += [as_sentences(line.text) for line in card.lines if line.label == "Where"]
+    where += [sentence(line.text) for line in card.lines if line.label == "Where"]
     lines = [LabelledLine("Where", " ".join(where)), *(line for line in card.lines if line.label == "Why")]
-    fixes = [fix for fix in drill.fixes if fix.text and _is_for(fix, found)]
-    if fixes:
-        lines.append(_action(drill, max(fixes, key=lambda fix: fix.confirmed), found))
     return replace(card, lines=lines, command="")
 
 
@@ -96,12 +110,12 @@ def _is_for(fix: Fix, found: Finding) -> bool:
 
 def _action(drill: DrillResult, fix: Fix, found: Finding) -> LabelledLine:
     """Return "Fix" for an edit with which the drill passed, "Try" for any other edit, and else "Next"."""
-    text = as_sentences(fix.text)
+    text = sentence(fix.text)
     if not set(found.objects) <= set(fix.objects):
         text += f" That is for {named(fix.objects)}."
     if fix.confirmed:
         others = " and its other fixes" if len(drill.fixes) > 1 else ""
         return LabelledLine("Fix", f"{text} The drill {drill.title} passes with that{others}.")
     if fix.change:
-        return LabelledLine("Try", f"{text} {as_sentences(fix.why_not or 'it was not run')}")
+        return LabelledLine("Try", f"{text} {sentence(fix.why_not or 'it was not run')}")
     return LabelledLine("Next", text)

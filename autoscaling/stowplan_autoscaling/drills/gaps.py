@@ -20,6 +20,7 @@ from stowplan_autoscaling.loading.operators import OPERATORS
 from stowplan_autoscaling.loading.owners import at, is_selected_by
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import shortage_has
+from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.results.report import NodeShare, Recovery, WorkloadHarm
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import EVERY_WORKLOAD, NODES, applies, new_gap
@@ -106,17 +107,17 @@ def _budgets_over_jobs(loaded: LoadedSimulation) -> Iterator[Gap]:
         yield new_gap("budget-selects-job", reason)
 
 
-def unseen_webhooks(loaded: LoadedSimulation, harms: Sequence[WorkloadHarm]) -> list[str]:
+def unseen_webhooks(loaded: LoadedSimulation, harms: Sequence[WorkloadHarm]) -> list[Note]:
     """Return a caveat if a workload was down, and the dump does not show whether it serves a webhook."""
     kinds = {each.kind for each in loaded.written}
     was_down = any(each.down_seconds for each in harms)
     if not was_down or not loaded.spec.cluster.snapshot or not kinds.isdisjoint(WEBHOOK_KINDS):
         return []
-    caveat = (
-        "the snapshot has no webhook configurations; if a workload that went down serves one, pods may not "
-        "come back. A new `stowplan snapshot` includes them"
+    clauses = (
+        "the snapshot has no webhook configurations",
+        "if a workload that went down serves one, pods may not come back",
     )
-    return [caveat]
+    return [note("webhooks-unseen", *clauses, remedy="a new `stowplan snapshot` includes them", is_decisive=True)]
 
 
 def unsettled(before: Collection[str], after: Collection[str]) -> Iterator[Gap]:

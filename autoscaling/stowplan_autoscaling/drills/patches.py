@@ -16,6 +16,7 @@ from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER, repl
 from stowplan_autoscaling.edits.origins import Origins
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.results.notes import note
 from stowplan_autoscaling.spec.merging import merged
 
 from .result import DrillReport, DrillResult, WrittenFixes
@@ -39,7 +40,7 @@ def write_fixes(
     unpatched = list(dict.fromkeys(fix.text for fix in confirmed if "spec" in fix.change))
     by_hand = list(unpatched)
     if nodes:
-        by_hand.append(f"add the nodes of {folder}/{NODES_FILE}; `stowplan plan --patch` of that folder counts them")
+        by_hand.append(f"add the nodes of {folder}/{NODES_FILE}. `stowplan plan --patch` of that folder counts them")
     components = None
     if edits or nodes:
         cluster = [manifest.ref for manifest in origins.objects.values()]
@@ -51,7 +52,8 @@ def write_fixes(
     try:
         replace_components(results, {name: components}, inputs)
     except InputError as error:
-        return replace(report, notes=(f"no patches were written: {error}", *report.notes))
+        unwritten = note("no-patches", f"no patches were written: {error}", is_decisive=True)
+        return report.with_notes(unwritten, *report.note_details)
     if components is None:
         return report
     lines = tuple(map(_described, edits))

@@ -18,6 +18,7 @@ from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation, read_document
 from stowplan_autoscaling.loading.manifests import Files
 from stowplan_autoscaling.loading.owners import owner_of, put
+from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.spec.errors import near, some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.run import DRILLS
@@ -81,7 +82,7 @@ class Rehearsal:
         self._second = busiest_second(self.first)
         self._worst: dict[tuple[str, str], _Worst] = {}
         self._unfinished = {(name, kind) for name in self._judged for kind in settings.kinds}
-        self._notes: list[str] = []
+        self._notes: list[Note] = []
         self._show: Callable[[str], None] = lambda _: None
 
     def _load(self, candidate: str) -> LoadedSimulation:
@@ -123,9 +124,8 @@ class Rehearsal:
             calm = self._without_faults(trials)
             if not any(holds_less(calm[self._baseline].recovery.nodes, calm[name].recovery.nodes) for name in changed):
                 return calm
-        self._notes.append(
-            f"the node autoscaler had {SCALE_DOWN_FOR} to remove nodes first, with and without the change"
-        )
+        text = f"the node autoscaler had {SCALE_DOWN_FOR} to remove nodes first, with and without the change"
+        self._notes.append(note("scaled-down", text))
         for name, trial in trials.items():
             candidate = put(trial.candidate, ("spec", "drill", "scaleDownFor"), SCALE_DOWN_FOR)
             trials[name] = replace(trial, candidate=candidate, label="scaled down")
@@ -170,7 +170,8 @@ class Rehearsal:
         others = harmed.difference(Focus(self._settings.only).among(sorted(harmed)))
         if not others:
             return sides
-        self._notes.insert(0, f"the change also harms {some_of(sorted(others), 2)}, outside --only")
+        text = f"the change also harms {some_of(sorted(others), 2)}, outside --only"
+        self._notes.insert(0, note("harms-others", text, is_decisive=True))
         return [side.with_focus(Focus(self._settings.only, frozenset(others))) for side in sides]
 
     def _keep(self, drilled: Drilled, drills: CandidateDrills, seed: int) -> None:
@@ -240,11 +241,11 @@ class Rehearsal:
         drills = [drill for name in self._judged for drill in self._results(name, baseline)]
         notes = [
             *self._notes,
-            *(note for name in self._judged for found in self._found(name) for note in found.drills.notes()),
+            *(own for name in self._judged for found in self._found(name) for own in found.drills.notes()),
         ]
         bearing = {gap.reason for drill in (*baseline, *drills) for gap in drill.gaps}
-        notes += [f"gap elsewhere: {gap.reason}" for gap in first.gaps if gap.reason not in bearing]
-        return DrillReport(
+        notes += [note("gap", f"gap elsewhere: {gap.reason}") for gap in first.gaps if gap.reason not in bearing]
+        report = DrillReport(
             name=first.name,
             start=format_time(first.spec.start + self._second * SECOND),
             is_peak=self._second > 0 or first.recording is not None,
@@ -253,9 +254,9 @@ class Rehearsal:
             baseline=tuple(baseline),
             only=tuple(self._settings.only),
             rollouts=rollouts_of(self._loaded.values()),
-            notes=tuple(dict.fromkeys(notes)),
             warnings=tuple(dict.fromkeys(text for each in self._loaded.values() for text in each.warnings)),
         )
+        return report.with_notes(*dict.fromkeys(notes))
 
 
 def _candidates(document: Any) -> list[dict[str, Any]]:

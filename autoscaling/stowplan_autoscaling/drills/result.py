@@ -5,11 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from stowplan_autoscaling.ecosystem.real_names import HasRealNames
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY, Damage, Status, is_worse, worse_off
 from stowplan_autoscaling.results.coverage import GapReport
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
+from stowplan_autoscaling.results.notes import Note
 from stowplan_autoscaling.results.report import Finding, RecoveryPoint, ReportPart, WorkloadHarm
 
 SCHEMA: Final = "stowplan.io/drills/v1"
@@ -137,6 +140,12 @@ class DrillReport(ReportPart, frozen=True, kw_only=True):
     patches: tuple[WrittenFixes, ...] = ()
     rollouts: tuple[str, ...] = ()
     """The Argo Rollouts, as namespace/name. The other fields call them Deployments."""
+    note_details: tuple[Note, ...] = ()
+    """The `notes` as records. Results of earlier releases have none."""
+
+    def with_notes(self, *notes: Note) -> DrillReport:
+        """Return the report with these notes, both as records and as text."""
+        return replace(self, notes=tuple(note.text for note in notes), note_details=notes)
 
     def statuses(self, candidate: str | None = None) -> list[str]:
         """Return what a gate holds against the drills: their statuses, "worse", "harm", and "not evaluated"."""

@@ -81,9 +81,8 @@ def _details(blocks: Sequence[Section], colours: Mapping[str, str], findings: Se
     """Return a fold for each block, or one fold for all of them if they are many."""
     if len(blocks) <= _MOST_FOLDS:
         return [folded(block.title, size_of(block), _content(block, colours, findings)) for block in blocks]
-    titles = dict.fromkeys(block.title.partition(":")[0] for block in blocks)
     parts = [[tag("h3", block.title), _content(block, colours, findings)] for block in blocks]
-    return tag("details", tag("summary", f"Details: {'; '.join(titles)}"), parts)
+    return tag("details", tag("summary", "Details"), parts)
 
 
 def folded(title: str, count: int, content: Child) -> Child:
@@ -111,7 +110,7 @@ def _unfolded(block: Block, colours: Mapping[str, str], findings: Sequence[str] 
         return [tag("h3", block.title) if block.title else None, _first_rows(block, colours)]
     if isinstance(block, FindingList):
         return [tag("h3", block.title) if block.title else None, _cards(block, block.most, findings)]
-    items = _items(block, block.most, findings)
+    items = _items(block, block.most)
     count = tag("span", f" {len(items)} of {len(block.items):,}", class_="unit")
     return [tag("h3", block.title, count if len(items) < len(block.items) else None), bullets(items)]
 
@@ -123,9 +122,9 @@ def _first_rows(block: Table, colours: Mapping[str, str]) -> Child:
     return [_content(first, colours), folded("More rows", len(rest.rows), _content(rest, colours))]
 
 
-def _items(listing: Listing, most: int | None, findings: Sequence[str] = ()) -> list[Child]:
+def _items(listing: Listing, most: int | None) -> list[Child]:
     return [
-        [with_code(item), _to_map(item, findings), tag("code", command, class_="command") if command else None]
+        [with_code(item), tag("code", command, class_="command") if command else None]
         for item, command in listing.first(most)
     ]
 
@@ -151,10 +150,11 @@ def with_code(sentence: str) -> Child:
     return [tag("code", part) if place % 2 else part for place, part in enumerate(_CODE.split(sentence))]
 
 
-def _to_map(item: str, findings: Sequence[str]) -> Child:
-    """Return a link that highlights the objects of the finding that an item states, if it states one."""
-    number = next((number for number, text in enumerate(findings) if text in item), None)
-    return None if number is None else [" ", tag("a", "Show on the map", href="#nodes", data_finding=str(number))]
+def _to_map(map_key: str, findings: Sequence[str]) -> Child:
+    """Return a link that highlights the objects of a finding, if the map has them."""
+    if map_key not in findings:
+        return None
+    return [" ", tag("a", "Show on the map", href="#nodes", data_finding=str(findings.index(map_key)))]
 
 
 def _content(block: Section, colours: Mapping[str, str], findings: Sequence[str] = ()) -> Markup:

@@ -48,12 +48,12 @@ def drill_sections(report: DrillReport, documents: Documents) -> list[tuple[str,
     """Return the overview, and a section for each drill that ran."""
     report = RealNames(report.rollouts).view(report)
     sections = [("drills", "Drills", answer_section("drills", answer_of(report)))]
-    for number, (drill, (name, status, summary)) in enumerate(zip(report.drills, rows_of(report), strict=True)):
+    for number, (drill, (name, status)) in enumerate(zip(report.drills, rows_of(report), strict=True)):
         if drill.timeline:
             identity, findings = f"drill-{number}", _list("Findings", [each.message for each in drill.findings])
             content = _timeline(drill, documents), findings, _harms(drill), tag("p", "Run: ", tag("code", drill.run))
             sections.append(
-                (identity, name.text, section(identity, name.text, [badge(status), " ", summary.text], content))
+                (identity, name.text, section(identity, name.text, [badge(status), " ", drill.summary], content))
             )
     return sections
 

@@ -325,7 +325,7 @@ def test_a_stateful_set_comes_back_where_a_cloud_deletes_the_node(rehearse, kind
     report = rehearse(deepcopy(cluster).stateful_set("db"), kind, spec, tries_fixes=False)
     (drill,) = (each for each in report.drills if each.harms)
     assert drill.status == status
-    assert ("the cloud deletes" in str(report.notes)) == (status == "degraded")
+    assert ("The cloud deletes" in str(report.notes)) == (status == "degraded")
     # The node is NotReady after 50 s, and the pod garbage collector takes another 40 to 80 s.
     assert status == "failed" or 80 < drill.harms[0].down_seconds < 180
 

@@ -6,7 +6,7 @@ import pytest
 
 from stowplan_autoscaling.answers.markdown import markdown
 from stowplan_autoscaling.cosim import Run
-from stowplan_autoscaling.drills import Settings, wording
+from stowplan_autoscaling.drills import Settings
 from stowplan_autoscaling.drills.answer import answer_of as drill_answer
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.resources import load_simulation
@@ -150,7 +150,7 @@ def test_the_patches_of_a_drill_make_it_pass(tmp_path, case, kind):
     settings = Settings(kinds=[fault], factor=2 if fault == "traffic" else None)
     before = drill(inputs, str(results), settings=settings)
     assert cause in {found.cause for result in before.drills for found in result.findings}
-    assert before.patches, wording.fixes(before)
+    assert before.patches, markdown(drill_answer(before))
     answer = markdown(drill_answer(before))
     if kind == "Rollout":
         assert "Deployment shop/web" not in answer
@@ -185,7 +185,7 @@ def test_a_fix_that_fails_says_why_and_leaves_no_patch(tmp_path):
     drill(inputs_of(cluster, tmp_path), str(results), settings=settings)
     cluster.add(stored("ResourceQuota", "shop", {"hard": {"pods": "1"}}))
     report = drill(inputs_of(cluster, tmp_path), str(results), settings=settings)
-    assert "not confirmed: it leaves Deployment shop/web short of replicas" in wording.fixes(report)[0]
+    assert "It leaves Deployment shop/web short of replicas" in markdown(drill_answer(report))
     assert not (results / "patches").exists()
 
 
