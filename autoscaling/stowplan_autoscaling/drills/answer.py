@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Mapping, Sequence
-from typing import Final
+from pathlib import Path
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -40,8 +42,19 @@ _CARDS: Final = 2
 _LINES: Final = 40
 
 
-def answer_of(report: DrillReport) -> Answer:
-    """Return the verdict, a row for each drill, the harm with its fixes, and what the drills assume."""
+class Asked(NamedTuple):
+    """The `kinds` and `options` of the drills that the user ran, and the options that `plan` would take too."""
+
+    kinds: Sequence[str]
+    options: Sequence[str]
+    plan_options: Sequence[str]
+    results: str
+    can_plan: bool = True
+    """`plan` does not know the cluster of the drills' own example."""
+
+
+def answer_of(report: DrillReport, asked: Asked | None = None) -> Answer:
+    """Return the verdict, a row for each drill, the harm with its fixes, and with `asked` the next step."""
     report = RealNames(report.rollouts).view(report)
     worst = max((drill.status for drill in report.drills), key=lambda status: SEVERITY[status], default="not evaluated")
     gaps = {gap.text: gap_card(gap) for drill in report.drills for gap in drill.gaps}
@@ -57,8 +70,25 @@ def answer_of(report: DrillReport) -> Answer:
         FindingList(further, title="Other fixes and limits", is_folded=True),
         Listing("Assumptions", _assumptions(report), is_folded=True),
         Listing("Warnings", report.warnings, is_folded=True),
+        _next_step(report, asked) if asked else Paragraph(""),
     ]
     return Answer("drills" if report.name == WRITTEN_NAME else f"drills of {report.name}", blocks, lines=_LINES)
+
+
+def _next_step(report: DrillReport, asked: Asked) -> Paragraph:
+    text, words = "", []
+    if len(report.patches) == 1:
+        text = "Next: drill all confirmed fixes together, before you apply them."
+        folder = str(Path(asked.results, report.patches[0].folder))
+        words = ["stowplan", "drill", *asked.kinds, *asked.plan_options, *asked.options, "--patch", folder]
+    elif report.baseline and "harm" in report.statuses():
+        text = "Next: do not apply it."
+    elif report.baseline and "not evaluated" in report.statuses():
+        text = 'Next: close the gaps under "Not evaluated", and drill again.'
+    elif report.baseline and asked.can_plan:
+        text = "Next: see what the change does under your load, and what it costs."
+        words = ["stowplan", "plan", *asked.plan_options]
+    return Paragraph(text, is_apart=True, command=shlex.join(words))
 
 
 def _assumptions(report: DrillReport) -> list[str]:
@@ -75,7 +105,7 @@ def _patches(report: DrillReport) -> list[Listing]:
     listings = []
     for written in report.patches:
         listings.append(Listing(f"Confirmed edits, in {written.folder}/", written.edits, is_folded=True))
-        listings.append(Listing("No patch does this", list(map(sentence, written.by_hand))))
+        listings.append(Listing("Do this by hand", list(map(sentence, written.by_hand))))
     return listings
 
 

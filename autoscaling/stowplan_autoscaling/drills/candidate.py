@@ -258,7 +258,9 @@ class CandidateDrills:
                 return (*(_with(fix, confirmed=not drill.gaps, why_not=why_not) for fix in fixes), *advice)
             facts = wording.summary(result, loaded.prices.currency, ", ")
             why_not = f"with it, {drill.title} ends {result.status}: {facts}"
-        return tuple(_with(fix, why_not=why_not) if fix.change else fix for fix in drill.fixes)
+        return tuple(
+            _with(fix, why_not=why_not, has_failed=bool(why_not)) if fix.change else fix for fix in drill.fixes
+        )
 
 
 def _ends_findings(drill: DrillResult, fixed: DrillResult, fixes: Sequence[Fix], accepted: Collection[str]) -> bool:

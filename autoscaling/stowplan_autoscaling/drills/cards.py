@@ -109,13 +109,15 @@ def _is_for(fix: Fix, found: Finding) -> bool:
 
 
 def _action(drill: DrillResult, fix: Fix, found: Finding) -> LabelledLine:
-    """Return "Fix" for an edit with which the drill passed, "Try" for any other edit, and else "Next"."""
+    """Return the line of a fix, whose label says whether it ran and with what result."""
     text = sentence(fix.text)
     if not set(found.objects) <= set(fix.objects):
         text += f" That is for {named(fix.objects)}."
     if fix.confirmed:
         others = " and its other fixes" if len(drill.fixes) > 1 else ""
         return LabelledLine("Fix", f"{text} The drill {drill.title} passes with that{others}.")
+    if fix.has_failed:
+        return LabelledLine("Tried", f"{text} That did not help. {sentence(fix.why_not)}")
     if fix.change:
         return LabelledLine("Try", f"{text} {sentence(fix.why_not or 'it was not run')}")
-    return LabelledLine("Next", text)
+    return LabelledLine("By hand", text)

@@ -44,7 +44,7 @@ def write_fixes(
     components = None
     if edits or nodes:
         cluster = [manifest.ref for manifest in origins.objects.values()]
-        comments = [_HEADER, *(f"No patch does this: {text}" for text in by_hand)]
+        comments = [_HEADER, *(f"Do this by hand: {text}" for text in by_hand)]
         components = components_of(edits, cluster, comments, by_hand=by_hand, unpatched=unpatched)
         if nodes:
             listed = {"apiVersion": "v1", "kind": "List", "items": nodes}

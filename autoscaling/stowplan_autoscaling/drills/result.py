@@ -34,6 +34,8 @@ class Fix(ReportPart, frozen=True, kw_only=True):
     change: dict[str, Any] = {}
     why_not: str = ""
     """Why a fix that was tried is not confirmed."""
+    has_failed: bool = False
+    """Whether the drill ran with it, and still did not pass."""
 
 
 class WrittenFixes(ReportPart, HasRealNames, frozen=True, kw_only=True):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.wording import counted, money, seconds
 from stowplan_autoscaling.inputs.needs import Need
 from stowplan_autoscaling.results.notes import Note, note
@@ -111,12 +112,13 @@ def heading(report: DrillReport) -> str:
         verdict = f"Interrupted, so drills are missing. {verdict}"
     if not report.baseline:
         return verdict
-    judged = [drill for drill in report.drills if drill.status != "not evaluated"]
-    if worse := sum(drill.before is not None and drill.before.is_worse for drill in judged):
-        return f"The change makes {counted(worse, 'drill')} worse. {verdict}"
-    if report.is_interrupted or any(drill.gaps for drill in report.drills):
-        return f"Whether the change makes a drill worse is not known. {verdict}"
-    return f"The change makes no drill worse. {verdict}"
+    if worse := sum(drill.is_harm for drill in report.drills):
+        return f"Harm: the change makes {counted(worse, 'drill')} worse. {verdict}"
+    if report.is_interrupted or "not evaluated" in report.statuses():
+        return f"Not evaluated: whether the change makes a drill worse is not known. {verdict}"
+    if any(drill.gaps for drill in report.drills):
+        return f"Caution: the drills have gaps, with and without the change. {verdict}"
+    return f"No harm found, and no drill gets worse. {verdict}"
 
 
 def _verdict(report: DrillReport) -> str:
@@ -138,7 +140,8 @@ def _verdict(report: DrillReport) -> str:
         who = f"{_short(list(harmed), 1)} {'is' if len(harmed) == 1 else 'are'}" if harmed else "Workloads are"
         return f"{who} disrupted for a time in {degraded}."
     if unknown := share("not evaluated"):
-        return f"Not evaluated: the result of {unknown} is not known."
+        # The headline of a change has a word of its own.
+        return sentence(f"{'' if report.baseline else 'not evaluated: '}the result of {unknown} is not known")
     condition = ", if a new node comes" if any(drill.waiting_pods for drill in drills) else ""
     kinds = {drill.kind for drill in drills}
     if kinds == {"node"} and not report.is_interrupted:

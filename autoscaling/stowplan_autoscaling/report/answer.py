@@ -82,7 +82,9 @@ def _details(blocks: Sequence[Section], colours: Mapping[str, str], findings: Se
     if len(blocks) <= _MOST_FOLDS:
         return [folded(block.title, size_of(block), _content(block, colours, findings)) for block in blocks]
     parts = [[tag("h3", block.title), _content(block, colours, findings)] for block in blocks]
-    return tag("details", tag("summary", "Details"), parts)
+    return tag(
+        "details", tag("summary", f"Details: {'; '.join(dict.fromkeys(block.title for block in blocks))}"), parts
+    )
 
 
 def folded(title: str, count: int, content: Child) -> Child:

@@ -22,6 +22,9 @@ from .plan import (
     set_option,
 )
 
+_OF_DRILLS = ("nodes", "drains", "factor", "ramp", "max_surge", "max_unavailable")
+_OF_CHANGE = ("files", "base", "sets", "patches", "namespace", "migrate", "scheduler_for")
+
 
 def _nodes(ctx: click.Context, param: click.Parameter, value: str) -> str:
     if not re.fullmatch(r"[0-9]{1,5}|(100|[0-9]{1,2})%", value):
@@ -63,7 +66,8 @@ def _ramp(ctx: click.Context, param: click.Parameter, value: str) -> int:
 @click.option(
     "--example",
     is_flag=True,
-    help="Drill a bundled example; needs no cluster. With -f, it is the cluster of plan --example.",
+    help="Drill a bundled example; needs no cluster. With -f, or an edit of an object that it lacks, it is "
+    "the cluster of plan --example.",
 )
 @history_option("The history in which to find the peak, from 5m to 31d. Default: 24h, or the window of a recording.")
 @input_options
@@ -149,7 +153,7 @@ def drill(ctx: click.Context, /, **options: Any) -> None:
         if "node" not in options["kinds"]:
             raise click.UsageError("--node and --drain are options of the drill node; name that too", ctx)
     check_executor(ctx, options["jobs"], options["executor"])
-    of_cluster = {*INPUT_NAMES, "scheduler_for", "base", "migrate", "namespace", "sets", "patches"}
+    of_cluster = {*INPUT_NAMES, *_OF_CHANGE} - {"files"}
     if options["example"] and options["files"]:
         # The file is written for the cluster that `plan --example` shows, and the drills' own example is another.
         options["snapshot"] = example_recording(ctx, EXCLUDED_BY_EXAMPLE)
@@ -160,6 +164,11 @@ def drill(ctx: click.Context, /, **options: Any) -> None:
     elif options["example"] and (options["sets"] or options["patches"]):
         of_cluster -= {"sets", "patches", "namespace"}
     from stowplan_operator.garbage import relax_collector
+
+    from .options.repeating import repeated_options
+
+    options["plan_options"] = repeated_options(ctx, {"example", *INPUT_NAMES, *_OF_CHANGE, "only"})
+    options["drill_options"] = repeated_options(ctx, _OF_DRILLS)
 
     relax_collector()
     from .drill_run import run_drill

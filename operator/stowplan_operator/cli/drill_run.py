@@ -13,7 +13,7 @@ import click
 
 from stowplan_autoscaling.answers.markdown import markdown
 from stowplan_autoscaling.drills import DrillReport, Settings
-from stowplan_autoscaling.drills.answer import answer_of
+from stowplan_autoscaling.drills.answer import Asked, answer_of
 from stowplan_autoscaling.drills.runs import Runs, StoppedError
 from stowplan_autoscaling.experiment import Executor, ExecutorError, WorkerLostError
 from stowplan_autoscaling.experiment.runner import RunFailedError
@@ -31,11 +31,11 @@ from stowplan_operator.planning.drilling import PAGE, drilled, edited_example, w
 from .application import BadInput, Failure, reader_may_leave
 from .comparison_run import executor_of
 from .configurations import third_party_plugins
-from .example import example_directory
+from .example import RECORDING, example_directory
 from .options.gate import gate_exit_code
 from .output.answer import print_answer
 from .output.documents import print_document
-from .output.progress import progress
+from .output.progress import progress, say
 from .plan_run import inputs_of, planning_errors, prepare
 from .stopping import stop_on_signals
 
@@ -50,6 +50,8 @@ def run_drill(options: Mapping[str, Any], of_cluster: Sequence[str]) -> int:
     """
     results, quiet = options["results"], options["quiet"]
     source, originals = _simulation_file(options, of_cluster), {}
+    # A Simulation of the user's takes no --patch, so no command can follow it.
+    is_own_simulation = source is not None and not options["example"]
     is_alone = options["jobs"] == 1 and options["executor"] is None
     executor = None if is_alone else executor_of(options["executor"], options["jobs"])
     proposal = Proposal(**{each.name: options[each.name] for each in fields(Proposal)})
@@ -59,8 +61,7 @@ def run_drill(options: Mapping[str, Any], of_cluster: Sequence[str]) -> int:
             source, originals = written.source, written.originals
             del written
         elif proposal.sets or proposal.patches:
-            with planning_errors(results):
-                source, originals = edited_example(source, proposal, results)
+            source, originals = _edited_example(lock, source, proposal, options)
         stop = lock.enter_context(stop_on_signals(grace=_GRACE))
         with planning_errors(results):
             try:
@@ -76,14 +77,40 @@ def run_drill(options: Mapping[str, Any], of_cluster: Sequence[str]) -> int:
                 if stopped.report is None:
                     return stop.exit_code
                 report = stopped.report
-        _print(report, options)
+        asked = Asked(
+            options["kinds"], options["drill_options"], options["plan_options"], results, not options["example"]
+        )
+        _print(report, options, None if is_own_simulation else asked)
         if not options["no_report"] and not report.is_interrupted:
             with planning_errors(results):
                 write_page(report, results)
     return stop.exit_code if report.is_interrupted else gate_exit_code(tripped(report.statuses(), options["fail_on"]))
 
 
-def _print(report: DrillReport, options: Mapping[str, Any]) -> None:
+def _edited_example(
+    lock: ExitStack, source: str, proposal: Proposal, options: Mapping[str, Any]
+) -> tuple[str, Mapping[str, str]]:
+    """Apply the edits to the drills' example, or else to the recording of `plan --example`. Raises BadInput, Failure.
+
+    Return the path of the Simulation, and the user's option for each generated file.
+    """
+    results, quiet = options["results"], options["quiet"]
+    try:
+        with planning_errors(results):
+            return edited_example(source, proposal, results)
+    except BadInput as error:
+        refusal = error.message
+    inputs = inputs_of({**options, "snapshot": str(example_directory() / RECORDING)})
+    try:
+        written = prepare(lock, inputs, results, proposal, seeds=options["seeds"], quiet=quiet)
+    except BadInput as error:
+        other = "" if error.message == refusal else f". In the cluster of `plan --example`: {error.message}"
+        raise BadInput(refusal + other) from None
+    say("the edit is for the cluster of `plan --example`, so the drills run on that", quiet=quiet)
+    return written.source, written.originals
+
+
+def _print(report: DrillReport, options: Mapping[str, Any], asked: Asked | None) -> None:
     results = options["results"]
     paths = {} if report.patches else {"results": str(Path(results))}
     if report.patches:
@@ -92,7 +119,7 @@ def _print(report: DrillReport, options: Mapping[str, Any]) -> None:
         paths["report"] = str(Path(results, PAGE))
     with reader_may_leave():
         if options["output"] == "table":
-            print_answer(answer_of(report), sys.stdout, paths, details=options["details"])
+            print_answer(answer_of(report, asked), sys.stdout, paths, details=options["details"])
         elif options["output"] == "markdown":
             click.echo(markdown(answer_of(report)).encode(), nl=False)
         else:

@@ -12,6 +12,7 @@ from .application import BadInput, Failure
 from .options.types import given_options
 
 FILES: Final = ("simulation.yaml", "workloads.yaml", "profiles.yaml")
+RECORDING: Final = "generated.stowplan"
 
 _ABOUT_CLUSTER: Final = """\
 The example is a generated recording of a bookshop: 90 minutes with a rush and
@@ -41,7 +42,7 @@ def example_recording(ctx: click.Context, excluded: Collection[str]) -> str:
             raise BadInput(f"{flag}: cannot be used with --example")
     if not ctx.params["quiet"]:
         click.echo(_ABOUT_CLUSTER, err=True)
-    return str(example_directory() / "generated.stowplan")
+    return str(example_directory() / RECORDING)
 
 
 def example_change(*, quiet: bool) -> str:

@@ -1,6 +1,7 @@
 """`stowplan drill` and `stowplan plan --migrate`, from the arguments to the output."""
 
 import json
+import shlex
 from pathlib import Path
 from zipfile import ZipFile
 
@@ -70,6 +71,23 @@ def test_a_change_that_makes_a_drill_worse_fails_the_gate(tmp_path):
 def test_bad_arguments_get_one_error(tmp_path, arguments, said):
     Cluster().deployment("web", 3).write(tmp_path)
     assert said in invoke("drill", *arguments, code=2).stderr
+
+
+def test_the_last_line_drills_the_fixes_of_a_harmful_change(tmp_path):
+    Cluster().deployment("web", 3).write(tmp_path)
+    screen = invoke("drill", "node", "--set", "deploy/web:replicas=1", *SNAPSHOT, "--no-report").stdout
+    assert screen.startswith("Harm: the change makes 1 drill worse.")
+    (command,) = (shlex.split(line) for line in screen.splitlines() if line.lstrip().startswith("stowplan "))
+    again = invoke(*command[1:], "-j1", "--no-report").stdout
+    assert again.startswith("No harm found, and no drill gets worse.")
+
+
+@pytest.mark.slow
+def test_an_edit_of_the_recorded_example_is_drilled_on_that():
+    options = ("upgrade", "--example", "-j1", "--no-report", "--no-confirm", "--set")
+    assert "bookshop/checkout is disrupted" in invoke("drill", *options, "deploy/checkout:replicas=1").stdout
+    refusal = invoke("drill", *options, "deploy/checkout:replicas=many", code=2).stderr
+    assert "In the cluster of `plan --example`" in refusal
 
 
 @pytest.mark.slow

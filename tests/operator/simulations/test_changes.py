@@ -224,7 +224,9 @@ def test_drills_run_on_the_change(run):
     outcome = run(one_replica_with_drills())
     worst = outcome.drills[0]
     assert (worst["candidate"], worst["before"], worst["status"]) == ("proposed", "passed", "degraded")
-    assert outcome.message.startswith("The change makes 1 drill worse. shop/web is disrupted for a time in the drill")
+    assert outcome.message.startswith(
+        "Harm: the change makes 1 drill worse. shop/web is disrupted for a time in the drill"
+    )
     assert (outcome.summary["outcome"], outcome.summary["failedOn"]) == ("Harm", ["harm"])
 
 

@@ -34,7 +34,7 @@ def _texts(name: str, value: Any) -> list[str]:
     match name:
         case "history" | "lookback":
             return [format_duration(value * _NANOS)]
-        case "prometheus_timeout":
+        case "prometheus_timeout" | "ramp":
             return [format_duration(value)]
         case "end":
             return [format_time(value * _NANOS)]
