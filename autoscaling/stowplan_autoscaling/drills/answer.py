@@ -76,16 +76,17 @@ def answer_of(report: DrillReport, asked: Asked | None = None) -> Answer:
 
 
 def _next_step(report: DrillReport, asked: Asked) -> Paragraph:
+    folders = [str(Path(asked.results, written.folder)) for written in report.patches]
     text, words = "", []
-    if len(report.patches) == 1:
-        text = "Next: drill all confirmed fixes together, before you apply them."
-        folder = str(Path(asked.results, report.patches[0].folder))
-        words = ["stowplan", "drill", *asked.kinds, *asked.plan_options, *asked.options, "--patch", folder]
-    elif report.baseline and "harm" in report.statuses():
-        text = "Next: do not apply it."
-    elif report.baseline and "not evaluated" in report.statuses():
+    if not report.baseline:
+        if folders:
+            text = "Next: drill all confirmed fixes together, before you apply them."
+            words = ["stowplan", "drill", *asked.kinds, *asked.plan_options, *asked.options, "--patch", folders[0]]
+    elif "harm" in report.statuses():
+        text = f"Next: do not apply it without the fixes in {folders[0]}." if folders else "Next: do not apply it."
+    elif "not evaluated" in report.statuses():
         text = 'Next: close the gaps under "Not evaluated", and drill again.'
-    elif report.baseline and asked.can_plan:
+    elif asked.can_plan:
         text = "Next: see what the change does under your load, and what it costs."
         words = ["stowplan", "plan", *asked.plan_options]
     return Paragraph(text, is_apart=True, command=shlex.join(words))

@@ -45,6 +45,9 @@ def test_a_change_that_makes_a_drill_worse_fails_the_gate(tmp_path):
         ("passed", "passed"),
     ]
     assert "| degraded (was passed) |" in invoke(*arguments, "-o", "markdown").stdout.replace("\\", "")
+    screen = invoke(*arguments).stdout
+    assert screen.startswith("Harm: the change makes 1 drill worse.")
+    assert "Next: do not apply it." in screen
 
 
 @pytest.mark.parametrize(
@@ -73,13 +76,12 @@ def test_bad_arguments_get_one_error(tmp_path, arguments, said):
     assert said in invoke("drill", *arguments, code=2).stderr
 
 
-def test_the_last_line_drills_the_fixes_of_a_harmful_change(tmp_path):
-    Cluster().deployment("web", 3).write(tmp_path)
-    screen = invoke("drill", "node", "--set", "deploy/web:replicas=1", *SNAPSHOT, "--no-report").stdout
-    assert screen.startswith("Harm: the change makes 1 drill worse.")
+def test_the_last_line_drills_the_confirmed_fixes(tmp_path):
+    Cluster().deployment("web", 1).write(tmp_path)
+    screen = invoke("drill", "node", *SNAPSHOT, "--no-report").stdout
     (command,) = (shlex.split(line) for line in screen.splitlines() if line.lstrip().startswith("stowplan "))
     again = invoke(*command[1:], "-j1", "--no-report").stdout
-    assert again.startswith("No harm found, and no drill gets worse.")
+    assert again.startswith("No harm found, and no drill gets worse. The cluster survives")
 
 
 @pytest.mark.slow
