@@ -77,6 +77,17 @@ def answer_section(
     )
 
 
+def html_of(blocks: Sequence[Block]) -> Child:
+    """Return the blocks that have content, for a section that is no answer. Their tables are whole."""
+    whole = (block for block in blocks if size_of(block))
+    return [
+        [tag("h3", block.title) if block.title else None, _content(block, {})]
+        if isinstance(block, Table)
+        else _unfolded(block, {})
+        for block in whole
+    ]
+
+
 def _details(blocks: Sequence[Section], colours: Mapping[str, str], findings: Sequence[str]) -> Child:
     """Return a fold for each block, or one fold for all of them if they are many."""
     if len(blocks) <= _MOST_FOLDS:

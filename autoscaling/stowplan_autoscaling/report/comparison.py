@@ -11,6 +11,7 @@ from stowplan_autoscaling.drills import DrillReport
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.experiment.pods import read_pods
+from stowplan_autoscaling.experiment.wording.details import effect_table, metric_blocks, setting_blocks
 from stowplan_autoscaling.experiment.wording.parts import heading
 from stowplan_autoscaling.results.survey import read_cluster_name
 from stowplan_autoscaling.tuning.result import TuningReport
@@ -20,25 +21,26 @@ from . import (
     costs,
     jobs,
     loops,
-    metric_table,
     node_map,
     origin,
     packing,
     palette,
     pending,
-    settings,
     supply,
     timeline,
     tuning,
     verdict,
     waiting,
 )
+from .answer import html_of
 from .charts import Charts
 from .drills import drill_sections
 from .embedding import Documents
+from .markup import Markup
 from .overview import before_and_after
 from .page import page
 from .runs import load_runs
+from .sections import section, side_by_side
 
 _OF_NODES: Final = ("costs", "pending", "packing", "supply")
 """The sections that a small run has no figures for."""
@@ -67,13 +69,13 @@ def page_of(comparison: ComparisonReport, folder: Path, advice: TuningReport | N
         ("packing", "Packing", packing.build(comparison, runs, documents)),
         ("supply", "Node autoscaling", supply.build(comparison, runs, documents)),
         ("loops", "Loops", loops.build(runs)),
-        ("metrics", "Metrics", metric_table.build(comparison)),
+        ("metrics", "Metrics", _metrics(comparison)),
         ("origin", "Origin", origin.build(comparison)),
     ]
     if not comparison.scope.is_whole_cluster:
-        sections = [section for section in sections if section[0] not in _OF_NODES]
+        sections = [entry for entry in sections if entry[0] not in _OF_NODES]
     if len(comparison.candidates) > 2:
-        sections.insert(-1, ("settings", "Settings", settings.build(comparison)))
+        sections.insert(-1, ("settings", "Settings", _settings(comparison)))
     if comparison.backtest is not None:
         sections.insert(2, ("backtest", "Backtest", backtest.build(comparison, comparison.backtest, documents)))
     if (waits := jobs.build(comparison, runs)) is not None:
@@ -91,6 +93,18 @@ def page_of(comparison: ComparisonReport, folder: Path, advice: TuningReport | N
         sections[1:1] = drill_sections(drills, documents)
     cluster = read_cluster_name(folder) or comparison.name
     return page(f"{cluster}: {_question(comparison, advice)}", heading(comparison), sections, documents, charts)
+
+
+def _metrics(comparison: ComparisonReport) -> Markup:
+    tables = side_by_side("metrics", comparison, lambda some: html_of(metric_blocks(comparison, some, is_wide=True)))
+    estimate = " Costs are estimates." if comparison.is_estimate else ""
+    return section("metrics", "All metrics", f"Green is better, and red is worse.{estimate}", tables)
+
+
+def _settings(comparison: ComparisonReport) -> Markup:
+    lead = "All other settings are the same." if comparison.settings else "The candidates differ in no setting."
+    blocks = [*setting_blocks(comparison), effect_table(comparison)]
+    return section("settings", "Settings compared", lead, html_of(blocks))
 
 
 def _question(comparison: ComparisonReport, advice: TuningReport | None) -> str:

@@ -18,13 +18,12 @@ from stowplan_autoscaling.experiment.pending import survival
 from stowplan_autoscaling.experiment.pods import Pods, Waits
 from stowplan_autoscaling.experiment.run_tables import Floats
 from stowplan_autoscaling.experiment.wording import seconds
+from stowplan_autoscaling.experiment.wording.details import band_text, metrics_by_name
 
 from . import palette
-from .amounts import amount
 from .embedding import Documents
 from .figures import hover_lines, plain, seconds_axis, source
 from .markup import Child, Markup, key, legend, table, tag
-from .metric_table import band_words, metrics_by_name
 from .runs import CandidateRuns
 from .sections import candidate_keys, panel, section
 
@@ -209,14 +208,8 @@ def _table(comparison: ComparisonReport) -> Child:
     wanted = [name for name in (*wanted, "neverScheduled", "neverReady") if name in metrics]
     if not wanted:
         return None
-    rows: list[list[Child]] = []
-    for one in comparison.candidates:
-        cells: list[Child] = [one.name]
-        for name in wanted:
-            band = one.metrics.get(name)
-            unit = metrics[name].unit
-            cells.append(
-                amount(None, "") if band is None else (tag("b", amount(band.median, unit)), band_words(band, unit))
-            )
-        rows.append(cells)
+    rows = [
+        [one.name, *(band_text(one.metrics.get(name), metrics[name].unit) for name in wanted)]
+        for one in comparison.candidates
+    ]
     return table(["candidate", *(metrics[name].title for name in wanted)], rows, label="Quantiles of waiting")

@@ -9,12 +9,12 @@ from stowplan_autoscaling.answers.blocks import Answer, Listing
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.experiment.wording.cost_tables import shown_candidate
+from stowplan_autoscaling.experiment.wording.details import goal_blocks
 from stowplan_autoscaling.experiment.wording.labels import labels_of
 from stowplan_autoscaling.spec.errors import some_of
 
 from . import palette
-from .answer import Picture, answer_section, bullets, folded
-from .goals import goal_tables
+from .answer import Picture, answer_section, bullets, folded, html_of
 from .markup import Child, Markup, tag
 
 CHANGES: Final = 6
@@ -29,7 +29,7 @@ def build(comparison: ComparisonReport, chart: Child = None, picture: Picture | 
         "verdict",
         _with_changes(answer_of(comparison, with_costs=False), comparison),
         folded("What each candidate changes", len(others), bullets([_candidate(one) for one in others])),
-        tag("details", tag("summary", "Goals"), goal_tables(comparison)) if comparison.goals else None,
+        folded("Goals", len(comparison.goals), html_of(goal_blocks(comparison, comparison.goals))),
         chart=chart,
         picture=picture or Picture(),
         colours={labels.get(name, name): colour for name, colour in palette.of_candidates(comparison).items()},

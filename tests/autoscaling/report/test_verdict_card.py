@@ -21,11 +21,11 @@ def with_limits(shop: Written, *kept: bool | None) -> str:
 
 
 def test_the_seeds_beside_a_missed_limit_are_those_that_keep_it(shop: Written) -> None:
-    assert "fail</span> met in 0 of 3 seeds" in with_limits(shop, False)
+    assert "fails, met in 0 of 3 seeds" in with_limits(shop, False)
 
 
 def test_a_limit_without_a_number_is_not_met(shop: Written) -> None:
-    assert with_limits(shop, True, None).count("pass</span>") == 1
+    assert with_limits(shop, True, None).count("passes, met in") == 1
 
 
 def test_what_could_not_be_compared_is_not_marked_as_the_same(shop: Written) -> None:
@@ -50,5 +50,5 @@ def test_of_many_goals_those_with_a_difference_are_in_sight(shop: Written) -> No
     found = build(comparison)
     assert "unserved.s22" in found
     assert "unserved.s23" not in found
-    assert ">worse<" in found
+    assert "(worse)" in found
     assert "comparison.json has 7 more goals." in found

@@ -77,10 +77,10 @@ def test_details_come_after_the_answer(done: tuple[str, Path, Result]) -> None:
     assert result.stdout.startswith(short.stdout.splitlines()[0])
     lines = result.stdout.splitlines()
     assert "- 3 candidates, 2 seeds, 10 min from 2026-01-05T00:00:00Z" in lines
-    assert "limit on waiting p95, 5 min: met by today, more, lean" in result.stdout
+    assert "- waiting p95, at most 5 min" in result.stdout
     assert "+50.0% worse" in result.stdout
     assert "cluster.nodeGroups[plain].count" in result.stdout
-    assert "today (baseline)" in result.stdout
+    assert "(baseline)" in result.stdout
     assert "visits offered" in result.stdout
     assert "█" in result.stdout
     assert lines[-1] == f"The results are in {folder}."
@@ -408,18 +408,17 @@ def shown(report: ComparisonReport) -> str:
 def test_tables_keep_to_the_width_of_the_terminal(
     report: ComparisonReport, monkeypatch: pytest.MonkeyPatch, columns: int
 ) -> None:
-    """With fewer candidates beside each other, and the baseline in each table."""
     monkeypatch.setenv("COLUMNS", str(columns))
     lines = shown(report).splitlines()
     assert max(len(line) for line in lines) <= columns
-    assert sum("today (baseline)" in line for line in lines) == (2 if columns < 112 else 1)
 
 
 def test_findings_and_the_page_are_named_at_the_end(report: ComparisonReport) -> None:
     """With the seeds they were found in."""
     lean = msgspec.structs.replace(report.candidates[2], findings=(Finding(text="pool a oscillates", seeds=(1,)),))
     text = shown(msgspec.structs.replace(report, candidates=(*report.candidates[:2], lean)))
-    assert "lean: in 1 of 2 seeds, pool a oscillates" in text
+    assert "lean: Pool a oscillates" in text
+    assert "This happened in 1 of 2 seeds." in text
     assert text.endswith("The results are in out.\nThe report is in out/report.html.\n")
 
 

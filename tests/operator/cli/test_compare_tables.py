@@ -56,27 +56,21 @@ def test_a_limit_says_who_keeps_it_who_misses_it_and_who_has_no_number() -> None
     )  # fmt: skip
     goal = GoalReport(metric="wait", limit=300, tolerance="", outcomes=outcomes, best=())
     lines = lines_of(comparison(goals=(goal,), metrics=(metric("wait", "s"),)))
-    assert next(line for line in lines if line.startswith("limit on")) == (
-        "limit on wait, 5 min: met by today, more (met in 1 of 2 seeds); "
-        "missed by lean, mixed (met in 1 of 2 seeds); unknown for none"
-    )
+    assert (
+        "- wait, at most 5 min: today 1 s (passes, met in 2 of 2 seeds), more 1 s (passes, met in 1 of 2 seeds), "
+        "lean 1 s (fails, met in 0 of 2 seeds), mixed 1 s (fails, met in 1 of 2 seeds), none 1 s "
+    ) in " ".join(lines)
 
 
 def test_a_cell_has_the_median_the_band_and_the_difference() -> None:
-    """Metrics stand under their group; the unit is not said again within a band, but for seconds."""
     today = candidate("today", metrics={"wait": band(20, 30, 40), "used": band(0.25, 0.5, 0.75)})
     lean = candidate("lean", metrics={"wait": band(60, 60, 60)})
     metrics = (metric("wait", "s"), metric("used", "share", "packing"))
     found = (difference("worse", share=1.0, is_indicative=True),)
     lines = lines_of(comparison(today, lean, metrics=metrics, differences=found))
-    head = lines.index("metric today (baseline) lean")
-    assert lines[head + 2 : head + 7] == [
-        "waiting",
-        "wait 30 s [20 s to 40 s] 60 s",
-        "+100% worse?",
-        "packing",
-        "used 50.0% [25.0 to 75.0] -",
-    ]
+    head = lines.index("waiting (baseline) lean")
+    assert lines[head + 1 : head + 3] == ["wait 30 s [20 s to 40 s] 60 s", "+100%? worse"]
+    assert lines[lines.index("packing (baseline) lean") + 1] == "used 50.0% [25.0% to 75.0%] -"
 
 
 def test_only_a_difference_that_is_not_sure_has_a_question_mark_and_none_is_not_shown() -> None:
@@ -97,18 +91,15 @@ def test_metrics_that_are_zero_are_counted_unless_they_are_goals() -> None:
     metrics = tuple(metric(name, "count") for name in ("a", "b", "goal", "no number"))
     lines = lines_of(comparison(today, lean, metrics=metrics, goals=(goal,)))
     assert "goal 0 0" in lines
-    assert "3 more are 0" in lines
+    assert "The 3 metrics that are 0 or unknown are left out." in " ".join(lines)
     assert "a 0 0" not in lines
 
 
 def test_a_narrow_terminal_has_all_candidates_below_each_other(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each beside the baseline."""
-    monkeypatch.setenv("COLUMNS", "80")
-    lines = lines_of(comparison(*map(candidate, ("today", "more", "lean"))))
-    assert [line for line in lines if line.startswith("metric")] == [
-        "metric today (baseline) more",
-        "metric today (baseline) lean",
-    ]
+    monkeypatch.setenv("COLUMNS", "60")
+    made = [candidate(name, metrics={"wait": band(20, 30, 40)}) for name in ("today", "more", "lean")]
+    lines = lines_of(comparison(*made, metrics=(metric("wait", "s"),)))
+    assert [line for line in lines if line.startswith("waiting")] == ["waiting (baseline) more", "waiting lean"]
 
 
 def test_curves_end_with_their_least_and_their_most() -> None:
@@ -128,7 +119,6 @@ def test_curves_end_with_their_least_and_their_most() -> None:
 
 
 def test_settings_show_the_value_of_each_candidate_and_what_it_moved() -> None:
-    """Alone, with others, or nothing; twenty-four are shown."""
     values = {"today": "2", "lean": "3"}
     settings = (
         SettingReport(path="count", values=values, is_alone=True, mattered=("wait",)),
@@ -137,27 +127,24 @@ def test_settings_show_the_value_of_each_candidate_and_what_it_moved() -> None:
     )
     shown = comparison(metrics=(metric("wait", "s"),), settings=settings)
     lines = lines_of(shown)
-    head = lines.index("setting today lean affects")
-    assert lines[head + 2 : head + 5] == ["count 2 3 wait", "cpu - 1 wait (with others)", "idle 2 3 nothing"]
-    many = tuple(replace(settings[0], path=f"s{number}") for number in range(26))
-    lines = lines_of(replace(shown, settings=many))
-    assert "s23 2 3 wait" in lines
-    assert "s24 2 3 wait" not in lines
-    assert "2 more settings differ; -o json shows them all" in lines
+    head = lines.index("Settings that differ")
+    assert lines[head + 1 : head + 4] == [
+        "- count: 2 (today), 3 (lean). It affects wait.",
+        "- cpu: not set (today), 1 (lean). It affects wait, together with other settings.",
+        "- idle: 2 (today), 3 (lean). It affects no goal.",
+    ]
+    many = tuple(replace(settings[0], path=f"s{number}") for number in range(102))
+    text = " ".join(lines_of(replace(shown, settings=many)))
+    assert "s99: " in text
+    assert "s100: " not in text
+    assert "comparison.json has 2 more settings." in text
 
 
-def test_settings_of_many_candidates_stand_below_each_other_too(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each part has those in which its candidates differ."""
-    monkeypatch.setenv("COLUMNS", "80")
-    settings = (
-        SettingReport(path="count", values={"today": "2", "more": "3", "lean": "2"}, is_alone=True, mattered=()),
-        SettingReport(path="cpu", values={"today": "1", "more": "1", "lean": "4"}, is_alone=True, mattered=()),
-    )
-    lines = lines_of(replace(comparison(*map(candidate, ("today", "more", "lean"))), settings=settings))
-    first, second = lines.index("setting today more affects"), lines.index("setting today lean affects")
-    assert lines[first + 2] == "count 2 3 nothing"
-    assert lines[second + 2] == "cpu 1 4 nothing"
-    assert "count 2 2 nothing" not in lines
+def test_candidates_with_the_same_value_of_a_setting_share_it() -> None:
+    values = {"today": "2", "more": "3", "lean": "2"}
+    settings = (SettingReport(path="count", values=values, is_alone=True, mattered=()),)
+    lines = lines_of(replace(comparison(*map(candidate, values)), settings=settings))
+    assert "- count: 2 (today, lean), 3 (more). It affects no goal." in lines
 
 
 @pytest.mark.parametrize(("kind", "words"), [("min-max", "min to max"), ("5-95 %", "p5 to p95")])
@@ -166,9 +153,10 @@ def test_notes_name_findings_with_their_seeds_and_say_what_brackets_are(kind: st
     findings = (Finding(text="oscillates", seeds=(4,)), Finding(text="is late", seeds=(4, 5)))
     lean = candidate("lean", findings=findings, metrics={"wait": replace(band(1, 2, 3), kind=kind)})
     lines = lines_of(comparison(candidate("today"), lean))
-    assert "- lean: in 1 of 2 seeds, oscillates" in lines
-    assert [line for line in lines if "is late" in line] == ["- lean: is late"]
-    assert any(line.startswith(f"Medians over 2 seeds, in brackets {words}. Below each, ") for line in lines)
+    text = " ".join(lines).lower()
+    assert "lean: oscillates why this happened in 1 of 2 seeds." in text
+    assert text.count("lean: is late") == text.count("this happened in") == 1
+    assert f"the median of 2 seeds, with {words} in brackets." in " ".join(lines)
 
 
 def test_curves_below_each_other_have_one_scale() -> None:

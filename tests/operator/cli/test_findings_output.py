@@ -23,14 +23,15 @@ def stowplan(*arguments):
     return CliRunner().invoke(cli, list(arguments), color=True)
 
 
-def test_findings_are_printed_last_and_the_costliest_first(tmp_path):
+def test_findings_are_cards_with_the_costliest_first(tmp_path):
     big = deployment("big", resources={"requests": {"cpu": "99"}})
     simulation = pooled(web(), pdb(maxUnavailable=0), big, pool={"initial": 3}, duration="3m")
     text = " ".join(stowplan("simulate", "-f", write(tmp_path, simulation)).stdout.split())
-    places = [text.index(each) for each in ("1. Deployment shop/big had no ready pod", "2. 2 nodes")]
+    places = [text.index(each) for each in ("1. Deployment shop/big had no ready pod", "2. Two nodes")]
     assert places == sorted(places)
-    assert "costs 292 USD a month, and a fix saves at most that" in text
-    assert "[node-kept/pdb] Try: raise maxUnavailable from 0 to 1" in text
+    assert text.startswith("Deployment shop/big had no ready pod")
+    assert "costs 292 a month" in text
+    assert "Try Raise maxUnavailable from 0 to 1" in text
 
 
 def test_many_findings_of_one_kind_do_not_hide_the_others(tmp_path):
@@ -41,8 +42,9 @@ def test_many_findings_of_one_kind_do_not_hide_the_others(tmp_path):
     screen = StringIO()
     print_run(msgspec.structs.replace(report, findings=("",), finding_details=(kept, *kills)), screen)
     text = " ".join(screen.getvalue().split())
-    assert "costs 5.00 EUR a month (estimate)" in text
-    assert (text.count("OOM-killed"), text.endswith("28 more; -o json shows them all")) == (2, True)
+    assert "costs 5.00 a month" in text
+    assert text.count("OOM-killed") == 3  # The headline repeats the first.
+    assert "and 28 more, which -o json shows" in text
 
 
 @pytest.mark.parametrize("is_static", [True, False])

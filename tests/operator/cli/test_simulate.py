@@ -225,11 +225,11 @@ def test_explain_shows_nodes_by_score_and_the_rejected_in_groups(folder: Path) -
     """The chosen node first, and what would place a pod that is pending."""
     placed = simulate(folder, "{}/cluster", "--explain", "shop/web").stdout
     assert "2 of 2 nodes fit" in placed
-    assert "score x weight" in placed
+    assert "Score x weight" in placed
     assert "* n" in placed
     pending = simulate(folder, "{}/cluster", "--explain", "big").stdout
     assert "NodeResourcesFit: Insufficient cpu" in pending
-    assert "  - n2 lacks 4500m cpu (even empty it has only 4)" in pending
+    assert "- n2 lacks 4500m cpu (even empty it has only 4)" in pending
 
 
 def test_a_pod_that_is_not_there_ends_with_1(folder: Path) -> None:
@@ -276,7 +276,7 @@ def test_brackets_in_names_are_no_markup(folder: Path) -> None:
     (folder / "cluster" / "gated.yaml").write_text(gated)
     output = simulate(folder, "{}/cluster", "-c", "{}/[red].yaml").stdout
     assert "Pending with [red]" in output
-    assert "waiting for scheduling gates: [x]" in output
+    assert "waiting for scheduling gates: [x]" in " ".join(output.split())
 
 
 # ---- OpenB ---------------------------------------------------------------------------------------------------------

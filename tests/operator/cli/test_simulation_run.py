@@ -38,7 +38,8 @@ from stowplan_autoscaling.results.report import (
 from stowplan_operator.cli import cli, simulation_run
 from stowplan_operator.cli.output.console import console_of
 from stowplan_operator.cli.output.progress import Display
-from stowplan_operator.cli.output.run_tables import print_run, sparkline
+from stowplan_operator.cli.output.run_tables import print_run
+from stowplan_operator.cli.output.sparklines import sparkline
 from support import run_engine
 from support.processes import environment
 from support.simulations import small, write
@@ -59,11 +60,11 @@ def test_a_run_ends_with_tables(tmp_path: Path) -> None:
     """A line per workload and demand, then what happened."""
     result = simulate(tmp_path)
     assert result.exit_code == 0, result.output
-    assert "small: 00:10:00 from 2026-01-05T00:00:00Z, seed 0" in result.stdout
+    assert "Simulated: small, 10 min from 2026-01-05T00:00:00Z, seed 0" in result.stdout
     assert "shop/web" in result.stdout
     assert "▁" in result.stdout
     assert "40 placed, 0 found no node" in result.stdout
-    assert "2.0 filtered (80 in total), 1.0 scored (40 in total)" in result.stdout
+    assert "2.0 filtered, 1.0 scored" in result.stdout
     assert "\x1b[" not in result.stdout
 
 
@@ -72,8 +73,8 @@ def test_numbers_stay_whole_in_80_columns(tmp_path: Path, monkeypatch: pytest.Mo
     monkeypatch.setenv("COLUMNS", "80")
     result = simulate(tmp_path)
     assert max(len(line) for line in result.stdout.splitlines()) <= 80
-    row = next(line.split() for line in result.stdout.splitlines() if line.startswith(" visits"))
-    assert row[2:] == ["5,850", "90.00", "%", "250", "ms", "250", "ms", "0", "0", "s"]
+    row = next(line.split() for line in result.stdout.splitlines() if line.startswith("visits"))
+    assert row[2:] == ["5,850", "90.00%", "250", "ms", "250", "ms", "0", "0", "s"]
 
 
 def test_long_names_leave_room_for_numbers(tmp_path: Path) -> None:
@@ -83,13 +84,13 @@ def test_long_names_leave_room_for_numbers(tmp_path: Path) -> None:
     services = [msgspec.structs.replace(report.services[0], demand=name)]
     screen = StringIO()
     print_run(msgspec.structs.replace(report, services=services), screen)
-    row = next(line for line in screen.getvalue().splitlines() if line.startswith(f" {name} "))
+    row = next(line for line in screen.getvalue().splitlines() if line.startswith(f"{name} "))
     assert row.split()[-2:] == ["0", "s"]
     assert len(row) <= 120
 
 
 def test_pools_and_their_cost_are_shown(tmp_path: Path) -> None:
-    """A line per node pool, the total among the facts, and findings at the end."""
+    """A line per node pool, the total among the facts, and a stored finding."""
     report = run_engine.run(load_simulation(write(tmp_path, small())), progress=None, stop=None, sink=NullSink())
     half, two = Level(mean=0.5, minimum=0, maximum=1), Level(mean=1.5, minimum=1, maximum=2)
     pool = PoolReport(
@@ -127,13 +128,13 @@ def test_pools_and_their_cost_are_shown(tmp_path: Path) -> None:
         screen,
     )
     shown = screen.getvalue()
-    row = next(line.split() for line in shown.splitlines() if line.startswith(" general "))
-    assert row[2:] == ["1", "1.5", "2", "7", "6", "1", "50.0", "%", "3.0", "1.24"]
+    row = next(line.split() for line in shown.splitlines() if line.startswith("general "))
+    assert row[2:] == ["1", "1.5", "2", "7", "6", "1", "50.0%", "1.24"]
     assert (
-        "1.24 USD for 3.0 node hours (on-demand 1.00, spot 0.24); commitments -0.25; 1.50 an hour, at most 2.00"
+        "1.24 USD for 3.0 node hours (on-demand 1.00, spot 0.24), commitments -0.25, 1.50 an hour, at most 2.00"
         in " ".join(shown.split())
     )
-    assert shown.rstrip().endswith("1. nodes come and go")
+    assert "1. Nodes come and go" in shown
 
 
 def run_report(folder: Path) -> RunReport:
@@ -169,12 +170,12 @@ def test_each_workload_has_its_numbers_in_order_the_largest_first(tmp_path: Path
     shown = screen_of(msgspec.structs.replace(report, workloads=(small_one, large)))
     assert row_of(shown, "shop/small")[-9:] == ["1", "2.5", "4", "3", "12", "500", "ms", "2.2", "min"]
     assert shown.index("shop/large") < shown.index("shop/small")
-    assert "more; -o json" not in shown
+    assert "which -o json" not in shown
     many = tuple(msgspec.structs.replace(small_one, workload=f"shop/w{number}") for number in range(22))
     shown = screen_of(msgspec.structs.replace(report, workloads=many))
     assert "shop/w19" in shown
     assert "shop/w20" not in shown
-    assert "2 more; -o json shows them all" in shown
+    assert "and 2 more, which -o json shows" in shown
 
 
 def test_pods_that_were_never_ready_stand_beside_the_short_waits_of_the_others(tmp_path: Path) -> None:
@@ -204,9 +205,11 @@ def test_each_demand_and_objective_has_its_numbers_in_order(tmp_path: Path) -> N
     kept = msgspec.structs.replace(missed, name="up", share=1.0, met=True, missed_seconds=0)
     report = msgspec.structs.replace(run_report(tmp_path), services=(service,), objectives=(missed, kept))
     shown = screen_of(report)
-    assert " ".join(row_of(shown, "visits")[-10:]) == "1,000 99.00 % 250 ms 1.5 s 7 90 s"
-    assert " ".join(row_of(shown, "fast")) == "fast missed 99.00 % 98.50 % 60 s"
-    assert " ".join(row_of(shown, "up")) == "up met 99.00 % 100.00 % 0 s"
+    assert " ".join(row_of(shown, "visits")[-9:]) == "1,000 99.00% 250 ms 1.5 s 7 90 s"
+    assert " ".join(row_of(shown, "fast")) == "fast missed 99.00% 98.50% 60 s"
+    assert " ".join(row_of(shown, "up")) == "up met 99.00% 100.00% 0 s"
+    without_findings = msgspec.structs.replace(report, findings=(), finding_details=())
+    assert screen_of(without_findings).startswith("The run misses the SLO fast.")
 
 
 def test_facts_say_what_happened(tmp_path: Path) -> None:
@@ -253,13 +256,13 @@ def test_facts_say_what_happened(tmp_path: Path) -> None:
         ).split()
     )
     for text in (
-        "nodes 1 to 3 (mean 2.0); in use 2 cpu",
-        "cpu requested, used 50.0 % (at most 75.0 %), 25.0 % (at most 37.5 %) of allocatable",
-        "memory requested, used 62.5 % (at most 87.5 %), 12.5 % (at most 100.0 %)",
-        "time to ready p50 1 s, p90 2 s, p99 3 s, at most 4 s; without 5 that were never ready",
-        "on average: queue 250 ms, node 40 s",
-        "scheduling attempts 9: 4 placed, 3 found no node, 2 errors, 1 preemptions",
-        "2.0 filtered (18 in total), 1.5 scored (8 in total)",
+        "nodes 1 to 3 (mean 2.0), in use 2 CPU",
+        "CPU requested 50.0% (at most 75.0%), used 25.0% (at most 37.5%)",
+        "memory requested 62.5% (at most 87.5%), used 12.5% (at most 100.0%)",
+        "time to ready p50 1 s, p90 2 s, p99 3 s, at most 4 s, without 5 that were never ready",
+        "on average: node start 40 s, scheduler's queue 250 ms scheduling",
+        "9 attempts: 4 placed, 3 found no node, 2 errors, 1 preemption ",
+        "2.0 filtered, 1.5 scored",
         "contention 7 core seconds throttled, 6 OOM kills, 5 evictions, 4 preempted",
         "autoscalers 80 syncs, 6 up, 4 down",
         "events Often 1,200, Also 1, Rare 1",
@@ -280,8 +283,8 @@ def test_the_waits_of_the_three_largest_scaled_workloads_are_split(tmp_path: Pat
             )
         )
     shown = screen_of(msgspec.structs.replace(report, workloads=tuple(workloads)))
-    lines = [" ".join(line.split()) for line in shown.splitlines() if line.startswith("  w")]
-    assert lines == [f"w{number} on average: autoscaler {15 + number} s, queue 1 s" for number in (3, 2, 1)]
+    lines = [" ".join(line.split()) for line in shown.splitlines() if ": autoscaler" in line]
+    assert lines == [f"w{number}: autoscaler {15 + number} s, scheduler's queue 1 s" for number in (3, 2, 1)]
 
 
 def test_who_reads_only_the_first_lines_sees_no_failure(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -345,7 +348,7 @@ def test_a_run_that_passes_a_bound_is_one_line_and_keeps_what_is_finished(tmp_pa
         f"stowplan: error: {tmp_path}/simulation.yaml: spec.bounds.pods: more than 3 pods exist; "
         f"what was finished is in {tmp_path}/out\n"
     )
-    assert "not complete (too many pods)" in result.stdout
+    assert "Not complete (too many pods)" in result.stdout
     assert json.loads((tmp_path / "out" / "summary.json").read_text())["complete"] is False
 
 
@@ -463,7 +466,7 @@ def test_a_signal_ends_the_run_and_leaves_what_is_finished(number: signal.Signal
     assert (summary["complete"], summary["stopped"]) == (False, "interrupted")
     rows = len((tmp_path / "out" / "pods.csv").read_text().splitlines()) - 1
     assert summary["reached"] == rows * 15 > 0
-    assert "not complete (interrupted)" in stdout
+    assert "Not complete (interrupted)" in stdout
     assert stderr.splitlines()[-1].endswith(f"; what was finished is in {tmp_path}/out")
 
 

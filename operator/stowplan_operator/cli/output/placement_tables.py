@@ -5,11 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import IO, Final
 
-from rich.box import SIMPLE_HEAD
-from rich.console import Console
-from rich.table import Table
-from rich.text import Text
-
+from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, Listing, Table
 from stowplan_autoscaling.placement import (
     Amount,
     ConfigurationReport,
@@ -19,36 +15,21 @@ from stowplan_autoscaling.placement import (
     highlights,
 )
 
-from .console import console_of
-from .explain_tables import print_explanation
+from .answer import print_answer
+from .explain_tables import explanation_blocks
 
 MOST_MESSAGES: Final = 10
 
-Cell = Callable[[ConfigurationReport], str]
+_Text = Callable[[ConfigurationReport], str]
 
 
 def print_report(report: Report, file: IO[str]) -> None:
-    """The explanations, if any were asked for; else comparison, pending pods, and what to look at.
-
-    NO_COLOR and TERM=dumb are honoured.
-    """
-    console = console_of(file)
+    """Print the explanations, if any were asked for, and else the comparison, pending pods and what to look at."""
     explained = [(c.name, c.explanation) for c in report.configurations if c.explanation is not None]
-    for name, explanation in explained:
-        print_explanation(console, name, explanation)
+    blocks = [block for name, explanation in explained for block in explanation_blocks(name, explanation)]
     if not explained:
-        _print_comparison(console, report)
-
-
-def _print_comparison(console: Console, report: Report) -> None:
-    console.print(_comparison(report))
-    for table in _pending(report.configurations):
-        console.print(table)
-    lines = highlights(report)
-    if lines:
-        console.print(Text("What to look at", style="bold"))
-        for line in lines:
-            console.print(Text(f"  - {line}"))
+        blocks = [_comparison(report), *_pending(report.configurations), Listing("What to look at", highlights(report))]
+    print_answer(Answer("placement", blocks), file, {}, details=True)
 
 
 # ---- side by side ------------------------------------------------------------------------------------------------
@@ -58,17 +39,15 @@ def _comparison(report: Report) -> Table:
     title = f"{report.cluster.nodes:,} nodes, {report.cluster.pods:,} pods"
     if report.reschedule_all:
         title += ", all rescheduled"
-    table = Table(title=title, title_justify="left", title_style="bold", box=SIMPLE_HEAD, pad_edge=False)
-    table.add_column("")
-    for configuration in report.configurations:
-        table.add_column(configuration.name, justify="right", overflow="fold")
-    for label, cell in _rows(report):
-        style = "bold" if not label.startswith(" ") else ""
-        table.add_row(Text(label, style=style), *(cell(c) if cell else "" for c in report.configurations))
-    return table
+    columns = [Column("", "name"), *(Column(configuration.name, "figure") for configuration in report.configurations)]
+    rows = [
+        [Cell(label), *(Cell(text(configuration) if text else "") for configuration in report.configurations)]
+        for label, text in _rows(report)
+    ]
+    return Table(title, columns, rows)
 
 
-def _rows(report: Report) -> Iterator[tuple[str, Cell | None]]:
+def _rows(report: Report) -> Iterator[tuple[str, _Text | None]]:
     configurations = report.configurations
     yield "pods placed", lambda c: f"{c.pods.placed:,}"
     if any(c.pods.kept for c in configurations):
@@ -83,11 +62,11 @@ def _rows(report: Report) -> Iterator[tuple[str, Cell | None]]:
     yield "requested / allocatable", None
     for name in names:
         yield f"  {name}", _on(name, lambda r: f"{r.requested.text} / {r.allocatable.text}{_share(r)}")
-    yield "stranded: free where another resource is full", None
+    yield "stranded on full nodes", None
     for name in names:
         if name != "pods" and any(_has_requests(c, name) for c in configurations):
             yield f"  {name}", _on(name, lambda r: f"{r.stranded.text}{_part(r.stranded, r.allocatable)}")
-    yield "balance over nodes in use: mean, deviation", None
+    yield "balance: mean, deviation", None
     for name in names:
         if any(_has_requests(c, name) for c in configurations):
             yield f"  {name}", _on(name, _balance)
@@ -96,7 +75,7 @@ def _rows(report: Report) -> Iterator[tuple[str, Cell | None]]:
     yield from _decisions()
 
 
-def _on(name: str, text: Callable[[ResourceReport], str]) -> Cell:
+def _on(name: str, text: Callable[[ResourceReport], str]) -> _Text:
     """A cell about one resource."""
 
     def cell(configuration: ConfigurationReport) -> str:
@@ -123,15 +102,15 @@ def _balance(resource: ResourceReport) -> str:
     return "" if balance is None else f"{100 * balance.mean:.1f} %, {100 * balance.standard_deviation:.1f} points"
 
 
-def _room(configurations: Sequence[ConfigurationReport]) -> Iterator[tuple[str, Cell | None]]:
+def _room(configurations: Sequence[ConfigurationReport]) -> Iterator[tuple[str, _Text | None]]:
     shape = next((c.largest_pod.shape for c in configurations if c.largest_pod is not None), None)
     if shape is not None:
-        yield f"room for pods like {shape}", None
+        yield "room for pods like", lambda _: shape
         yield "  the largest that fits", _with_room(_largest)
-        yield "  how many of exactly this shape", _with_room(lambda room: f"{room.count:,}")
+        yield "  how many fit", _with_room(lambda room: f"{room.count:,}")
 
 
-def _with_room(text: Callable[[LargestPod], str]) -> Cell:
+def _with_room(text: Callable[[LargestPod], str]) -> _Text:
     return lambda c: "" if c.largest_pod is None else text(c.largest_pod)
 
 
@@ -141,9 +120,9 @@ def _largest(room: LargestPod) -> str:
     return ", ".join(f"{name} {amount.text}" for name, amount in room.amounts.items())
 
 
-def _decisions() -> Iterator[tuple[str, Cell | None]]:
+def _decisions() -> Iterator[tuple[str, _Text | None]]:
     yield "decisions", lambda c: f"{c.decisions.attempts:,}"
-    yield "  feasible nodes, of those evaluated (mean)", _fitting
+    yield "  feasible of evaluated nodes", _fitting
     yield "  best nodes: one", lambda c: f"{c.decisions.tie_sets['1']:,}"
     yield "  best nodes: 2-10", lambda c: f"{c.decisions.tie_sets['2-10']:,}"
     yield "  best nodes: 11-100", lambda c: f"{c.decisions.tie_sets['11-100']:,}"
@@ -165,40 +144,18 @@ def _fitting(configuration: ConfigurationReport) -> str:
 # ---- pending pods ------------------------------------------------------------------------------------------------
 
 
-def _pending(configurations: Sequence[ConfigurationReport]) -> Iterator[Table]:
+def _pending(configurations: Sequence[ConfigurationReport]) -> Iterator[Block]:
+    columns = [Column("pods", "figure"), Column("message")]
     for configuration in configurations:
-        if configuration.pending:
-            yield _messages(configuration)
-    for configuration in configurations[:1]:
-        for other in configuration.other_schedulers:
-            table = _plain(f"Not placed by any profile here: schedulerName {other.scheduler_name}")
-            table.add_row(f"{other.count:,}", f"e.g. {', '.join(other.pods)}")
-            yield table
-
-
-def _messages(configuration: ConfigurationReport) -> Table:
-    table = _plain(f"Pending with {configuration.name}")
-    for group in configuration.pending[:MOST_MESSAGES]:
-        text = Text(group.message)
-        text.append(f"\ne.g. {group.pods[0]}", style="dim")
-        table.add_row(f"{group.count:,}", text)
-    left = configuration.pending[MOST_MESSAGES:]
-    if left:
-        count = sum(group.count for group in left)
-        table.add_row(f"{count:,}", f"with {len(left):,} other messages; -o json shows them all")
-    return table
-
-
-def _plain(title: str) -> Table:
-    table = Table(
-        title=title,
-        title_justify="left",
-        title_style="bold",
-        box=None,
-        show_header=False,
-        pad_edge=False,
-        padding=(0, 1),
-    )
-    table.add_column(justify="right", no_wrap=True, min_width=6)
-    table.add_column(overflow="fold")
-    return table
+        shown, left = configuration.pending[:MOST_MESSAGES], configuration.pending[MOST_MESSAGES:]
+        groups = [(group.count, f"{group.message} (such as {group.pods[0]})") for group in shown]
+        if left:
+            groups.append(
+                (sum(group.count for group in left), f"with {len(left):,} other messages, which -o json shows")
+            )
+        yield Table(
+            f"Pending with {configuration.name}", columns, [[Cell(f"{count:,}"), Cell(text)] for count, text in groups]
+        )
+    for other in configurations[0].other_schedulers:
+        row = [Cell(f"{other.count:,}"), Cell(f"such as {', '.join(other.pods)}")]
+        yield Table(f"Not placed by any profile here: schedulerName {other.scheduler_name}", columns, [row])

@@ -1,364 +1,220 @@
-"""The report of a run as tables for a terminal."""
+"""Print the answer of `stowplan simulate -f`: what went wrong, then the workloads, the nodes and other figures."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
-from itertools import pairwise
-from typing import IO, Final, Literal, NamedTuple
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from typing import IO, Final
 
-from rich.box import SIMPLE_HEAD
-from rich.table import Table
-from rich.text import Text
+from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, FindingList, Paragraph, Table
+from stowplan_autoscaling.answers.durations import seconds
+from stowplan_autoscaling.experiment.wording import amount, counted
+from stowplan_autoscaling.experiment.wording.finding_cards import finding_card
+from stowplan_autoscaling.results.findings import chains, is_broken, top
+from stowplan_autoscaling.results.report import CostReport, Finding, Level, RunReport, WaitingReport
+from stowplan_autoscaling.spec.errors import some_of
 
-from stowplan_autoscaling.answers import durations
-from stowplan_autoscaling.one_line import one_line
-from stowplan_autoscaling.results.findings import chains, top
-from stowplan_autoscaling.results.report import CostReport, Finding, Level, RunReport, WaitingReport, WorkloadReport
-
+from .answer import print_answer
 from .console import console_of
+from .sparklines import sparkline, sparks_of
 
-SPARK_COLUMNS: Final = 24
-NARROW_SPARK_COLUMNS: Final = 8
-WIDEST_NAME: Final = 44
-"""Columns that names get before they are folded."""
-NARROW_NAME: Final = 12
-"""Columns that they keep in a narrow terminal."""
-MOST_ROWS: Final = 20
-MOST_EVENTS: Final = 8
-MOST_SCALED: Final = 3
-MOST_FINDINGS: Final = 10
+_MOST_ROWS: Final = 20
+_MOST_EVENTS: Final = 8
+_MOST_SCALED: Final = 3
+_MOST_FINDINGS: Final = 10
+_MOST_WAITS: Final = 4
+_WIDE: Final = 120
+_WAITS: Final = {
+    "metric": "metric delay",
+    "queue": "scheduler's queue",
+    "supply": "waiting for a node",
+    "node": "node start",
+    "image": "image pull",
+    "start": "container start",
+}
 
-SPARKS: Final = " ▁▂▃▄▅▆▇█"
-PLAIN_SPARKS: Final = " .:-=+*#@"
-"""For terminals that cannot print those."""
-
-
-class _Room(NamedTuple):
-    """What the terminal has room for. In a narrow one sparklines are short and headers have one word per line, so that
-    names are readable and numbers stay whole.
-    """
-
-    sparks: str
-    is_narrow: bool
-
-    def curve(self, curve: Sequence[float]) -> str:
-        """A sparkline."""
-        return sparkline(curve, self.sparks, NARROW_SPARK_COLUMNS if self.is_narrow else SPARK_COLUMNS)
+_Spark = Callable[[Sequence[float]], str]
 
 
 def print_run(report: RunReport, file: IO[str]) -> None:
-    """What happened, workload by workload, and what it cost. NO_COLOR and TERM=dumb are honoured."""
-    console = console_of(file)
-    console.print(Text(_title(report), style="bold"))
-    sparks = SPARKS if can_print(file, SPARKS) else PLAIN_SPARKS
-    for make in (_workloads, _services, _objectives, _pools):
-        table = make(report, _Room(sparks, is_narrow=False))
-        if table is not None and table.__rich_measure__(console, console.options).maximum > console.width:
-            table = make(report, _Room(sparks, is_narrow=True))
-        if table is not None:
-            console.print(table)
-    console.print(_facts(report))
-    if report.findings:
-        console.print(Text("\nFindings, the costliest first", style="bold"))
-        console.print(_findings(report))
-
-
-def _findings(report: RunReport) -> Table:
-    """Of a long list, the costliest, and never many of one kind. A stored run may have only the sentences."""
-    table = Table(box=None, show_header=False, pad_edge=False, padding=(0, 1, 0, 0))
-    table.add_column(justify="right", no_wrap=True)
-    table.add_column(overflow="fold")
-    found = chains(report.finding_details)
-    shown = found if len(found) <= MOST_FINDINGS else top(found, MOST_FINDINGS)
-    texts = [_finding(each) for each in shown] or [Text(one_line(each)) for each in report.findings]
-    for number, text in enumerate(texts, 1):
-        table.add_row(f"{number}.", text)
-    if len(shown) < len(found):
-        table.add_row("", f"{len(found) - len(shown):,} more; -o json shows them all")
-    return table
-
-
-def _finding(finding: Finding) -> Text:
-    code = f"{finding.code}/{finding.cause}" if finding.cause else finding.code
-    text = Text.assemble(one_line(finding.message), (f"  [{code}]", "dim"))
-    if finding.fix:
-        text.append(f"\n{finding.fix_label}: ", "bold").append(one_line(finding.fix))
-    return text
-
-
-def _title(report: RunReport) -> str:
+    """Print what happened, workload by workload, and what it cost."""
+    spark = partial(sparkline, sparks=sparks_of(file), columns=24 if console_of(file).width >= _WIDE else 8)
+    # A stored run may have only the sentences.
+    findings = chains(report.finding_details) or [Finding(message=text) for text in report.findings]
+    shown = findings if len(findings) <= _MOST_FINDINGS else top(findings, _MOST_FINDINGS)
     inputs = report.inputs
-    title = f"{inputs.name}: {durations.clock(report.reached)} from {inputs.start}, seed {inputs.seed}"
-    return (
-        title if report.complete else f"{title}, not complete ({report.stopped}): of {durations.clock(report.duration)}"
-    )
+    heading = f"Simulated: {inputs.name}, {seconds(report.reached)} from {inputs.start}, seed {inputs.seed}"
+    blocks = [
+        Paragraph(_headline(report, findings), "headline"),
+        FindingList([finding_card(found) for found in shown]),
+        _others(len(findings) - len(shown)),
+        Paragraph(heading, is_apart=True),
+        *_workloads(report, spark),
+        *_services(report, spark),
+        *_objectives(report),
+        *_pools(report, spark),
+        Table("", [Column("", "value"), Column("")], [list(map(Cell, row)) for row in _facts(report)], is_plain=True),
+    ]
+    print_answer(Answer(inputs.name, blocks), file, {}, details=True)
 
 
-def can_print(file: IO[str], text: str) -> bool:
-    """Whether the encoding of a file has these characters."""
-    try:
-        text.encode(getattr(file, "encoding", None) or "utf-8")
-    except (UnicodeEncodeError, LookupError):
-        return False
-    return True
+def _headline(report: RunReport, findings: Sequence[Finding]) -> str:
+    if not report.complete:
+        return (
+            f"Not complete ({report.stopped}): the run reached {seconds(report.reached)} of {seconds(report.duration)}."
+        )
+    if broken := next(filter(is_broken, findings), None):
+        return f"{finding_card(broken).title}."
+    if missed := [objective.name for objective in report.objectives if not objective.met]:
+        return f"The run misses the SLO {some_of(missed, 2)}."
+    text = f"The run has {counted(len(findings), 'finding')}." if findings else "No fault was found."
+    if report.cost is None:
+        return text
+    return f"{text} The nodes cost {report.cost.total:,.2f} {report.cost.currency} in {seconds(report.reached)}."
 
 
-def sparkline(curve: Sequence[float], sparks: str = SPARKS, columns: int = SPARK_COLUMNS, *, top: float = 0.0) -> str:
-    """A curve in one line, each column the largest value of its part; from 0 to its maximum, or a higher `top`."""
-    if not curve:
-        return ""
-    columns = min(columns, len(curve))
-    bounds = [len(curve) * column // columns for column in range(columns + 1)]
-    values = [max(curve[low:high]) for low, high in pairwise(bounds)]
-    highest = max(top, *values)
-    steps = len(sparks) - 1
-    return "".join(sparks[0 if value <= 0 else max(1, round(value / highest * steps))] for value in values)
+def _others(count: int) -> Paragraph:
+    return Paragraph(f"and {count:,} more, which -o json shows" if count > 0 else "", "note")
 
 
-def _table(room: _Room, names: Iterable[str], *columns: tuple[str, str]) -> Table:
-    """`names`: what stands in the first column; where there is room for the rest, it is not folded."""
-    table = Table(box=SIMPLE_HEAD, pad_edge=False, padding=(0, 1, 0, 0) if room.is_narrow else (0, 1))
-    most = NARROW_NAME if room.is_narrow else WIDEST_NAME
-    wide: int | None = min(max((len(name) for name in names), default=0), most)
-    for name, side in columns:
-        justify: Literal["left", "right"] = "right" if side == "right" else "left"
-        header = name.replace(" ", "\n") if room.is_narrow else name
-        is_whole = side == "spark" or (room.is_narrow and side == "right")
-        table.add_column(header, justify=justify, no_wrap=is_whole, overflow="fold", min_width=wide)
-        wide = None
-    return table
+def _table(labels: Sequence[str], figures: Sequence[str], rows: Sequence[Sequence[str]]) -> list[Block]:
+    columns = [*(Column(title, "value") for title in labels), *(Column(title, "figure") for title in figures)]
+    return [Table("", columns, [list(map(Cell, row)) for row in rows[:_MOST_ROWS]]), _others(len(rows) - _MOST_ROWS)]
 
 
-# ---- workloads, services, objectives -----------------------------------------------------------------------------
-
-
-def _workloads(report: RunReport, room: _Room) -> Table | None:
-    shown = sorted(report.workloads, key=lambda workload: -workload.ready.maximum)[:MOST_ROWS]
-    if not shown:
-        return None
+def _workloads(report: RunReport, spark: _Spark) -> list[Block]:
+    figures = ["min", "mean", "max", "pending", "created", "wait p50", "wait p99"]
     # The percentiles are those of pods that became ready: a starved workload has short ones.
-    are_any_left = any(workload.waiting.never_ready for workload in shown)
-    table = _table(
-        room,
-        (workload.workload for workload in shown),
-        ("workload", "left"),
-        ("ready", "spark"),
-        ("min", "right"),
-        ("mean", "right"),
-        ("max", "right"),
-        ("pending", "right"),
-        ("made", "right"),
-        ("wait p50", "right"),
-        ("wait p99", "right"),
-        *[("never ready", "right")] * are_any_left,
-    )
-    for workload in shown:
+    if has_starved := any(workload.waiting.never_ready for workload in report.workloads):
+        figures.append("never ready")
+    rows = []
+    for workload in sorted(report.workloads, key=lambda workload: -workload.ready.maximum):
         ready = workload.waiting.ready
-        table.add_row(
-            workload.workload,
-            room.curve(workload.curve),
-            _count(workload.ready.minimum),
-            f"{workload.ready.mean:,.1f}",
-            _count(workload.ready.maximum),
-            _count(workload.pending.maximum),
-            f"{workload.pods_created:,}",
-            durations.seconds(ready.p50) if ready.count else "",
-            durations.seconds(ready.p99) if ready.count else "",
-            *[f"{workload.waiting.never_ready:,}"] * are_any_left,
-        )
-    left = len(report.workloads) - len(shown)
-    if left:
-        table.add_row(f"{left:,} more; -o json shows them all")
-    return table
+        row = [_short(workload.workload), spark(workload.curve), *_levels(workload.ready)]
+        row += [f"{workload.pending.maximum:,.0f}", f"{workload.pods_created:,}"]
+        row += [seconds(ready.p50), seconds(ready.p99)] if ready.count else ["-", "-"]
+        rows.append([*row, f"{workload.waiting.never_ready:,}"] if has_starved else row)
+    return _table(["workload", "ready"], figures, rows)
 
 
-def _services(report: RunReport, room: _Room) -> Table | None:
-    if not report.services:
-        return None
-    table = _table(
-        room,
-        (service.demand for service in report.services),
-        ("demand", "left"),
-        ("offered", "spark"),
-        ("total", "right"),
-        ("served", "right"),
-        ("latency", "right"),
-        ("worst", "right"),
-        ("longest queue", "right"),
-        ("oldest item", "right"),
-    )
-    for service in report.services[:MOST_ROWS]:
-        table.add_row(
+def _services(report: RunReport, spark: _Spark) -> list[Block]:
+    rows = [
+        [
             service.demand,
-            room.curve(service.curve),
+            spark(service.curve),
             f"{service.offered:,.0f}",
-            f"{100 * service.served / service.offered:.2f} %" if service.offered else "",
-            "" if service.latency is None else durations.seconds(service.latency),
-            "" if service.worst_latency is None else durations.seconds(service.worst_latency),
-            _count(service.queue_length.maximum),
-            durations.seconds(service.worst_queue_age),
-        )
-    return table
+            f"{service.served / service.offered:.2%}" if service.offered else "-",
+            *("-" if latency is None else seconds(latency) for latency in (service.latency, service.worst_latency)),
+            f"{service.queue_length.maximum:,.0f}",
+            seconds(service.worst_queue_age),
+        ]
+        for service in report.services
+    ]
+    return _table(["demand", "offered"], ["total", "served", "latency", "worst", "longest queue", "oldest item"], rows)
 
 
-def _objectives(report: RunReport, room: _Room) -> Table | None:
-    if not report.objectives:
-        return None
-    table = _table(
-        room,
-        (objective.name for objective in report.objectives),
-        ("SLO", "left"),
-        ("", "left"),
-        ("target", "right"),
-        ("attained", "right"),
-        ("missed for", "right"),
-    )
-    for objective in report.objectives:
-        verdict = Text("met", style="green") if objective.met else Text("missed", style="bold red")
-        table.add_row(
-            objective.name,
-            verdict,
-            f"{100 * objective.wanted:.2f} %",
-            f"{100 * objective.share:.2f} %",
-            durations.seconds(objective.missed_seconds),
-        )
-    return table
+def _objectives(report: RunReport) -> list[Block]:
+    rows = [
+        [slo.name, "met" if slo.met else "missed", f"{slo.wanted:.2%}", f"{slo.share:.2%}", seconds(slo.missed_seconds)]
+        for slo in sorted(report.objectives, key=lambda slo: slo.met)
+    ]
+    return _table(["SLO", ""], ["target", "attained", "missed for"], rows)
 
 
-def _pools(report: RunReport, room: _Room) -> Table | None:
-    """Nodes come and go, or cost something: otherwise the facts say enough."""
+def _pools(report: RunReport, spark: _Spark) -> list[Block]:
+    """Return the pools if nodes come and go, or cost something. Otherwise the facts say enough."""
     if not any(pool.started or pool.ended or pool.failed for pool in report.pools) and report.cost is None:
-        return None
-    # Names need the room that a long currency would take.
-    cost = "cost" if report.cost is None else f"{'est. ' * report.cost.estimated}cost {report.cost.currency}"
-    table = _table(
-        room,
-        (pool.pool or "(none)" for pool in report.pools),
-        ("node pool", "left"),
-        ("nodes", "spark"),
-        ("min", "right"),
-        ("mean", "right"),
-        ("max", "right"),
-        ("added", "right"),
-        ("removed", "right"),
-        ("failed", "right"),
-        ("cpu requested", "right"),
-        ("node hours", "right"),
-        (cost, "right"),
-    )
-    for pool in report.pools[:MOST_ROWS]:
-        table.add_row(
+        return []
+    rows = [
+        [
             pool.pool or "(none)",
-            room.curve(pool.curve),
-            _count(pool.nodes.minimum),
-            f"{pool.nodes.mean:,.1f}",
-            _count(pool.nodes.maximum),
-            f"{pool.started:,}",
-            f"{pool.ended:,}",
-            f"{pool.failed:,}",
-            f"{100 * pool.cpu_requested.mean:.1f} %",
-            f"{pool.node_hours:,.1f}",
-            "" if report.cost is None else f"{pool.cost:,.2f}",
-        )
-    left = len(report.pools) - MOST_ROWS
-    if left > 0:
-        table.add_row(f"{left:,} more; -o json shows them all")
-    return table
+            spark(pool.curve),
+            *_levels(pool.nodes),
+            *(f"{count:,}" for count in (pool.started, pool.ended, pool.failed)),
+            f"{pool.cpu_requested.mean:.1%}",
+            "-" if report.cost is None else f"{pool.cost:,.2f}",
+        ]
+        for pool in report.pools
+    ]
+    cost = f"cost {report.cost.currency}" if report.cost else "cost"
+    return _table(["pool", "nodes"], ["min", "mean", "max", "added", "removed", "failed", "CPU requested", cost], rows)
 
 
-# ---- everything else -----------------------------------------------------------------------------------------------
-
-
-def _facts(report: RunReport) -> Table:
-    table = Table(box=None, show_header=False, pad_edge=False, padding=(0, 2, 0, 0))
-    table.add_column()
-    table.add_column(overflow="fold")
-    for label, text in _rows(report):
-        table.add_row(Text(label, style="bold"), text)
-    return table
-
-
-def _rows(report: RunReport) -> Iterator[tuple[str, str]]:
+def _facts(report: RunReport) -> Iterator[tuple[str, str]]:
     cluster, scheduling, contention = report.cluster, report.scheduling, report.contention
-    yield "nodes", f"{_range(cluster.nodes)}; in use {_range(cluster.in_use)}"
-    yield "cpu requested, used", f"{_percent(cluster.cpu_requested)}, {_percent(cluster.cpu_used)} of allocatable"
-    yield "memory requested, used", f"{_percent(cluster.memory_requested)}, {_percent(cluster.memory_used)}"
+    yield "nodes", f"{_range(cluster.nodes)}, in use {_range(cluster.in_use)}"
+    yield "CPU", f"requested {_percent(cluster.cpu_requested)}, used {_percent(cluster.cpu_used)}"
+    yield "memory", f"requested {_percent(cluster.memory_requested)}, used {_percent(cluster.memory_used)}"
     if report.cost is not None:
         yield "cost", _cost(report.cost)
     yield "time to ready", _waiting(report.waiting)
-    yield "", _split(report.waiting)
-    for workload in _scaled(report):
-        yield f"  {workload.workload}", _split(workload.waiting)
-    yield (
-        "scheduling attempts",
-        (
-            f"{scheduling.attempts:,}: {scheduling.scheduled:,} placed, {scheduling.unschedulable:,} found no node"
-            + (f", {scheduling.errors:,} errors" if scheduling.errors else "")
-            + (f", {scheduling.preemptions:,} preemptions" if scheduling.preemptions else "")
-        ),
-    )
-    yield (
-        "nodes per attempt",
-        (
-            f"{scheduling.evaluated.mean:,.1f} filtered ({scheduling.evaluated.total:,} in total), "
-            f"{scheduling.feasible.mean:,.1f} scored ({scheduling.feasible.total:,} in total)"
-        ),
-    )
-    yield (
-        "contention",
-        (
-            f"{contention.throttled_core_seconds:,.0f} core seconds throttled, {contention.oom_kills:,} OOM kills, "
-            f"{contention.evictions:,} evictions, {contention.preempted:,} preempted"
-        ),
-    )
+    if split := _split(report.waiting):
+        yield "", f"on average: {split}"
+    # The wait of a workload with an autoscaler begins before there is a pod.
+    scaled = [workload for workload in report.workloads if workload.waiting.split.get("autoscaler")]
+    for workload in sorted(scaled, key=lambda workload: -workload.ready.maximum)[:_MOST_SCALED]:
+        if (own := _split(workload.waiting)) != split:
+            yield "", f"{_short(workload.workload)}: {own}"
+    attempts = [f"{scheduling.scheduled:,} placed", f"{scheduling.unschedulable:,} found no node"]
+    for count, noun in ((scheduling.errors, "error"), (scheduling.preemptions, "preemption")):
+        if count:
+            attempts.append(counted(count, noun))
+    yield "scheduling", f"{counted(scheduling.attempts, 'attempt')}: {', '.join(attempts)}"
+    yield "nodes per attempt", f"{scheduling.evaluated.mean:,.1f} filtered, {scheduling.feasible.mean:,.1f} scored"
+    losses = {
+        "core seconds throttled": round(contention.throttled_core_seconds),
+        "OOM kills": contention.oom_kills,
+        "evictions": contention.evictions,
+        "preempted": contention.preempted,
+    }
+    yield "contention", ", ".join(f"{count:,} {what}" for what, count in losses.items() if count) or "none"
     if report.autoscalers:
         ups = sum(autoscaler.scale_ups for autoscaler in report.autoscalers)
         downs = sum(autoscaler.scale_downs for autoscaler in report.autoscalers)
         syncs = sum(autoscaler.syncs for autoscaler in report.autoscalers)
         yield "autoscalers", f"{syncs:,} syncs, {ups:,} up, {downs:,} down"
     if report.events:
-        most = sorted(report.events.items(), key=lambda entry: (-entry[1], entry[0]))[:MOST_EVENTS]
+        most = sorted(report.events.items(), key=lambda entry: (-entry[1], entry[0]))[:_MOST_EVENTS]
         yield "events", ", ".join(f"{reason} {count:,}" for reason, count in most)
 
 
 def _cost(cost: CostReport) -> str:
-    kinds = ", ".join(f"{name} {part:,.2f}" for name, part in cost.by_capacity_type.items())
-    text = f"{cost.total:,.2f} {cost.currency}{' (estimate)' * cost.estimated} for {cost.node_hours:,.1f} node hours"
-    text += f" ({kinds})" if len(cost.by_capacity_type) > 1 else ""
+    text = f"{cost.total:,.2f} {cost.currency} for {cost.node_hours:,.1f} node hours"
+    if len(cost.by_capacity_type) > 1:
+        text += f" ({', '.join(f'{name} {part:,.2f}' for name, part in cost.by_capacity_type.items())})"
     if cost.commitments:
-        text += f"; commitments {cost.commitments:+,.2f}"
-    return f"{text}; {cost.hourly.mean:,.2f} an hour, at most {cost.hourly.maximum:,.2f}"
-
-
-def _scaled(report: RunReport) -> list[WorkloadReport]:
-    """Workloads that an autoscaler made pods for, the largest first: their waiting begins before there is a pod."""
-    found = [each for each in report.workloads if each.waiting.split.get("autoscaler")]
-    return sorted(found, key=lambda each: -each.ready.maximum)[:MOST_SCALED]
+        text += f", commitments {cost.commitments:+,.2f}"
+    text += f", {cost.hourly.mean:,.2f} an hour, at most {cost.hourly.maximum:,.2f}"
+    return f"an estimated {text}" if cost.estimated else text
 
 
 def _waiting(waiting: WaitingReport) -> str:
     ready = waiting.ready
     if waiting.never_ready and not ready.count:
         return f"all {waiting.never_ready:,} were never ready"
-    text = f"p50 {durations.seconds(ready.p50)}, p90 {durations.seconds(ready.p90)}, p99 {durations.seconds(ready.p99)}"
-    text += f", at most {durations.seconds(ready.maximum)}"
-    return f"{text}; without {waiting.never_ready:,} that were never ready" if waiting.never_ready else text
+    text = f"p50 {seconds(ready.p50)}, p90 {seconds(ready.p90)}, p99 {seconds(ready.p99)}"
+    text += f", at most {seconds(ready.maximum)}"
+    return f"{text}, without {waiting.never_ready:,} that were never ready" if waiting.never_ready else text
 
 
 def _split(waiting: WaitingReport) -> str:
-    parts = [f"{name} {durations.seconds(seconds)}" for name, seconds in waiting.split.items() if seconds >= 0.0005]
-    return f"on average: {', '.join(parts)}" if parts else ""
+    """Return the longest parts of the mean time to ready."""
+    longest = sorted(waiting.split.items(), key=lambda part: -part[1])[:_MOST_WAITS]
+    return ", ".join(f"{_WAITS.get(name, name)} {seconds(length)}" for name, length in longest if length >= 0.0005)
 
 
-def _count(value: float) -> str:
-    return f"{value:,.0f}"
+def _short(workload: str) -> str:
+    return workload.removeprefix("Deployment ")
+
+
+def _levels(level: Level) -> list[str]:
+    return [f"{level.minimum:,.0f}", f"{level.mean:,.1f}", f"{level.maximum:,.0f}"]
 
 
 def _range(level: Level) -> str:
-    if level.minimum == level.maximum:
-        return _count(level.maximum)
-    return f"{_count(level.minimum)} to {_count(level.maximum)} (mean {level.mean:,.1f})"
+    least, mean, most = _levels(level)
+    return most if level.minimum == level.maximum else f"{least} to {most} (mean {mean})"
 
 
 def _percent(level: Level) -> str:
-    return f"{100 * level.mean:.1f} % (at most {100 * level.maximum:.1f} %)"
+    return f"{amount(level.mean, 'share')} (at most {amount(level.maximum, 'share')})"
