@@ -1629,7 +1629,7 @@ spec:
                     type: string
                     maxLength: 4096
                   verdict:
-                    description: Passed; Failed, also by a drill; or NoLimits for a Simulation whose goals have none.
+                    description: 'Passed or Failed. Absent: the run has not judged it.'
                     type: string
                     maxLength: 64
                   recommended:

@@ -5188,7 +5188,8 @@ spec:
                 minimum: 0
                 format: int64
               conditions:
-                description: 'Accepted; Ready: it runs, or ran; Succeeded and Finished, with spec.run; Harmless, with spec.change.'
+                description: 'Accepted; Ready: it runs, or ran; Succeeded and Finished, with spec.run; Harmless, with spec.change.
+                  StatusRefused is added while the API server refuses the status of a run that is under way.'
                 type: array
                 items:
                   description: One thing that is so, is not so, or is not known (metav1.Condition).
@@ -5242,7 +5243,8 @@ spec:
                     type: string
                     maxLength: 64
                   outcome:
-                    description: 'That of lastResult. For a review: NeedsRepair, HasAdvice or NoAdvice.'
+                    description: 'That of lastResult. For a review: NeedsRepair, HasAdvice or NoAdvice. For an undo: that
+                      of its payback.'
                     type: string
                     maxLength: 16
                   saving:
@@ -5255,7 +5257,7 @@ spec:
                     minimum: 0
                     format: int64
                   verdict:
-                    description: That of lastResult.
+                    description: 'Deprecated: read outcome and the conditions. That of lastResult.'
                     type: string
                     maxLength: 64
                   drillSummary:
@@ -5290,7 +5292,8 @@ spec:
                     type: string
                     maxLength: 4096
                   verdict:
-                    description: Passed; Failed, also by a drill; or NoLimits for a Simulation whose goals have none.
+                    description: 'Deprecated: read lastResult.outcome and the conditions. Passed, Failed (also by a drill),
+                      or NoLimits for a Simulation whose goals have none.'
                     type: string
                     maxLength: 64
                   recommended:
@@ -5416,7 +5419,8 @@ spec:
                     type: string
                     maxLength: 4096
                   verdict:
-                    description: Passed; Failed, also by a drill; or NoLimits for a Simulation whose goals have none.
+                    description: 'Deprecated: read lastResult.outcome and the conditions. Passed, Failed (also by a drill),
+                      or NoLimits for a Simulation whose goals have none.'
                     type: string
                     maxLength: 64
                   recommended:
@@ -5537,7 +5541,7 @@ spec:
                     maxLength: 128
                   outcome:
                     description: 'The worst outcome of the candidates. With Applied or PartlyApplied, the other fields keep
-                      the answer from before. Absent: nothing is changed.'
+                      the answer from before, except for an undo. Absent: nothing is changed.'
                     type: string
                     maxLength: 16
                   saving:
@@ -5745,8 +5749,13 @@ spec:
                     description: The answer to an undo in spec.change.patches.
                     type: object
                     properties:
+                      outcome:
+                        description: 'Paid, MayPay (no history confirms it), NoClearEffect, CostsMore or NotKnown. Without
+                          the change in the cluster: RolledBack, NotApplied or ChangedSince.'
+                        type: string
+                        maxLength: 16
                       savingPerMonth:
-                        description: 'What it saves at the replayed load, and 0 within noise. Absent: not known.'
+                        description: 'What it saves at the replayed load, and 0 with NoClearEffect. Absent: not known.'
                         type: string
                         maxLength: 32
                       predictedSavingPerMonth:

@@ -26,6 +26,7 @@ from .names import (
 )
 from .observed import mapping, text
 from .simulations.advice import advice_note
+from .simulations.applied import payback_outcome
 from .simulations.status import failed_drills
 
 NORMAL: Final = "Normal"
@@ -64,9 +65,9 @@ def happenings(
         if mapping(after.get("result")).get("reason") == COMPLETED:
             told.add(text(mapping(after.get("result")).get("message")))
         type, reason, note = _of_change(new[HARMLESS]) if HARMLESS in new else _of_result(result)
-        earlier = mapping(before.get("lastResult")).get("outcome")
-        if earlier and result.get("outcome") not in (earlier, None):
-            note = f"The outcome changed from {earlier} to {result.get('outcome')}. {note}"
+        earlier, outcome = _outcome(mapping(before.get("lastResult"))), _outcome(result)
+        if earlier and outcome not in (earlier, ""):
+            note = f"The outcome changed from {earlier} to {outcome}. {note}"
         # Events with one reason and action become a series for some minutes, which keeps the note of the first.
         action = "NewAdvice" if mapping(result.get("advice")).get("isNew") else SUCCEEDED
         yield Happening(kind=kind, name=name, uid=uid, type=type, reason=reason, action=action, note=note)
@@ -89,6 +90,10 @@ def happenings(
             action=type,
             note=note,
         )
+
+
+def _outcome(result: Mapping[str, Any]) -> str:
+    return payback_outcome(result) or text(result.get("outcome"))
 
 
 def _of_change(harmless: Mapping[str, Any]) -> tuple[str, str, str]:

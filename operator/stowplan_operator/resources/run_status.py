@@ -21,6 +21,9 @@ OUTCOMES: Final = ("NoHarm", "NotEvaluated", "Harm")
 APPLIED: Final = "Applied"
 PARTLY_APPLIED: Final = "PartlyApplied"
 """The outcomes of a change that the cluster already has, so that no run can compare it with the time before."""
+NOT_APPLIED: Final = "NotApplied"
+ROLLED_BACK: Final = "RolledBack"
+"""The outcomes of an undo whose change the cluster does not have. It is rolled back if an earlier run saw it."""
 
 Timestamp = Annotated[str, Field(json_schema_extra={"format": "date-time"})]
 _Warning = Annotated[str, Field(max_length=4096)]
@@ -108,10 +111,16 @@ class AdviceStatus(Part):
 
 
 class Payback(Part):
-    """What an earlier change saves. The rest of the result is about rolling it back."""
+    """Whether an earlier change paid. The outcome and the candidates of the result are about rolling it back."""
 
+    outcome: str = option(
+        "",
+        "Paid, MayPay (no history confirms it), NoClearEffect, CostsMore or NotKnown. Without the change in the "
+        "cluster: RolledBack, NotApplied or ChangedSince.",
+        max_length=16,
+    )
     saving_per_month: str | None = option(
-        None, "What it saves at the replayed load, and 0 within noise. Absent: not known.", max_length=32
+        None, "What it saves at the replayed load, and 0 with NoClearEffect. Absent: not known.", max_length=32
     )
     predicted_saving_per_month: str | None = option(None, "What was predicted when it was planned.", max_length=32)
 
@@ -122,7 +131,10 @@ class RunResult(Part):
     reason: str = needed("Queued, Running, Completed, or why it could not run.", max_length=64)
     message: str = option("", "The headline of the answer, or what went wrong.", max_length=4096)
     verdict: str = option(
-        "", "Passed; Failed, also by a drill; or NoLimits for a Simulation whose goals have none.", max_length=64
+        "",
+        "Deprecated: read lastResult.outcome and the conditions. Passed, Failed (also by a drill), or NoLimits for a "
+        "Simulation whose goals have none.",
+        max_length=64,
     )
     recommended: str = option("", "The candidate that the comparison recommends.", max_length=63)
     backtest_error_percent: int | None = option(
@@ -149,7 +161,7 @@ class LastResult(RunResult):
     outcome: str = option(
         "",
         "The worst outcome of the candidates. With Applied or PartlyApplied, the other fields keep the answer from "
-        "before. Absent: nothing is changed.",
+        "before, except for an undo. Absent: nothing is changed.",
         max_length=16,
     )
     saving: str = option("", "What the change, the advice or the recommended candidate, saves a month.", max_length=64)
@@ -176,10 +188,14 @@ class Summary(Part):
     """The columns of `kubectl get`. They never show the answer to an earlier spec."""
 
     state: str = option("", "The reason of Ready, or Queued or Running during a later run.", max_length=64)
-    outcome: str = option("", "That of lastResult. For a review: NeedsRepair, HasAdvice or NoAdvice.", max_length=16)
+    outcome: str = option(
+        "",
+        "That of lastResult. For a review: NeedsRepair, HasAdvice or NoAdvice. For an undo: that of its payback.",
+        max_length=16,
+    )
     saving: str = option("", "That of lastResult.", max_length=64)
     finding_count: int | None = option(None, "That of lastResult.", ge=0)
-    verdict: str = option("", "That of lastResult.", max_length=64)
+    verdict: str = option("", "Deprecated: read outcome and the conditions. That of lastResult.", max_length=64)
     drill_summary: str = option("", "That of lastResult.", max_length=128)
     recommended: str = option("", "That of lastResult.", max_length=63)
     backtest_error_percent: int | None = option(None, "That of lastResult.", ge=0)
@@ -189,6 +205,7 @@ class Summary(Part):
 class GateStatus(RunResult):
     """The simulation of one generation of a profile."""
 
+    verdict: str = option("", "Passed or Failed. Absent: the run has not judged it.", max_length=64)
     generation: int = needed("The profile's metadata.generation that is judged.", ge=0)
     simulation: str = needed("Name of the Simulation.", max_length=MAX_NAME)
     simulation_version: str = option("", "Its UID and generation.", max_length=128)

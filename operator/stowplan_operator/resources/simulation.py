@@ -33,7 +33,8 @@ class SimulationStatus(ModelStatus):
     """Whether it is valid, and how its run went."""
 
     conditions: Conditions = parts(
-        "Accepted; Ready: it runs, or ran; Succeeded and Finished, with spec.run; Harmless, with spec.change.",
+        "Accepted; Ready: it runs, or ran; Succeeded and Finished, with spec.run; Harmless, with spec.change. "
+        "StatusRefused is added while the API server refuses the status of a run that is under way.",
         max_length=16,
     )
     summary: Summary | None = option(None, "The answer to this generation, in short.")

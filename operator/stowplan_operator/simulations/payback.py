@@ -1,26 +1,37 @@
-"""Add what an earlier change saves to the outcome of a Simulation that plans its undo."""
+"""Turn the answer about an undo into the outcome of a run, which says whether the earlier change paid."""
 
 from __future__ import annotations
 
 import msgspec
 
-from stowplan_autoscaling.experiment import ComparisonReport
 from stowplan_autoscaling.experiment.wording import money
-from stowplan_autoscaling.experiment.wording.payback import measured_saving
+from stowplan_autoscaling.experiment.wording.payback import payback_of
+from stowplan_autoscaling.results.undo import UndoReport
+from stowplan_operator.planning.question import Answer
+from stowplan_operator.resources.run_status import LONGEST_TEXT
 
+from .judging import outcome_of
 from .messages import Outcome
 
 
-def with_payback(outcome: Outcome, report: ComparisonReport) -> Outcome:
-    """Return the outcome with status.lastResult.payback. Its `saving` is the change's, and not the rollback's."""
-    undo = report.review.undo if report.review else None
-    if undo is None:
-        return outcome
-    summary = {name: value for name, value in outcome.summary.items() if name != "saving"}
-    payback = {}
+def undo_outcome(answer: Answer, undo: UndoReport, *, is_live: bool) -> Outcome:
+    """Return the outcome of an undo, without its drills and the HTML report.
+
+    The message, `saving` and `payback` are about the earlier change. `outcome`, `candidates` and `failedOn` judge the
+    rollback, as they do any change.
+    """
+    rollback = outcome_of(answer, has_change=True, is_live=is_live)
+    payback = payback_of(answer.report, undo)
+    fields = {"outcome": payback.outcome}
+    summary = {**rollback.summary, "payback": fields}
+    summary.pop("saving", None)
+    if payback.saving is not None:
+        fields["savingPerMonth"] = f"{payback.saving:.2f}"
+        summary["saving"] = money(payback.saving, answer.report.currency)
     if undo.predicted_saving is not None:
-        payback["predictedSavingPerMonth"] = f"{undo.predicted_saving:.2f}"
-    if (saving := measured_saving(report, undo)) is not None:
-        payback["savingPerMonth"] = f"{saving:.2f}"
-        summary["saving"] = money(saving, report.currency)
-    return msgspec.structs.replace(outcome, summary={**summary, "payback": payback})
+        fields["predictedSavingPerMonth"] = f"{undo.predicted_saving:.2f}"
+    summary["findings"] = [
+        {**finding, "message": f"If the change were rolled back: {finding['message']}"[:LONGEST_TEXT]}
+        for finding in rollback.summary["findings"]
+    ]
+    return msgspec.structs.replace(rollback, message=payback.verdict.text, summary=summary)

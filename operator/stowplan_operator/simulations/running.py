@@ -39,7 +39,7 @@ from .messages import (
     RunError,
 )
 from .patches import pack_patches
-from .payback import with_payback
+from .payback import undo_outcome
 from .scenario import Scenario
 
 
@@ -54,9 +54,11 @@ def run_request(request: Request, folder: Path, progress: Progress | None = None
     with _run_errors(scenario), answered(scenario.question(), listener) as answer:
         if not answer.report.is_complete:
             raise RunError(RUN_FAILED, "not all runs were finished")
-        if trial is None:
+        undo = answer.report.review.undo if answer.report.review else None
+        if trial is None and undo is not None:
+            outcome = undo_outcome(answer, undo, is_live=request.live is not None)
+        elif trial is None:
             outcome = outcome_of(answer, has_change=scenario.has_change, is_live=request.live is not None)
-            outcome = with_payback(outcome, answer.report)
         else:
             assert listener.gate_runs is not None
             outcome = gate_outcome(answer.report, trial, listener.gate_runs, is_live=request.live is not None)

@@ -45,7 +45,9 @@ def summary_of(answer: Answer, *, has_change: bool, is_live: bool = False) -> di
     others = [candidate for candidate in report.candidates if not candidate.is_baseline]
     if others:
         findings = [finding for candidate in others for finding in _objections(report, candidate)]
-        findings += [finding for candidate in others for finding in _side_effects(report, candidate)]
+        # The side effects of a rollback, such as a higher cost, would read as those of the earlier change.
+        if report.review is None or report.review.undo is None:
+            findings += [finding for candidate in others for finding in _side_effects(report, candidate)]
     else:
         findings = [_finding(finding) for finding in cluster_findings(report)]
     summary: dict[str, Any] = {"findingCount": len(findings), "findings": findings[:MAX_ITEMS]}

@@ -11,41 +11,9 @@ from stowplan_operator.handlers.observed import Health, observed
 from stowplan_operator.handlers.pool_status import pool_status
 from stowplan_operator.pools.report import Figures, PoolError, PoolReport
 from stowplan_operator.resources import SchedulerProfileStatus
-from stowplan_operator.resources.definitions import KINDS, definition
 from stowplan_operator.resources.node_pool import NodePoolStatus
 from support.situations import BAD, PACK, START, Cluster, profile
-
-
-def declared(value: Any, schema: dict[str, Any], where: str = "status") -> None:
-    """Every field of the value is declared in the schema, with its type."""
-    match schema["type"]:
-        case "object" if "properties" in schema:
-            assert isinstance(value, dict), where
-            for name, inner in value.items():
-                assert name in schema["properties"], f"{where}.{name} is not declared"
-                declared(inner, schema["properties"][name], f"{where}.{name}")
-        case "object":
-            assert isinstance(value, dict), where
-            for name, inner in value.items():
-                declared(inner, schema["additionalProperties"], f"{where}.{name}")
-        case "array":
-            assert isinstance(value, list), where
-            for entry in value:
-                declared(entry, schema["items"], where)
-        case "integer":
-            assert type(value) is int, f"{where}: {value!r}"
-        case "boolean":
-            assert type(value) is bool, f"{where}: {value!r}"
-        case "string":
-            assert isinstance(value, str), f"{where}: {value!r}"
-        case other:
-            raise AssertionError(f"{where}: {other}")
-
-
-def schema_of(kind: str) -> dict[str, Any]:
-    found = next(definition(each) for each in KINDS if each.kind == kind)
-    schema: dict[str, Any] = found["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["status"]
-    return schema
+from support.status_schema import check_status
 
 
 def statuses() -> dict[str, dict[str, Any]]:
@@ -72,7 +40,7 @@ def statuses() -> dict[str, dict[str, Any]]:
 @pytest.mark.parametrize("name", ["good", "bad", "shadow", "edited"])
 def test_every_field_of_a_profile_s_status_is_declared(name: str) -> None:
     status = statuses()[name]
-    declared(status, schema_of("SchedulerProfile"))
+    check_status("SchedulerProfile", status)
     SchedulerProfileStatus.model_validate(status)
 
 
@@ -82,5 +50,5 @@ def test_every_field_of_a_pool_s_status_is_declared(figures: Figures | None, rea
     stopped = PoolError(reason, "why") if reason else None
     report = PoolReport(name="x", generation=2, mode="Recommend", stopped=stopped, figures=figures)
     status = pool_status(observed({}), report, START)
-    declared(status, schema_of(NODE_POOL))
+    check_status(NODE_POOL, status)
     assert NodePoolStatus.model_validate(status).conditions[0].status == str(not reason)

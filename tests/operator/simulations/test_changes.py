@@ -356,6 +356,17 @@ def test_an_undo_gives_the_saving_of_its_change_beside_the_predicted_one(run):
     )
     assert (replayed > 0, predicted) == (True, 70)
     assert status["summary"]["saving"].startswith(f"{replayed:.0f}")
+    assert (status["summary"]["outcome"], status["lastResult"]["outcome"]) == ("MayPay", "NoHarm")
+    assert float(status["lastResult"]["candidates"][0]["savingPerMonth"]) == -replayed
+    assert "Raises cost" not in str(status)
+
+
+@pytest.mark.slow
+def test_a_saving_that_is_too_small_to_be_called_one_is_zero_in_the_status(run, monkeypatch):
+    monkeypatch.setattr("stowplan_autoscaling.experiment.wording.payback.LEAST_SAVING", 0.99)
+    outcome = run(example(change={"patches": SMALLER_REQUEST, "wholeCluster": True, "failOn": []}))
+    assert outcome.message.startswith("The change has no clear effect")
+    assert outcome.summary["payback"].items() >= {("outcome", "NoClearEffect"), ("savingPerMonth", "0.00")}
 
 
 def test_a_hidden_value_is_not_called_unset_nor_a_secret_applied(run):

@@ -1,6 +1,7 @@
 """A status never passes off an old answer, or a comparison of a change with itself, as a new answer."""
 
 import json
+import shutil
 from copy import deepcopy
 from dataclasses import replace
 
@@ -143,3 +144,37 @@ def test_retries_back_off(failures, minutes):
 )
 def test_advice_names_what_a_resource_can_use(message, expected):
     assert in_resource_terms(message) == (expected or message)
+
+
+def night_of_an_undo(run, simulation, folder, cpu):
+    """Run the undo of `cpu: 1500m` to `400m` on a cluster with this request, and return the status."""
+    objects = {key(value): value for value in manifests() if value["metadata"]["name"] in {"shop", "default", "web"}}
+    web = next(value for value in objects.values() if value["kind"] == "Deployment")
+    (container,) = web["spec"]["template"]["spec"]["containers"]
+    container["resources"] = {"requests": {"cpu": cpu}}
+    path = ["spec", "template", "spec", "containers", {"name": container["name"]}, "resources", "requests", "cpu"]
+    record = {"apiVersion": "apps/v1", "target": ["Deployment", "shop", "web"]}
+    record["fields"] = [{"path": path, "old": "1500m", "new": "400m"}]
+    undo = json.dumps({"schema": "stowplan.io/undo/v1", "digest": "", "objects": [record]})
+    simulation.spec["change"] = {"patches": undo, "wholeCluster": True, "failOn": []}
+    write_cluster(objects, folder)
+    shutil.rmtree(folder / "run", ignore_errors=True)
+    simulation.after(result_of(run(simulation.spec, folder / "cluster.json")))
+    return simulation.status
+
+
+@pytest.mark.slow
+def test_an_undo_says_what_became_of_its_change_night_after_night(run, tmp_path):
+    simulation = Scheduled({})
+    for cpu, outcome, saving, opening in (
+        ("1500m", "NotApplied", None, "There is no saving to measure"),
+        ("400m", "NoClearEffect", "0.00", "The change makes no difference"),
+        ("1500m", "RolledBack", None, "Rolled back"),
+        ("1500m", "RolledBack", None, "Rolled back"),
+        ("700m", "ChangedSince", None, "There is no saving to measure"),
+    ):
+        status = night_of_an_undo(run, simulation, tmp_path, cpu)
+        summary, payback = status["summary"], status["lastResult"]["payback"]
+        assert (summary["outcome"], payback["outcome"], payback.get("savingPerMonth")) == (outcome, outcome, saving)
+        assert ("saving" in summary) == (saving is not None)
+        assert summary["message"].startswith(opening)

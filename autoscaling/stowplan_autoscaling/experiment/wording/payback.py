@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from math import isclose
-from typing import Final
+from typing import Final, NamedTuple
 
 from stowplan_autoscaling.answers.blocks import Block, Cell, Listing, Paragraph
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
@@ -25,28 +25,50 @@ _NO_SCALE_DOWN: Final = (
 )
 
 
+class Payback(NamedTuple):
+    """Whether an earlier change paid. `outcome` is the verdict in one word, for a Simulation's status."""
+
+    outcome: str
+    verdict: Verdict
+    saving: float | None = None
+    """What it saves a month, which is 0 without a clear effect, or None if the runs do not tell."""
+
+
+def payback_of(report: ComparisonReport, undo: UndoReport) -> Payback:
+    """Return whether the change paid that the report's one candidate rolls back."""
+    if not undo.undone:
+        text = "There is no saving to measure: the cluster has none of the edits that this undo rolls back."
+        outcome = "ChangedSince" if undo.changed_since else "NotApplied"
+        return Payback(outcome, Verdict([text], Cell("not applied", "doubtful")))
+    current, without = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
+    cost = _cost(report)
+    obstacle, unknown = _obstacle(report, without, cost), Cell("not known", "doubtful")
+    if cost is None or obstacle:
+        payback = Payback("NotKnown", Verdict([f"Whether the change paid is not known: {obstacle}."], unknown))
+    elif _had_no_chance(undo, current, without, cost):
+        payback = Payback("NotKnown", Verdict(_NO_SCALE_DOWN, unknown))
+    else:
+        payback = _measured(report, current, cost)
+    if undo.undone < undo.edits:
+        sentences = [*payback.verdict.sentences, f"This covers {undo.undone} of its {counted(undo.edits, 'edit')}."]
+        return payback._replace(verdict=payback.verdict._replace(sentences=sentences))
+    return payback
+
+
 def payback_blocks(report: ComparisonReport, undo: UndoReport, rollback: Sequence[Block]) -> list[Block]:
     """Return the answer about the earlier change, followed by the usual one about its `rollback`."""
+    payback = payback_of(report, undo)
     left = [
         Listing("Never applied", undo.never_applied, most=3),
         Listing("Changed since, and left as it is (applying the undo would overwrite it)", undo.changed_since, most=3),
         Listing("Not undone, because no patch does it", undo.by_hand, most=3),
     ]
     if not undo.undone:
-        text = "There is no saving to measure: the cluster has none of the edits that this undo rolls back."
-        return [Paragraph(text, "headline", badge=Cell("not applied", "doubtful")), *left]
-    current, without = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
-    cost = next((found for found in report.differences if found.metric == parts.MONTHLY), None)
-    obstacle, unknown = _obstacle(report, without, cost), Cell("not known", "doubtful")
-    if cost is None or obstacle:
-        cost, verdict = None, Verdict([f"Whether the change paid is not known: {obstacle}."], unknown)
-    elif _had_no_chance(undo, current, without, cost):
-        cost, verdict = None, Verdict(_NO_SCALE_DOWN, unknown)
-    else:
-        verdict = _result(report, current, cost)
-    extent = f"This covers {undo.undone} of its {counted(undo.edits, 'edit')}." if undo.undone < undo.edits else ""
+        return [*payback.verdict.paragraphs, *left]
+    current = next(candidate for candidate in report.candidates if candidate.is_baseline)
+    cost = None if payback.saving is None else _cost(report)
     blocks: list[Block] = [
-        *verdict._replace(sentences=[*verdict.sentences, extent]).paragraphs,
+        *payback.verdict.paragraphs,
         Listing(
             "Estimated cost a month" if report.is_estimate else "Cost a month", _costs(report, undo, current, cost)
         ),
@@ -59,6 +81,10 @@ def payback_blocks(report: ComparisonReport, undo: UndoReport, rollback: Sequenc
         else:
             blocks.append(block)
     return blocks
+
+
+def _cost(report: ComparisonReport) -> Difference | None:
+    return next((found for found in report.differences if found.metric == parts.MONTHLY), None)
 
 
 def _obstacle(report: ComparisonReport, without: CandidateReport, cost: Difference | None) -> str:
@@ -103,24 +129,25 @@ def _with_change(report: ComparisonReport, current: CandidateReport) -> float:
     return current.metrics[parts.MONTHLY].median
 
 
-def _result(report: ComparisonReport, current: CandidateReport, cost: Difference) -> Verdict:
+def _measured(report: ComparisonReport, current: CandidateReport, cost: Difference) -> Payback:
     without = _with_change(report, current) + cost.median
     amount = f"{money(abs(cost.median), report.currency)} a month{_share(cost.median, without)}"
     effect = f"saves {amount}" if cost.median > 0 else f"costs {amount} more"
     if not cost.median:
-        return Verdict(["The change makes no difference to the cost."], Cell("no difference"))
+        verdict = Verdict(["The change makes no difference to the cost."], Cell("no difference"))
+        return Payback("NoClearEffect", verdict, 0.0)
     if cost.outcome == "no difference" or cost.backtest_error is not None or 0 < cost.median < LEAST_SAVING * without:
         sentences = (
             "The change has no clear effect on the cost.",
             f"It {effect}, which is within the error of the runs.",
         )
-        return Verdict(sentences, Cell("no difference"))
+        return Payback("NoClearEffect", Verdict(sentences, Cell("no difference")), 0.0)
     if cost.median < 0:
-        return Verdict([f"The change {effect}."], Cell("costs more", "doubtful"))
+        return Payback("CostsMore", Verdict([f"The change {effect}."], Cell("costs more", "doubtful")), cost.median)
     if report.backtest is None:
         sentences = f"At the present load, the change {effect}.", "No history confirms that."
-        return Verdict(sentences, Cell("may pay", "doubtful"))
-    return Verdict([f"The change paid: it {effect}."], Cell("paid", "good"))
+        return Payback("MayPay", Verdict(sentences, Cell("may pay", "doubtful")), cost.median)
+    return Payback("Paid", Verdict([f"The change paid: it {effect}."], Cell("paid", "good")), cost.median)
 
 
 def _costs(report: ComparisonReport, undo: UndoReport, current: CandidateReport, cost: Difference | None) -> list[str]:
@@ -146,11 +173,5 @@ def _share(saving: float, cost: float | None) -> str:
 
 
 def measured_saving(report: ComparisonReport, undo: UndoReport) -> float | None:
-    """Return what the earlier change saves a month, which is 0 within noise, or None if the runs do not tell."""
-    cost = next((found for found in report.differences if found.metric == parts.MONTHLY), None)
-    if cost is None or not undo.undone:
-        return None
-    current, without = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
-    if _obstacle(report, without, cost) or _had_no_chance(undo, current, without, cost):
-        return None
-    return 0.0 if cost.outcome == "no difference" or cost.backtest_error is not None else cost.median
+    """Return what the earlier change saves a month: 0 without a clear effect, and None if the runs do not tell."""
+    return payback_of(report, undo).saving

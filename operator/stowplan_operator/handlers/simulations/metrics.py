@@ -121,7 +121,7 @@ class SimulationMetrics(Collector):
         for simulation in self._objects.of(SIMULATION):
             result = last_result(simulation.status)
             payback = numbers_of(result.get("payback"))
-            # Once the change is rolled back, the result is one that was kept from before.
+            # Release 0.9.0 stored the last saving of a change that was rolled back.
             if "savingPerMonth" in payback and result.get("outcome") not in (APPLIED, PARTLY_APPLIED):
                 paybacks.add_metric((simulation.name, "replayed"), payback["savingPerMonth"])
             if "predictedSavingPerMonth" in payback:

@@ -26,7 +26,7 @@ from stowplan_operator.simulations.messages import (
 from stowplan_scheduler.timestamps import NANOSECONDS
 
 from .advice import advice_outcome
-from .applied import headline
+from .applied import headline, payback_outcome
 from .runs import NOT_STARTED, QUEUED, RUNNING, Known, Progress, Result, progress_of, schedule_of, time_of
 from .settings import SimulationSettings, allowance_of
 
@@ -123,6 +123,8 @@ def _summary(answer: Result, line: str) -> dict[str, Any]:
     columns = {name: answer[name] for name in fields_of(Summary) if name in answer}
     if "advice" in answer:
         columns["outcome"] = advice_outcome(mapping(answer["advice"]))
+    elif outcome := payback_outcome(answer):
+        columns["outcome"] = outcome
     return columns | {"message": shorten(line, _LONGEST_COLUMN, placeholder=" ...")}
 
 
