@@ -49,8 +49,7 @@ def commands_of(heading):
 
 
 def follow(cluster, heading):
-    for command in commands_of(heading):
-        cluster.kubectl(*command)
+    return "".join(cluster.kubectl(*command) for command in commands_of(heading))
 
 
 def admitted(cluster, metadata=None, **spec):
@@ -203,7 +202,15 @@ def test_deployed_workers_outlive_the_operator_and_the_way_out_needs_neither(clu
     follow(cluster, "Route a workload")
     wait_pods(cluster, "web", "pack", bound=False)
 
-    follow(cluster, "Back out")
+    deploy(cluster, "idle", replicas=0, schedulerName="pack")
+    job = {"template": {"spec": {**pod("nightly", "pack")["spec"], "restartPolicy": "Never"}}}
+    spec = {"schedule": "0 3 * * *", "suspend": True, "jobTemplate": {"spec": job}}
+    metadata = {"name": "nightly", "namespace": "shop"}
+    sure(cluster.api.create({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": metadata, "spec": spec}))
+    printed = follow(cluster, "Back out")
+    workloads = re.findall(r"^(?:Deployment|CronJob) shop/(.*)", printed, re.MULTILINE)
+    assert sorted(workloads) == ["idle", "nightly", "web"]
+    assert re.search(r"^shop +served-", printed, re.MULTILINE)
     wait_pods(cluster, "web", DEFAULT, bound=True)
     wait_pods(cluster, "stranded", DEFAULT, bound=True)
     wait_pods(cluster, "served", "pack", bound=True)

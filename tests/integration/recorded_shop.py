@@ -71,22 +71,28 @@ def create(bench, objects):
             )
 
 
-@contextmanager
-def recorded_shop(rig, repository, folder, seconds, *options):
-    """Yield the shop with so many seconds of history. The operator has the shipped roles, which the chart renders."""
+def open_shop(bench, folder, seconds):
+    """Create the shop with its nodes, and return so many seconds of its history, for `serving`."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(recorded_cluster, "START", int(time.time()) - seconds)
         cluster = recorded(seconds)
         history = cluster.write(folder)[1]
+    bench.kubectl("create", "namespace", NAMESPACE)
+    bench.kubectl("apply", "--filename=-", stdin=POOL_DEFINITION)
+    bench.kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=50s")
+    bench.kubectl("apply", "--filename=-", stdin=POOL)
+    create(bench, cluster.objects)
+    return history
+
+
+@contextmanager
+def recorded_shop(rig, repository, folder, seconds, *options):
+    """Yield the shop with so many seconds of history. The operator has the shipped roles, which the chart renders."""
     with ExitStack() as stack:
         bench = stack.enter_context(operator_bench(rig, repository, folder))
         api = stack.enter_context(closing(bench.api))
         bench.kubectl("delete", "nodes", "--all")
-        bench.kubectl("create", "namespace", NAMESPACE)
-        bench.kubectl("apply", "--filename=-", stdin=POOL_DEFINITION)
-        bench.kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=50s")
-        bench.kubectl("apply", "--filename=-", stdin=POOL)
-        create(bench, cluster.objects)
+        history = open_shop(bench, folder, seconds)
         bench.kubectl("apply", f"--filename={repository}/deploy/kustomize/components/live-simulations/rbac.yaml")
         url = stack.enter_context(serving(history, folder / "prometheus"))
         options = ["--simulation-live", "--simulation-prometheus", url, *options]
