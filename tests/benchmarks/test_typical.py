@@ -92,9 +92,9 @@ def test_a_second_push_reuses_the_runs_of_the_unchanged_cluster(tmp_path, capsys
     assert [row[0] for row in rows] == ["| typical: a whole plan", "| typical: a whole second plan"]
     assert all(float(row[1]) > 0 and float(row[4]) > 0 for row in rows)
     log = (tmp_path / "ours/plan.log").read_text()
-    assert log.index("a month at today's") < log.index("reusing the fit")
+    assert log.index("a month at today's") < log.index("reusing the load")
     assert "reusing 2 of 4 runs, with the same input: current\n" in log
-    assert log.index("proposed (seed 0): finished") < log.index("provisional, 1 of 2 seeds: proposed against current: ")
+    assert log.index("proposed (seed 0): finished") < log.index("so far, 1 of 2 seeds: proposed against current: ")
     assert log.index("Harm and coverage are not judged yet") < log.index("proposed (seed 1): finished")
 
 

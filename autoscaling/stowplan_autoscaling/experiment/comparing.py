@@ -178,7 +178,7 @@ class _EarlyLines:
             if backtest is not None:
                 self._has_backtest = True
                 if doubt := poor_replay(backtest):
-                    self._tell(f"provisional: {doubt}")
+                    self._tell(f"so far: {doubt}")
         for line in first_figures(self._plan, found) if self._owes_figures else ():
             self._owes_figures = False
             self._tell(line)

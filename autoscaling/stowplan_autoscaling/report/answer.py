@@ -30,6 +30,10 @@ _MOST_FOLDS: Final = 3
 _CHIPS: Final = {"": "", "good": "good", "doubtful": "bad", "bad": "bad"}
 _OUTCOMES: Final = {"good": "better", "bad": "worse"}
 _CODE: Final = re.compile(r"`([^`]+)`")
+_NEEDS_INPUT: Final = (
+    "Add the options that named this cluster, such as --snapshot or --example. Without them, the command reads the "
+    "cluster of your kubeconfig."
+)
 _BAR_COLOURS: Final = ("var(--link)", "var(--soft)", "var(--line)")
 _BAR_UNIT: Final = 0.5
 """The width in em of one character of a bar."""
@@ -117,8 +121,7 @@ def _unfolded(block: Block, colours: Mapping[str, str], findings: Sequence[str] 
     if isinstance(block, Paragraph):
         before = [badge(block.badge), " "] if block.badge else None
         after = [" ", tag("a", block.link[0], href=f"#{block.link[1]}")] if block.link else None
-        command = tag("code", block.command, class_="command") if block.command else None
-        return [tag("p", before, with_code(block.text), after, class_=block.role), command]
+        return [tag("p", before, with_code(block.text), after, class_=block.role), _command(block.command)]
     if isinstance(block, Table):
         return [tag("h3", block.title) if block.title else None, _first_rows(block, colours)]
     if isinstance(block, FindingList):
@@ -136,10 +139,7 @@ def _first_rows(block: Table, colours: Mapping[str, str]) -> Child:
 
 
 def _items(listing: Listing, most: int | None) -> list[Child]:
-    return [
-        [with_code(item), tag("code", command, class_="command") if command else None]
-        for item, command in listing.first(most)
-    ]
+    return [[with_code(item), _command(command)] for item, command in listing.first(most)]
 
 
 def _cards(block: FindingList, most: int | None, findings: Sequence[str] = ()) -> Markup:
@@ -154,8 +154,16 @@ def _card(card: FindingCard, findings: Sequence[str]) -> Markup:
         "li",
         tag("p", tag("span", tag("b", with_code(card.title)), _to_map(card.map_key, findings)), amount),
         tag("dl", lines) if lines else None,
-        tag("code", card.command, class_="command") if card.command else None,
+        _command(card.command),
     )
+
+
+def _command(command: str) -> Child:
+    """Return a command to copy. The page does not know the options that named the cluster, and says so."""
+    if not command:
+        return None
+    needs_input = command.startswith("stowplan ")
+    return [tag("code", command, class_="command"), tag("p", _NEEDS_INPUT, class_="note") if needs_input else None]
 
 
 def with_code(sentence: str) -> Child:

@@ -165,4 +165,4 @@ def _rehearsed(
     with progress(quiet=quiet, faster="name fewer drills, add --no-confirm, or use more cores") as shown:
         plugins = third_party_plugins()
         runs = Runs(source=source, results=results, executor=executor, progress=shown, stop=stop, third_party=plugins)
-        return drilled(runs, settings, inputs=[*options["patches"], *options["files"]])
+        return drilled(runs, settings, inputs=[*options["patches"], *options["files"]], show=shown.log)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -77,9 +77,17 @@ def edited_example(source: str, proposal: Proposal, results: str) -> tuple[str, 
 
 
 def drilled(
-    runs: Runs, settings: DrillSettings, *, with_report: bool = False, inputs: Sequence[str] = ()
+    runs: Runs,
+    settings: DrillSettings,
+    *,
+    with_report: bool = False,
+    inputs: Sequence[str] = (),
+    show: Callable[[str], None] | None = None,
 ) -> DrillReport:
-    """Run the drills of a written Simulation, and write the answer and the patches. The files of `inputs` stay."""
+    """Run the drills of a written Simulation, and write the answer and the patches. The files of `inputs` stay.
+
+    `show` gets a line for each drill that ends. Without it, that is a note of the runs' progress.
+    """
     rehearsal, root = Rehearsal(runs, settings), Path(runs.results)
     with claimed(runs.results):
         # An earlier answer must not pass for that of drills that fail.
@@ -87,7 +95,7 @@ def drilled(
             (root / name).unlink(missing_ok=True)
         for warning in rehearsal.first.warnings:
             runs.progress.note(f"warning: {warning}")
-        report = rehearsal.run(show=runs.progress.note)
+        report = rehearsal.run(show=show or runs.progress.note)
         if settings.tries_fixes:
             report = rehearsal.with_patches(report, inputs)
         replace_file(root / DRILLS_FILE, report_bytes(report))

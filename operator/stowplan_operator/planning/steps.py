@@ -39,7 +39,7 @@ from .recorder import keep_recording
 from .sources import Cluster, Inputs, Report, Sources, silent
 from .without_runs import answer_from, remove_answer, write_answer
 
-_PRESENT_LOAD: Final = "the run holds the snapshot's present load, and there is no backtest"
+_PRESENT_LOAD: Final = "the load is that of the snapshot, and no peak is known"
 _NO_SIMULATION: Final = (
     b"# A small run gave the answer. Without --quick, stowplan plan writes the whole cluster here.\n"
 )
@@ -209,12 +209,12 @@ class Steps:
         sources.check_size(cluster)
         self._claim()
         if self._early and (cost := sources.provisional_cost(cluster.objects, self._settings)):
-            self._early(f"provisional: {cost}")
+            self._early(f"so far: {cost}")
         history, kept = self._history, self._kept
         settings = replace(self._settings, notes=self._proposed.warnings, keeps_placement=keeps_placement)
         files = fit_simulation(sources, cluster, history, change, settings, self._report, kept=kept)
         if self._early and kept.was_reused:
-            self._early("reusing the fit of this history")
+            self._early("reusing the load of this history")
         remove_answer(Path(self._results), settings.seeds if change else 0)
         return self._written(self._results, files, history, settings)
 

@@ -85,6 +85,12 @@ def test_the_report_has_code_as_code_and_links_the_card_to_the_map():
     assert 'data-finding="1"' in page
 
 
+@pytest.mark.parametrize(("command", "needs_input"), [("stowplan plan --set a=b", True), ("kubectl get pods", False)])
+def test_the_report_says_which_input_a_command_needs(command, needs_input):
+    page = answer_section("verdict", Answer("plan", [Paragraph("Next: run it.", command=command)]))
+    assert ("such as --snapshot or --example" in page) == needs_input
+
+
 def test_findings_beyond_the_first_keep_their_numbers():
     answer = Answer("plan", [FindingList([FindingCard("First"), FindingCard("Second")], most=1)])
     assert printed(answer).splitlines() == ["1. First", "and 1 more, which --details shows"]

@@ -128,7 +128,7 @@ def test_without_the_option_that_answer_comes_first_on_standard_error():
 
 def test_quick_advice_after_a_short_wait_is_printed_once_and_names_the_command_that_checks_the_rest():
     result = invoke("tune", "--example", "--quick", "--only", "bookshop/search", "--margin", "20%")
-    assert "provisional" not in result.stderr
+    assert "so far: this advice" not in result.stderr
     assert "`stowplan tune --example --margin 20% --only bookshop/search` checks" in on_one_line(result.stdout)
     written = {path.name for path in Path("stowplan-tune").iterdir()}
     assert written >= {"patches", "undo", "tuning.json", "comparison.json", "simulation.yaml", "report.html"}
@@ -138,7 +138,7 @@ def test_quick_advice_after_a_short_wait_is_printed_once_and_names_the_command_t
 def test_before_a_long_wait_quick_advice_is_first_provisional(monkeypatch):
     monkeypatch.setattr(QuickSearch, "takes_long", True)
     result = invoke("tune", "--example", "--quick", "--only", "bookshop/checkout", "--no-report", "--budget", "1ms")
-    assert "bookshop/checkout" in result.stderr.partition("provisional")[2]
+    assert "bookshop/checkout" in result.stderr.partition("so far: this advice")[2]
 
 
 def test_one_reading_of_a_shorter_window_gives_the_advice_and_the_costs():

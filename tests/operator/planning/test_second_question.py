@@ -16,7 +16,7 @@ from stowplan_operator.planning.change import ProposedChange
 from stowplan_operator.planning.steps import Steps
 from support.recorded_cluster import START, Life, RecordedCluster
 
-REUSED = "reusing the fit of this history"
+REUSED = "reusing the load of this history"
 
 AVERAGES = "; the answer averages the nodes over time"
 
@@ -73,14 +73,14 @@ def questions(tmp_path, monkeypatch):
 
 def test_the_cost_comes_before_the_history_is_read(questions):
     questions.ask()
-    assert questions.lines == [f"provisional: 365 USD a month at today's 1 node{AVERAGES}", "Prometheus was asked"]
+    assert questions.lines == [f"so far: 365 USD a month at today's 1 node{AVERAGES}", "Prometheus was asked"]
 
 
 def test_the_first_figure_uses_the_prices_of_a_recording(questions):
     cost = Series({"node": "node-0", "instance_type": "big"}, questions.cpu.times[-1:], np.array([2.0]))
     questions.prices, questions.history.signals[Signal.NODE_COST] = None, [cost]
     questions.ask(snapshot=questions.ask().recording)
-    assert questions.lines[0] == f"provisional: 1,460 USD a month at today's 1 node{AVERAGES}"
+    assert questions.lines[0] == f"so far: 1,460 USD a month at today's 1 node{AVERAGES}"
 
 
 def test_a_question_from_the_kept_recording_reuses_the_fit_and_writes_what_a_new_fit_would(questions):

@@ -80,7 +80,7 @@ def test_the_recording_that_plan_keeps_is_redacted_and_answers_again_without_a_f
     summary = Path("stowplan-plan/runs/current/seed-0/summary.json")
     written = summary.stat().st_mtime_ns
     second = invoke(*question, "--snapshot", kept)
-    assert "reusing the fit" in second.stderr
+    assert "reusing the load" in second.stderr
     assert (second.stdout, summary.stat().st_mtime_ns) == (first.stdout, written)
 
 

@@ -138,9 +138,9 @@ def fullness(report: ComparisonReport) -> str:
             used = metrics.get(f"used.{resource}")
             parts.append(
                 f"{title} {requested.median:.0%} requested"
-                + (f", {used.median:.0%} used" if used and used.median else "")
+                + (f" and {used.median:.0%} used" if used and used.median else "")
             )
-    return f"Baseline nodes: {'; '.join(parts)}." if parts else ""
+    return f"Baseline nodes: {', '.join(parts)}." if parts else ""
 
 
 def head(report: ComparisonReport, table: CostTable) -> list[str]:

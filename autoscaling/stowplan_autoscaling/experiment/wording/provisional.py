@@ -28,7 +28,7 @@ def first_figures(plan: Plan, found: Mapping[Cell, Measures]) -> list[str]:
     baseline = values.pop(plan.baseline)
     changes = {name: ", ".join(_changes(baseline, own)) for name, own in values.items()}
     return [
-        f"provisional, 1 of {counted(len(plan.seeds), 'seed')}: {name} against {plan.baseline}: {text}. "
+        f"so far, 1 of {counted(len(plan.seeds), 'seed')}: {name} against {plan.baseline}: {text}. "
         "Harm and coverage are not judged yet."
         for name, text in changes.items()
         if text

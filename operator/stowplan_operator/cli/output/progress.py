@@ -134,7 +134,7 @@ class Display:
         if (count := self._count) is not None:
             self._draw(*count, timing)
         if monotonic() - self._logged >= _SILENCE:
-            self._log(f"{self._status}, {timing}")
+            self.log(f"{self._status}, {timing}")
         if self._faster and left > _LONG and watched >= _SILENCE:
             advice, self._faster = self._faster, ""
             self.note(f"this step needs about {seconds(round(left))} more; to shorten it, {advice}")
@@ -146,7 +146,7 @@ class Display:
         if runs:
             text += " (1 run)" if runs == 1 else f" ({runs} runs)"
         self._draw(self._with_budget(text), 0, 0, "")
-        self._log(self._with_budget(text))
+        self.log(self._with_budget(text))
 
     def progress(self, cell: Cell, share: float) -> None:
         """Show how far a run has got. Without steps, a log gets a line for each run that finishes."""
@@ -168,9 +168,9 @@ class Display:
             self._status = f"{self._title}: evaluating the runs"
         self._advance(self._title, self._share, f"{count} runs")
         if has_ended and cell.seed in self.seeds and self._title == "comparing":
-            self._log(f"{cell.candidate}: finished seed {self.seeds.index(cell.seed) + 1} of at most {len(self.seeds)}")
+            self.log(f"{cell.candidate}: finished seed {self.seeds.index(cell.seed) + 1} of at most {len(self.seeds)}")
         elif has_ended and not self._has_steps and self._title == "comparing":
-            self._log(f"{cell}: finished, {count}")
+            self.log(f"{cell}: finished, {count}")
 
     def simulated(self, name: str, duration: float, reached: float) -> None:
         """Show the virtual seconds that a single run has reached, and its speed."""
@@ -211,7 +211,8 @@ class Display:
             (task,) = self._bar.task_ids
             self._bar.update(task, description=one_line(title), completed=done, total=total or None, text=text)
 
-    def _log(self, text: str) -> None:
+    def log(self, text: str) -> None:
+        """Print a line of progress in a log. A terminal has only the bar, which goes away."""
         if self._bar is None:
             self._logged = monotonic()
             say(text, quiet=self._quiet)
