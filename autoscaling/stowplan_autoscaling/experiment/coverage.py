@@ -17,11 +17,13 @@ from stowplan_autoscaling.spec.option_terms import gap_worded_for
 from stowplan_autoscaling.spec.recording import Gap, RecordingSpec
 
 from .misfits import Runs, could_change_verdict, missed_peaks
+from .unplaced import fault_behind
 from .wait_backtest import wait_gap
 from .wording import percent
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.results.report import Finding
 
     from .plan import Plan
 
@@ -57,6 +59,7 @@ def coverage_of(
     from stowplan_autoscaling.changes.job_gaps import job_limit_gaps
     from stowplan_autoscaling.changes.other_controllers import copy_gaps, pause_gaps
     from stowplan_autoscaling.loading.limits import limit_gaps
+    from stowplan_autoscaling.loading.pools.startup_taints import startup_taint_gaps
 
     recording, frozen = plan.first.spec.recording or RecordingSpec(), plan.first.frozen
     common = common_gaps(plan.first)
@@ -71,6 +74,7 @@ def coverage_of(
             *change.gaps(),
             *pause_gaps(change, loaded),
             *loaded.gaps,
+            *startup_taint_gaps(plan.first, loaded),
             *(of_runs or {}).get(name, ()),
             *_poor_backlogs(change, backtest, plan.first),
             *_frozen(change, plan.first, loaded),
@@ -106,7 +110,10 @@ def coverage_of(
             for name, change in changes.items()
             if change.is_affected_by(gap) or (change.is_cluster_wide and backtest.displaces_work)
         ]
-    gaps = [report_of(gap_worded_for(plan.first.simulation, gap), names) for gap, names in blocked.items()]
+    gaps = [
+        report_of(gap_worded_for(plan.first.simulation, gap), names, fault_behind(gap, plan) if names else None)
+        for gap, names in blocked.items()
+    ]
     replayed = recording.replayed
     return Coverage(
         change=tuple(
@@ -132,7 +139,7 @@ def coverage_of(
     )
 
 
-def report_of(gap: Gap, candidates: Iterable[str] = ()) -> GapReport:
+def report_of(gap: Gap, candidates: Iterable[str] = (), finding: Finding | None = None) -> GapReport:
     """Return a gap as results hold it, with the candidates that it blocks."""
     return GapReport(
         part=gap.part,
@@ -141,6 +148,7 @@ def report_of(gap: Gap, candidates: Iterable[str] = ()) -> GapReport:
         remedy=gap.remedy,
         workloads=gap.workloads,
         candidates=tuple(candidates),
+        finding=finding,
     )
 
 

@@ -6,31 +6,41 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import asdict
+
 from stowplan_autoscaling.loading.providers.possible_nodes import may_get_new_node
+from stowplan_autoscaling.results.findings import sentence
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
+from stowplan_autoscaling.results.survey import read_symptoms
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
 
+from .comparison import Finding
+from .today.quoting import with_quotes
+
 if TYPE_CHECKING:
     from stowplan_autoscaling.changes.effects import Changes
+    from stowplan_autoscaling.supply.pools import Pool
 
     from .cell import Cell
     from .measuring import Measures
     from .plan import Plan
 
 _PROVIDERS: Final = ("nodes-on-demand", "autopilot", "compute-class", "node-missing", "scale-up-fails")
+_OF_SUPPLY: Final = ("NodePool", "NodeOverlay", "CapacityBuffer", "Autoscaler")
+"""Only a node autoscaler acts on a change of these kinds."""
 _NOTABLE_HOURS: Final = 0.1
 """A pool has grown if it has this many more node-hours."""
 
 
 def unplaced_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cell, Measures]) -> Iterator[Gap]:
     """Yield a gap that names these workloads. What their Pending pods cause in a run is no harm."""
+    yield from _growth_gaps(plan, candidate, change, runs)
     providers = [gap for gap in plan.loaded[candidate].gaps if gap.code in _PROVIDERS]
     if not providers:
         return
-    yield from _growth_gaps(plan, candidate, runs)
     before, after = (
         _pending(run for cell, run in runs.items() if cell.candidate == name) for name in (plan.baseline, candidate)
     )
@@ -43,25 +53,52 @@ def unplaced_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cel
             yield unplaced_gap(names, provider)
 
 
-def _growth_gaps(plan: Plan, candidate: str, runs: Mapping[Cell, Measures]) -> Iterator[Gap]:
-    """Yield a gap for each group whose scale-ups fail, if the change needs more of its nodes than it has."""
+def _growth_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cell, Measures]) -> Iterator[Gap]:
+    """Yield a gap for each fault of the supply, if the change needs the broken pool or autoscaler to act."""
+    loaded, today = plan.loaded[candidate], {pool.name: pool for pool in plan.first.pools}
 
-    def hours(name: str, pool: str) -> float:
-        own = (run.values.get(f"nodeHours.{pool}", 0.0) for cell, run in runs.items() if cell.candidate == name)
+    def hours(name: str, pool: Pool) -> float:
+        own = (run.values.get(f"nodeHours.{pool.name}", 0.0) for cell, run in runs.items() if cell.candidate == name)
         return max(own, default=0.0)
 
-    loaded, least_today = plan.loaded[candidate], {pool.name: pool.spec.min for pool in plan.first.pools}
-    for pool in loaded.pools:
-        if pool.name not in loaded.failing_pools:
+    def needs_node(pool: Pool) -> bool:
+        old = today.get(pool.name)
+        if _least_nodes(pool) > max(len(pool.given), _least_nodes(old) if old else 0):
+            return True
+        if old is not None and pool.drifted - old.drifted:
+            return True
+        return hours(candidate, pool) > hours(plan.baseline, pool) + _NOTABLE_HOURS
+
+    edits_supply = any(record.use.is_simulated and record.target.kind in _OF_SUPPLY for record in change.records)
+    for fault in loaded.supply_faults:
+        if any(needs_node(pool) for pool in loaded.pools if pool.name in fault.pools):
+            reason = f"the change needs new nodes, and {fault.clause}"
+        elif fault.stops_autoscaler and edits_supply:
+            reason = f"nothing would carry out the change, since {fault.clause}"
+        else:
             continue
-        is_raised = pool.spec.min > max(len(pool.given), least_today.get(pool.name, 0))
-        if is_raised or hours(candidate, pool.name) > hours(plan.baseline, pool.name) + _NOTABLE_HOURS:
-            reason = f"the change needs a new node of node group {pool.name}, whose scale-ups fail"
-            yield new_gap("scale-up-fails", reason, bears_on="Always")
+        yield new_gap("scale-up-fails", reason, remedy=fault.remedy, bears_on="Always")
+
+
+def _least_nodes(pool: Pool) -> int:
+    return max(pool.spec.min, pool.replicas or 0)
+
+
+def fault_behind(gap: Gap, plan: Plan) -> Finding | None:
+    """Return the finding about today that a gap gives as its cause, if that is a broken pool or autoscaler."""
+    subjects = {fault.subject for fault in plan.first.supply_faults if gap.reason.endswith(fault.clause)}
+    symptoms = read_symptoms(plan.whole.source) if subjects else ()
+    for symptom in symptoms:
+        if subjects.intersection(symptom.objects):
+            return with_quotes([Finding(**asdict(symptom), text=sentence(symptom), seeds=plan.seeds)], plan)[0]
+    return None
 
 
 def unplaced_gap(workloads: Sequence[str], provider: Gap) -> Gap:
     """Return the gap for workloads that lack a node. `provider` is the gap that says who may create one."""
+    if provider.code == "scale-up-fails":
+        reason = f"{some_of(workloads, 2)} would need new nodes, and {provider.reason}"
+        return new_gap("node-not-simulated", reason, remedy=provider.remedy, workloads=workloads)
     reason = f"no simulated node or pool takes all pods of {some_of(workloads, 2)}, and {provider.reason}"
     return new_gap("node-not-simulated", reason, workloads=workloads)
 

@@ -22,6 +22,7 @@ from stowplan_autoscaling.inputs.config_maps import HPA_SYNC_PERIOD
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 from stowplan_autoscaling.inputs.yaml_writer import dumped
+from stowplan_autoscaling.loading.dump_time import taken_at
 from stowplan_autoscaling.loading.kinds import is_event
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
 from stowplan_autoscaling.loading.manager_flags import manager_settings
@@ -41,7 +42,7 @@ from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
 
 from .autoscalers import add_metrics, fit_scalers
 from .clock import PRESENT_LOAD_SECONDS as PRESENT_LOAD_SECONDS  # noqa: PLC0414 - programs import it from here
-from .clock import clock_spec, taken_at
+from .clock import clock_spec
 from .cluster_version import cluster_version
 from .descriptions import Descriptions, with_descriptions
 from .directory import CURRENT as CURRENT  # noqa: PLC0414 - programs import it from here

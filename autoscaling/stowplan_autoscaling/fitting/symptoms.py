@@ -6,11 +6,10 @@ from collections.abc import Sequence
 
 from stowplan_autoscaling.experiment.today.detectors import dump_findings
 from stowplan_autoscaling.experiment.today.dump import Dump
+from stowplan_autoscaling.loading.dump_time import snapshot_seconds
 from stowplan_autoscaling.results.quotes import ClusterMessage
 from stowplan_autoscaling.results.report import Finding
-from stowplan_scheduler.quantity import NANOS
 
-from .clock import is_dated, taken_at
 from .history import History
 from .incidents import NO_HISTORY
 from .snapshot import Object, Owners
@@ -18,8 +17,7 @@ from .snapshot import Object, Owners
 
 def dump_of(objects: Sequence[Object], history: History | None, messages: Sequence[ClusterMessage]) -> Dump:
     """Return a snapshot as the detectors read it. The history knows the owners of deleted ReplicaSets and Jobs."""
-    now = taken_at(objects) / NANOS if is_dated(objects) else None
-    return Dump(objects, messages, now, Owners(objects, history or NO_HISTORY).top)
+    return Dump(objects, messages, snapshot_seconds(objects), Owners(objects, history or NO_HISTORY).top)
 
 
 def symptoms_of(

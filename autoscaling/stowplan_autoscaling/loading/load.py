@@ -59,11 +59,12 @@ from .loads import Clock, Load, job_of
 from .manifests import Files, Manifest, Manifests
 from .plugin_code import code_digests
 from .pools.autoscaler_groups import not_simulated, with_node_groups
-from .pools.failing_pools import failing_pool_gaps, failing_pools
+from .pools.failing_pools import failing_pool_gaps, faults_among
 from .pools.instance_types import Estimate
 from .pools.node_groups import nodes_of
 from .pools.sample_nodes import without_samples
 from .pools.supply import node_supply
+from .pools.supply_faults import SupplyFault
 from .preparing import Setting, prepared
 from .recording import Recorded, recorded_of
 from .routing import Routing, namespace_routes, without_ended_routes
@@ -142,7 +143,9 @@ class LoadedSimulation:
     third_party: Mapping[str, PluginFactory] = field(default_factory=dict)
     extenders: Mapping[str, ExtenderFunction] = field(default_factory=dict)
     failing_pools: frozenset[str] = frozenset()
-    """The node groups whose scale-ups fail in the real cluster."""
+    """The pools that launch nothing in the real cluster."""
+    supply_faults: tuple[SupplyFault, ...] = ()
+    """Why they do not."""
     released: Mapping[str, str] = field(default_factory=dict)
     """If this has workloads, a run rehearses their releases, in which they get these scheduler names."""
 
@@ -416,8 +419,8 @@ def _loaded(
         if entry.jobs is not None:
             typed_object(manifests.check(job_of(entry), f"spec.demand[{index}].jobs.template"))
     warnings.extend(supply.warnings)
-    failing = failing_pools(ready.written, manifests.settings, pools)
-    notices.gap(*ready.gaps, *supply.gaps, *failing_pool_gaps(failing, manifests.objects))
+    faults = faults_among(manifests, base_objects, pools)
+    notices.gap(*ready.gaps, *supply.gaps, *failing_pool_gaps(faults, pools, manifests.objects))
     manifests.settings.report(notices)
     check_version(spec.kubernetes, manifests.objects, notices)
     if not manifests.pool_objects.has_karpenter:
@@ -458,7 +461,8 @@ def _loaded(
         recording=recording,
         timeline=timeline,
         pools=pools,
-        failing_pools=frozenset(pool.name for pool in failing),
+        failing_pools=frozenset(name for fault in faults for name in fault.pools),
+        supply_faults=faults,
         pool_objects=manifests.pool_objects.all,
         written_pools=frozenset(pool.name for pool in ready.spec.node_pools),
         storage=storage.objects,

@@ -265,10 +265,16 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         bears_on="Nothing",
     ),
     "scale-up-fails": GapCode(
-        "The Cluster Autoscaler's status shows a node group in backoff, or as unhealthy. A change that needs a new "
-        "node of that group is not evaluated",
-        remedy="repair the node group, and plan again",
+        "A pool or its autoscaler [launches nothing](rules/review.md#broken-pools-and-autoscalers) in the real "
+        "cluster. A change that needs a new node of that pool is not evaluated",
+        remedy="repair the pool or its autoscaler, and plan again",
         bears_on="Nothing",
+    ),
+    "startup-taint": GapCode(
+        "The change gives a pool a startup taint that no known agent of this cluster removes",
+        remedy="install the agent that removes it first, or try the taint on a pool of one node",
+        part="change",
+        bears_on="Always",
     ),
     "node-not-simulated": GapCode(
         "The change or drill leaves pods without a node, and the provider may create one for them",

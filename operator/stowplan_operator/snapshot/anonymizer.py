@@ -31,6 +31,7 @@ from stowplan_autoscaling.loading.cluster_settings import unlisted_in
 from stowplan_autoscaling.loading.kept_fields import TRIGGER_SETTINGS
 from stowplan_autoscaling.loading.kinds import is_event
 from stowplan_autoscaling.loading.pools.autoscaler_groups import failing_groups, group_limits, status_with
+from stowplan_autoscaling.loading.pools.autoscaler_health import health_of
 from stowplan_autoscaling.loading.running_schedulers import running_schedulers
 
 _WORD: Final = re.compile(r"[0-9]{1,3}(?:[.-][0-9]{1,3}){3}(?![0-9A-Za-z])|[^\W_]{3,}")
@@ -274,4 +275,4 @@ class Anonymizer:
         }
         limits = {names[name]: bounds for name, bounds in real_limits.items()}
         failing = {names[name] for name in failing_groups(status).intersection(names)}
-        return {"status": status_with(limits, failing)}
+        return {"status": status_with(limits, failing, health_of(status))}

@@ -29,6 +29,7 @@ from stowplan_autoscaling.loading.manager_flags import manager_arguments
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.pools.autoscaler_flags import autoscaler_arguments, is_autoscaler
 from stowplan_autoscaling.loading.pools.autoscaler_groups import failing_groups, group_limits, status_with
+from stowplan_autoscaling.loading.pools.autoscaler_health import health_of
 from stowplan_autoscaling.loading.pools.flag_checksums import flag_checksums
 from stowplan_autoscaling.loading.pools.karpenter_flags import karpenter_arguments
 from stowplan_autoscaling.loading.pools.own import NO_KWOK_TAINT
@@ -52,7 +53,7 @@ def redact(value: Object, *, is_baseline: bool = False) -> Object:
         )
     if row is not None and row.name and meta.get("name") == AUTOSCALER_STATUS:
         status = str(at(value, "data").get("status") or "")
-        value["data"] = {"status": status_with(group_limits(status), failing_groups(status))}
+        value["data"] = {"status": status_with(group_limits(status), failing_groups(status), health_of(status))}
     derived: Object = {}
     if row is not None and (is_baseline or meta.get("uid")):
         derived = {HEAPS: heaps_of(value), READS: reads_of(value)}

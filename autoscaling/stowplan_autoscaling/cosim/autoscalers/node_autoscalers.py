@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.cosim.autoscalers.node_autoscaler_settings import autoscaling_options
+from stowplan_autoscaling.loading.pools.failing_pools import is_autoscaler_stopped
 from stowplan_autoscaling.results import SupplyRecord
 from stowplan_autoscaling.supply.refusals import Refusal
 
@@ -65,12 +66,15 @@ class SupplyJournal:
 def _disrupts_from(world: World) -> int:
     """Return when a node autoscaler may first remove a node."""
     drill = world.spec.drill
-    return world.start if drill is None or drill.scale_down_for else nodes_kept_until(world)
+    removes_at_once = drill is None or drill.scale_down_for
+    return world.start if removes_at_once and not is_autoscaler_stopped(world.simulation) else nodes_kept_until(world)
 
 
 def nodes_kept_until(world: World) -> int:
     """Return until when a drill keeps its nodes: its first fault, or with Karpenter its first upgrade."""
     spec = world.spec
+    if is_autoscaler_stopped(world.simulation):
+        return world.start + spec.duration + 1
     faults = [fault for fault in spec.faults if fault.upgrade is not None or spec.supply.karpenter is None]
     return world.start + min((fault.at for fault in faults), default=spec.duration + 1)
 

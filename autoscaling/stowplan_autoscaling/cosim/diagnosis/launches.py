@@ -78,11 +78,18 @@ class Launches:
                 found = replace(found, said=said, resource=resource, asked=asked, room=room)
         return found
 
-    def failing(self, pod: Pod) -> str:
-        """Name the pools that suit a pod, if the scale-ups of all of them fail in the real cluster."""
+    def failing(self, pod: Pod) -> Constraint | None:
+        """Return why the pools that suit a pod launch nothing in the real cluster, if that holds for all of them."""
         failing = self._assembly.world.simulation.failing_pools
         suitable = [pool.name for pool in self.pools if failing and any(self.types_for(pod, pool))]
-        return some_of(suitable) if failing.issuperset(suitable) else ""
+        return self.fault_of(suitable) if suitable and failing.issuperset(suitable) else None
+
+    def fault_of(self, pools: Sequence[str]) -> Constraint:
+        """Return why some failing pools launch nothing."""
+        for fault in self._assembly.world.simulation.supply_faults:
+            if fault.cause != "backoff" and fault.pools.intersection(pools):
+                return Constraint("launches-nothing", pool=some_of(pools), said=fault.clause)
+        return Constraint("scale-up-fails", pool=some_of(pools))
 
     def limit(self, pod: Pod, *, is_reached: bool) -> Constraint | None:
         """Return the limit of a pool that suits the pod. Unless one `is_reached` for sure, all must be at theirs."""

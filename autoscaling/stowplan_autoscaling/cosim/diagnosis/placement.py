@@ -127,7 +127,7 @@ class Placement:
         # What else the present nodes lack, a new one may have.
         present = present and replace(present, also="")
         if present and (failing := self.launches.failing(pod)):
-            return Constraint("scale-up-fails", pool=failing, also=reason_clause(present.evidence))
+            return replace(failing, also=reason_clause(present.evidence))
         if not is_real:
             return self.launches.limit(pod, is_reached=False) or present
         if refusal and present and reason_has(present.rule, Trait.HOLDS_ON_NEW_NODES):
@@ -246,6 +246,6 @@ def refusal_of(assembly: Assembly, pod: ClusterPod) -> Constraint | None:
     sold_out = world.recorder.clues.out_of_stock
     if sold_out is not None and (Stop.BACKOFF in refusal.stops or world.seconds - sold_out.seconds <= _SOLD_OUT):
         if sold_out.pool in world.simulation.failing_pools:
-            return Constraint("scale-up-fails", pool=sold_out.pool)
+            return Launches(assembly).fault_of([sold_out.pool])
         return Constraint("out-of-stock", said=sold_out.message)
     return Constraint("no-node", said=refusal.message) if refusal.message else None

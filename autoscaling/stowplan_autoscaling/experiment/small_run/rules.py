@@ -61,6 +61,8 @@ def objections_to_simulation(loaded: LoadedSimulation) -> Iterator[str]:
     is_scripted = spec.faults or spec.drill or spec.metrics.outages or spec.provider.stock_outs
     if is_scripted or any(pool.changes for pool in loaded.pools) or any(not entry.target for entry in spec.demand):
         yield "the Simulation has events of its own"
+    if loaded.supply_faults:
+        yield loaded.supply_faults[0].clause
     if spec.goals or spec.slo:
         yield "the Simulation has goals of its own"
     if spec.cluster.pod_ips is not None:

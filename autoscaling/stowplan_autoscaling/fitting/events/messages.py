@@ -6,18 +6,17 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from stowplan_autoscaling.fitting.clock import is_dated, taken_at
 from stowplan_autoscaling.fitting.history import History
 from stowplan_autoscaling.fitting.incidents import NO_HISTORY
 from stowplan_autoscaling.fitting.snapshot import Object, Owners, controller_key, target_key
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.dump_time import snapshot_seconds
 from stowplan_autoscaling.loading.kinds import is_event
 from stowplan_autoscaling.loading.owners import at, dig, entries
 from stowplan_autoscaling.results.event_reasons import OF_EVICTIONS, OF_SCALE_DOWN
 from stowplan_autoscaling.results.quotes import CLUSTER_AUTOSCALER, ClusterMessage, Topic
 from stowplan_autoscaling.results.report import ClusterQuote
 from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL
-from stowplan_scheduler.quantity import NANOS
 
 from .event import STATUS_SOURCE, Event, subject_key, text_in
 from .keeping import keeper_of
@@ -42,7 +41,7 @@ def messages_of(objects: Sequence[Object], history: History | None = None) -> li
         return []
     objects = [value for value in objects if not is_event(value)]
     relatives = _Relatives(objects, Owners(objects, history or NO_HISTORY))
-    now = taken_at(objects) / NANOS if is_dated(objects) else None
+    now = snapshot_seconds(objects)
     if now is not None:
         # A dump is dated by its nodes, which report only every five minutes.
         now = max(now, *(event.last_seen or 0 for event in events))

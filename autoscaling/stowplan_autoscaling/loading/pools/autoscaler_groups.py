@@ -34,6 +34,7 @@ from stowplan_scheduler.names import ZONE_LABEL
 
 from .added_groups import added_pool
 from .autoscaler_flags import check_flags_exist, check_new_flags, running_flags, with_flags
+from .autoscaler_health import AutoscalerHealth
 from .flag_checksums import node_autoscaler_in, withheld_flags
 from .group_edits import OUTDATED, buys_others, edited, outdated_members, with_provider_marks
 from .members import completed, offering_of
@@ -93,6 +94,13 @@ def dumped_groups(
             yield DumpedGroup(pool, group.label, group.ids, group.nodes[0], size, bool(group.ids) or scales_all)
 
 
+def scaled_pools(objects: Sequence[Manifest], settings: ClusterSettings) -> dict[str, list[str]]:
+    """Return the pools with nodes that the Cluster Autoscaler scales, each with its groups in the status."""
+    limits = _limits(running_flags(objects) or {}, settings)
+    groups = _groups(objects, settings, limits, whole=set())
+    return {name: group.ids for name, group in groups.items() if group.ids or not limits}
+
+
 def runs_autoscaler(flags: Mapping[str, str] | None, settings: ClusterSettings) -> bool:
     """Return whether a cluster runs the Cluster Autoscaler. `flags` are those of `running_flags`."""
     return flags is not None or bool(_limits({}, settings))
@@ -148,15 +156,15 @@ def failing_groups(status: str) -> set[str]:
     return found
 
 
-def status_with(limits: Mapping[str, Limits], failing: Collection[str] = ()) -> str:
-    """Return a status with only the groups' limits, and which are `failing`. The real one quotes the cloud's errors."""
+def status_with(limits: Mapping[str, Limits], failing: Collection[str], health: AutoscalerHealth) -> str:
+    """Return a status with only what a run reads of it. The real one quotes the cloud's errors."""
     groups = []
     for name, (least, most) in limits.items():
         group = {"name": name, "health": {"minSize": least, "maxSize": most}}
         if name in failing:
             group["scaleUp"] = {"status": "Backoff"}
         groups.append(group)
-    return json.dumps({"nodeGroups": groups})
+    return json.dumps({**health.as_status(), "nodeGroups": groups})
 
 
 def with_node_groups(

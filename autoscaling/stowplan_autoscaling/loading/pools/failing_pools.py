@@ -1,60 +1,83 @@
-"""Find the node groups whose scale-ups fail in the real cluster, so that no run counts on a new node of them."""
+"""Carry the faults of a real cluster's pools and node autoscaler into a run, so that it counts on no new node there."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_STATUS
 from stowplan_autoscaling.loading.changed_fields import workload_of
 from stowplan_autoscaling.loading.checks.pool_use import pod_of, problem_of
+from stowplan_autoscaling.loading.dump_time import snapshot_seconds
 from stowplan_autoscaling.loading.owners import at, owner_of, template_of
 from stowplan_autoscaling.loading.recording import NODES
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.node_pools import StockOut
 
-from .autoscaler_flags import running_flags
-from .autoscaler_groups import dumped_groups, failing_groups
+from .supply_faults import SupplyFault, supply_faults
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.loading.cluster_settings import ClusterSettings
+    from numpy.typing import NDArray
+
     from stowplan_autoscaling.loading.load import LoadedSimulation
-    from stowplan_autoscaling.loading.manifests import Manifest
+    from stowplan_autoscaling.loading.manifests import Manifest, Manifests
     from stowplan_autoscaling.spec.recording import Gap
     from stowplan_autoscaling.supply.pools import Pool
 
-
-def failing_pools(dumped: Sequence[Manifest], settings: ClusterSettings, pools: Sequence[Pool]) -> list[Pool]:
-    """Return the pools of the groups that the Cluster Autoscaler's status shows as unable to scale up."""
-    failing = failing_groups(settings.data(AUTOSCALER_STATUS).get("status", ""))
-    if not failing:
-        return []
-    groups = dumped_groups(dumped, settings, running_flags(dumped))
-    names = {group.pool.name for group in groups if group.ids and failing.issuperset(group.ids)}
-    return [pool for pool in pools if pool.name in names]
+_DATED: Final = ("Node", "ConfigMap")
+"""A node's heartbeat or a snapshot's own ConfigMap says when it was taken."""
 
 
-def failing_pool_gaps(failing: Sequence[Pool], objects: Sequence[Manifest]) -> Iterator[Gap]:
-    """Yield a gap for each of these pools, with the workloads that it could take. It blocks only a lack of nodes."""
-    owners = [found for found in objects if failing and template_of(found) and not owner_of(found)]
+def faults_among(manifests: Manifests, objects: Sequence[Manifest], pools: Sequence[Pool]) -> tuple[SupplyFault, ...]:
+    """Return the real cluster's faults that stop some of these pools. `objects` are without a candidate's changes.
+
+    No run can tell whether a change repairs a pool or an autoscaler, so both sides have the same faults.
+    """
+    now = snapshot_seconds([found.value for found in (*objects, *manifests.unknown) if found.kind in _DATED])
+    dumped = [*objects, *map(manifests.pool_objects.before, manifests.pool_objects.all)]
+    names = {pool.name for pool in pools}
+    if manifests.pool_objects.has_karpenter:
+        # A NodePool that a migration adds may have the name of the node group that it replaces.
+        names &= {found.name for found in dumped if found.kind == "NodePool" and found.dumped}
+    faults = supply_faults(dumped, manifests.settings, now)
+    return tuple(fault._replace(pools=fault.pools & names) for fault in faults if fault.pools & names)
+
+
+def failing_pool_gaps(
+    faults: Sequence[SupplyFault], pools: Sequence[Pool], objects: Sequence[Manifest]
+) -> Iterator[Gap]:
+    """Yield a gap for each fault, with the workloads that its pools could take. It blocks only a lack of nodes."""
+    owners = [found for found in objects if faults and template_of(found) and not owner_of(found)]
     pods = {
         workload_of(owner): pod_of(at(template_of(owner), "metadata"), at(template_of(owner), "spec"))
         for owner in owners
         if owner.kind != "DaemonSet"
     }
-    for pool in failing:
-        if workloads := sorted(name for name, pod in pods.items() if not problem_of(pod, pool)):
-            reason = f"the scale-ups of node group {pool.name} fail, as the Cluster Autoscaler's status shows"
-            yield new_gap("scale-up-fails", reason, workloads=workloads)
+    for fault in faults:
+        failing = [pool for pool in pools if pool.name in fault.pools]
+        workloads = sorted(name for name, pod in pods.items() if not all(problem_of(pod, pool) for pool in failing))
+        if workloads:
+            yield new_gap("scale-up-fails", fault.clause, remedy=fault.remedy, workloads=workloads)
 
 
 def held_pools(loaded: LoadedSimulation) -> frozenset[str]:
     """Return the failing pools in which a run launches no node. A history that gained nodes may need them."""
+    return frozenset() if (_recorded_node_changes(loaded) > 0).any() else loaded.failing_pools
+
+
+def is_autoscaler_stopped(loaded: LoadedSimulation) -> bool:
+    """Return whether a run removes no node, as the real autoscaler does nothing and the history shows no change."""
+    stopped = {name for fault in loaded.supply_faults if fault.stops_autoscaler for name in fault.pools}
+    if not stopped or any(pool.given and pool.name not in stopped for pool in loaded.pools):
+        return False
+    return not _recorded_node_changes(loaded).any()
+
+
+def _recorded_node_changes(loaded: LoadedSimulation) -> NDArray[np.float64]:
+    """Return by how much the number of nodes changed at each step of the history that a run replays."""
     recorded = loaded.recording.columns.get(NODES) if loaded.recording and loaded.spec.drill is None else None
-    has_grown = recorded is not None and bool((np.diff(recorded) > 0).any())
-    return frozenset() if has_grown else loaded.failing_pools
+    return np.zeros(0) if recorded is None else np.nan_to_num(np.diff(recorded))
 
 
 def stock_outs_of(loaded: LoadedSimulation) -> tuple[StockOut, ...]:

@@ -109,6 +109,24 @@ CODES: Final = {
             "at-max": Cause(title="{object} asks for more than its maxReplicas", fault=faults.AT_MAXIMUM),
             "budget": Cause(_CONDITION, title="{object} cannot count its pods, and so allows no eviction"),
             "pool": Cause(_CONDITION, title="{objects} cannot launch nodes"),
+            "pool-unregistered": Cause(
+                "its condition NodeRegistrationHealthy is False",
+                title="the new nodes of {object} do not register",
+            ),
+            "autoscaler-down": Cause(
+                ("none of its replicas works", "no node is added or removed"),
+                title="the node autoscaler {object} is down",
+            ),
+            "autoscaler-silent": Cause(
+                ("it last wrote its status {lasted:duration} ago", "its node groups still have nodes"),
+                "check that the Cluster Autoscaler runs, or delete its status if you have removed it",
+                title="the Cluster Autoscaler is down",
+            ),
+            "autoscaler-halted": Cause(
+                ("its status calls the cluster Unhealthy", "it waits until more of the nodes are ready"),
+                Next("find the nodes that are not ready", "kubectl get nodes"),
+                title="the Cluster Autoscaler has stopped scaling all node groups",
+            ),
             "launch": Cause(_CONDITION, title="{objects} did not become {many:a usable node|usable nodes}"),
             "node": Cause(_CONDITION, title="new pods are kept off {objects}"),
             "volume-in-use": Cause(

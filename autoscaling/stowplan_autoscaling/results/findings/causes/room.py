@@ -229,6 +229,7 @@ REASONS: Final = {
         "the scale-ups of node group {pool} fail, as the Cluster Autoscaler's status shows",
         Next("read the provider's error", "kubectl get configmap -n kube-system cluster-autoscaler-status -o yaml"),
     ),
+    "launches-nothing": Cause("only a new node of {pool} could help, and {said}"),
     "no-room": Cause(
         "a pod requests {asked} {resource}, and the nearest node that it could use has {room} free",
         Fix(

@@ -1,0 +1,171 @@
+"""Decide which pools and node autoscalers of a real cluster launch nothing.
+
+Runs, drills and the findings about today all ask `supply_faults`, so that they agree.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final, Literal, NamedTuple
+
+from stowplan_autoscaling.ecosystem.clouds.aws import AUTO_MODE_CLASS
+from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_STATUS
+from stowplan_autoscaling.loading.cluster_settings import ClusterSettings
+from stowplan_autoscaling.loading.dump_fields import Object, condition_of, seconds_of
+from stowplan_autoscaling.loading.health import container_failure
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at, dig
+
+from .autoscaler_flags import is_autoscaler
+from .autoscaler_groups import failing_groups, scaled_pools
+from .autoscaler_health import health_of
+from .flag_checksums import node_autoscaler_in, withheld_flags
+from .objects import KARPENTER, POOL, group_of
+
+_LASTING: Final = 600
+"""A state that has lasted this many seconds is no longer a start, a rollout or one failed attempt."""
+_STATUS_FLAGS: Final = ("--write-status-configmap", "--status-config-map-name")
+"""With one of these, a working Cluster Autoscaler may leave an old status behind."""
+_CLAUSES: Final = {
+    "pool": "{subject} is not ready",
+    "pool-unregistered": "the new nodes of {subject} do not register",
+    "backoff": "the scale-ups of {subject} fail",
+    "autoscaler-down": "the node autoscaler {subject} has no working replica",
+    "autoscaler-silent": "the Cluster Autoscaler no longer writes its status",
+    "autoscaler-halted": "the Cluster Autoscaler has stopped because too many nodes are not ready",
+}
+
+
+class SupplyFault(NamedTuple):
+    """Why some pools get no new node. `subject` is the broken object, as in "NodePool default"."""
+
+    cause: Literal["pool", "pool-unregistered", "backoff", "autoscaler-down", "autoscaler-silent", "autoscaler-halted"]
+    subject: str
+    pools: frozenset[str]
+    lasted: float = 0
+    """The seconds for which it has been so, or 0 if that is not known."""
+
+    @property
+    def clause(self) -> str:
+        """Return the fault in words."""
+        return _CLAUSES[self.cause].format(subject=self.subject)
+
+    @property
+    def remedy(self) -> str:
+        """Return what lets a change be evaluated."""
+        return f"repair {'the node autoscaler' if self.stops_autoscaler else self.subject}, and plan again"
+
+    @property
+    def stops_autoscaler(self) -> bool:
+        """Return whether no node is removed either."""
+        return self.cause in {"autoscaler-down", "autoscaler-silent", "autoscaler-halted"}
+
+
+def supply_faults(dumped: Sequence[Manifest], settings: ClusterSettings, now: float | None) -> list[SupplyFault]:
+    """Return what keeps the pools of a snapshot from growing. `now` is its Unix time, or None if it does not say."""
+    supply = _Supply(dumped, settings, now)
+    return [*supply.karpenter_faults(), *supply.cluster_autoscaler_faults(), *supply.pool_faults()]
+
+
+class _Supply:
+    def __init__(self, dumped: Sequence[Manifest], settings: ClusterSettings, now: float | None) -> None:
+        self._dumped, self._settings, self._now = dumped, settings, now
+        self._pools = [found for found in dumped if found.kind == POOL and found.dumped]
+        self._karpenter_pools = [pool for pool in self._pools if group_of(pool) == KARPENTER]
+        self._karpenters: list[Manifest] = []
+        self._autoscalers: list[Manifest] = []
+        for found in dumped:
+            if found.kind == "Deployment" and found.dumped and (container := node_autoscaler_in(found.value)):
+                (self._autoscalers if is_autoscaler(container) else self._karpenters).append(found)
+
+    def pool_faults(self) -> Iterator[SupplyFault]:
+        """Yield the NodePools whose own conditions say that they launch nothing."""
+        for pool in self._pools:
+            if pool not in self._karpenter_pools and at(pool.value, "spec").get("mode") != "Scale":
+                continue
+            ready, registered = (condition_of(pool.value, name) for name in ("Ready", "NodeRegistrationHealthy"))
+            names = frozenset({pool.name})
+            # Karpenter also skips a pool whose readiness is Unknown. For registration, that is the state of a new pool.
+            if str(ready.get("status", "True")) != "True" and self._has_lasted(ready):
+                yield SupplyFault("pool", pool.described, names, self._age(ready))
+            elif str(registered.get("status")) == "False" and self._has_lasted(registered):
+                yield SupplyFault("pool-unregistered", pool.described, names, self._age(registered))
+
+    def karpenter_faults(self) -> Iterator[SupplyFault]:
+        """Yield a fault if no Karpenter works. EKS runs the one for Auto Mode outside the cluster."""
+        class_kind = ("spec", "template", "spec", "nodeClassRef", "kind")
+        names = {pool.name for pool in self._karpenter_pools if dig(pool.value, *class_kind) != AUTO_MODE_CLASS.name}
+        if names and self._are_down(self._karpenters):
+            yield SupplyFault("autoscaler-down", self._karpenters[0].described, frozenset(names))
+
+    def cluster_autoscaler_faults(self) -> Iterator[SupplyFault]:
+        """Yield what stops the Cluster Autoscaler, or else each of its groups that is in backoff."""
+        status = self._settings.data(AUTOSCALER_STATUS).get("status", "")
+        health, failing = health_of(status), failing_groups(status)
+        silence = self._now - health.written_at if self._now and health.written_at else 0
+        is_silent = silence >= _LASTING and not any(map(_may_write_elsewhere, self._autoscalers))
+        # Where the status is fresh, another autoscaler than a Deployment without replicas writes it.
+        is_replaced = (
+            health.written_at is not None and silence < _LASTING and not any(map(_wants_pods, self._autoscalers))
+        )
+        is_down = self._are_down(self._autoscalers) and not is_replaced
+        # A cluster that has moved to Karpenter keeps the last status, and often the Deployment.
+        if self._karpenter_pools or not (is_down or is_silent or health.is_halted or failing):
+            return
+        pools = scaled_pools(self._dumped, self._settings)
+        subject = f"ConfigMap {AUTOSCALER_STATUS}"
+        if not pools:
+            return
+        if is_down:
+            yield SupplyFault("autoscaler-down", self._autoscalers[0].described, frozenset(pools))
+        elif is_silent:
+            yield SupplyFault("autoscaler-silent", subject, frozenset(pools), silence)
+        elif health.is_halted and silence < _LASTING:
+            yield SupplyFault("autoscaler-halted", subject, frozenset(pools))
+        else:
+            for name, groups in pools.items():
+                if groups and failing.issuperset(groups):
+                    yield SupplyFault("backoff", f"node group {name}", frozenset({name}))
+
+    def _are_down(self, deployments: Sequence[Manifest]) -> bool:
+        return bool(deployments) and all(map(self._is_down, deployments))
+
+    def _is_down(self, deployment: Manifest) -> bool:
+        if not _wants_pods(deployment):
+            return True
+        selector = at(deployment.value, "spec", "selector", "matchLabels").items()
+        pods = [
+            pod.value
+            for pod in self._dumped
+            if pod.kind == "Pod" and pod.namespace == deployment.namespace
+            if selector and selector <= at(pod.value, "metadata", "labels").items()
+            if dig(pod.value, "status", "phase") in ("Pending", "Running")
+        ]
+        if pods:
+            return all(map(self._is_broken, pods))
+        available = condition_of(deployment.value, "Available")
+        return str(available.get("status")) == "False" and self._has_lasted(available)
+
+    def _is_broken(self, pod: Object) -> bool:
+        # A pod without a node has no condition Ready yet.
+        ready = condition_of(pod, "Ready") or condition_of(pod, "PodScheduled")
+        is_unready = str(ready.get("status", "True")) != "True"
+        return container_failure(pod) is not None or (is_unready and self._has_lasted(ready))
+
+    def _has_lasted(self, condition: Object) -> bool:
+        """Return whether a condition is that old. One of unknown age counts as lasting."""
+        begin = seconds_of(condition.get("lastTransitionTime"))
+        return self._now is None or begin is None or self._now - begin >= _LASTING
+
+    def _age(self, condition: Object) -> float:
+        begin = seconds_of(condition.get("lastTransitionTime"))
+        return 0 if self._now is None or begin is None else self._now - begin
+
+
+def _wants_pods(deployment: Manifest) -> bool:
+    return at(deployment.value, "spec").get("replicas") != 0
+
+
+def _may_write_elsewhere(autoscaler: Manifest) -> bool:
+    flags = withheld_flags(autoscaler.value) or {}
+    return any(flag in flags for flag in _STATUS_FLAGS)

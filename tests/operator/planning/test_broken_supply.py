@@ -1,0 +1,162 @@
+"""A pool or an autoscaler that is broken today is broken in every run. Each rule has a harmless twin."""
+
+import json
+from datetime import datetime, timedelta
+
+import pytest
+
+from stowplan_autoscaling.fitting.symptoms import symptoms_of
+from stowplan_autoscaling.loading.pools.autoscaler_health import AutoscalerHealth, health_of
+from stowplan_operator.snapshot.redaction import redact
+from support.drill_clusters import Cluster
+from support.eks_dump import SINCE, workload
+from support.evidence import blocking, loaded, manifest_of
+from support.priced_clusters import candidates, grouped, plan
+
+GATE = "--fail-on=harm,not-evaluated"
+OLD_STATUS = """Cluster-autoscaler status at 2026-01-01 00:00:00.3 +0000 UTC:
+Cluster-wide:
+  Health:      Unhealthy (ready=2 unready=4)
+"""
+
+
+def ago(minutes):
+    return (datetime.fromisoformat(SINCE) - timedelta(minutes=minutes)).strftime("%Y-%m-%dT%H:%M:%SZ")
+
+
+def with_pool(condition="Ready", status="True", minutes=60, **pool):
+    cluster = Cluster(2, ["on-demand"], **pool).deployment("web", 4, "1500m")
+    conditions = [{"type": condition, "status": status, "lastTransitionTime": ago(minutes), "message": "no subnets"}]
+    cluster.of("NodePool")[0]["status"] = {"conditions": conditions}
+    return cluster
+
+
+def with_karpenter(crashed=0, replicas=2, starting=0, cluster=None):
+    cluster = cluster or with_pool()
+    karpenter = workload("Deployment", "karpenter", replicas, cpu="10m")
+    karpenter["spec"]["template"]["spec"]["containers"][0]["image"] = "public.ecr.aws/karpenter/controller:1.8.0"
+    pods = cluster.running(karpenter)
+    for pod in pods[: crashed + starting]:
+        pod["status"]["conditions"][0]["status"] = "False"
+    for pod in pods[:crashed]:
+        pod["status"]["containerStatuses"] = [{"name": "app", "state": {"waiting": {"reason": "CrashLoopBackOff"}}}]
+    return cluster
+
+
+def with_status(minutes=0, health="Healthy", flags=None, group="work"):
+    cluster = grouped([("work", 2, 1, 5)], flags=flags).deployment("web", 4, "1500m")
+    (config_map,) = cluster.of("ConfigMap")
+    written = ago(minutes).replace("T", " ").replace("Z", ".25 +0000 UTC")
+    config_map["data"]["status"] = (
+        f"time: {written}\nclusterWide:\n  health:\n    status: {health}\n"
+        f"nodeGroups:\n- name: {group}\n  health:\n    minSize: 1\n    maxSize: 5\n"
+    )
+    return cluster
+
+
+def moved_to_karpenter():
+    cluster = with_pool()
+    cluster.add(with_status(minutes=30_000).of("ConfigMap")[0])
+    return cluster
+
+
+@pytest.mark.parametrize(
+    ("cluster", "cause"),
+    [
+        (with_pool(), None),
+        (with_pool(status="False"), "pool"),
+        (with_pool(status="False", minutes=2), None),
+        (with_pool("NodeRegistrationHealthy", "False"), "pool-unregistered"),
+        (with_pool("NodeRegistrationHealthy", "Unknown"), None),
+        (with_karpenter(crashed=2), "autoscaler-down"),
+        (with_karpenter(replicas=0), "autoscaler-down"),
+        (with_karpenter(crashed=1), None),
+        (with_karpenter(starting=2), None),
+        (with_status(), None),
+        (with_status(minutes=30_000), "autoscaler-silent"),
+        (with_status(minutes=30_000, flags=["--write-status-configmap=false"]), None),
+        (with_status(minutes=30_000, group="deleted"), None),
+        (moved_to_karpenter(), None),
+        (with_status(health="Unhealthy"), "autoscaler-halted"),
+    ],
+)
+def test_the_runs_and_the_findings_agree_on_what_launches_nothing(tmp_path, cluster, cause):
+    faults = loaded(tmp_path, cluster).first.supply_faults
+    assert [fault.cause for fault in faults] == ([cause] if cause else [])
+    symptoms = symptoms_of([redact(value) for value in json.loads(json.dumps(cluster.items))])
+    named = [name for symptom in symptoms for name in symptom.objects]
+    assert all(named.count(fault.subject) == 1 for fault in faults)
+    assert faults or all(symptom.cause == "crash" for symptom in symptoms)
+
+
+@pytest.mark.parametrize(
+    ("status", "health"),
+    [
+        (
+            OLD_STATUS,
+            (1767225600, True),
+        ),
+        ("time: 2026-01-01 01:00:00.3 +0100 CET\nautoscalerStatus: Running", (1767225600, False)),
+        ("time: 0001-01-01 00:00:00 +0000 UTC", (None, False)),
+        ("{not yaml", (None, False)),
+    ],
+)
+def test_both_forms_of_the_status_say_when_it_was_written(status, health):
+    assert health_of(status) == health
+    assert health_of(json.dumps(AutoscalerHealth(*health).as_status())) == health
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("cluster", "words"),
+    [
+        (with_pool(status="False"), "no subnets"),
+        (with_karpenter(crashed=2), "has no working replica"),
+        (with_status(minutes=30_000), "no longer writes its status"),
+    ],
+)
+def test_a_change_that_needs_a_node_of_a_broken_supply_is_not_evaluated(tmp_path, cluster, words):
+    text = plan(tmp_path, cluster, "--set=deploy/web:replicas=6", GATE, code=3)
+    assert "Not evaluated" in text
+    assert words in text
+
+
+@pytest.mark.slow
+def test_a_dead_autoscaler_removes_no_node_and_blocks_no_pod_that_fits(tmp_path):
+    cluster = with_karpenter(crashed=2, cluster=Cluster(3, ["on-demand"]).deployment("web", 2))
+    cluster.of("NodePool")[0]["spec"]["disruption"]["consolidationPolicy"] = "WhenEmptyOrUnderutilized"
+    plan(tmp_path, cluster, "--set=deploy/web:replicas=3", GATE)
+    assert [side["metrics"]["meanNodes"]["median"] for side in candidates(tmp_path)] == [3, 3]
+
+
+def test_a_pool_that_the_change_edits_stays_broken(tmp_path):
+    cluster = with_pool(status="False")
+    edited = manifest_of(cluster, "NodePool", "default", {"spec weight": 5})
+    assert loaded(tmp_path, cluster, edited).loaded["proposed"].failing_pools == {"default"}
+
+
+@pytest.mark.parametrize(
+    ("key", "image", "tolerations", "is_removed"),
+    [
+        ("node.cilium.io/agent-not-ready", "fluent-bit:3", [{"operator": "Exists"}], False),
+        ("node.cilium.io/agent-not-ready", "quay.io/cilium/cilium:v1.18", [{"operator": "Exists"}], True),
+        ("ebs.csi.aws.com/agent-not-ready", "eks/aws-ebs-csi-driver:v1", [{"operator": "Exists"}], True),
+        ("ebs.csi.aws.com/agent-not-ready", "eks/aws-ebs-csi-driver:v1", [], False),
+        ("example.com/warming", "warmer:1", [{"operator": "Exists"}], False),
+    ],
+)
+def test_a_new_startup_taint_needs_an_agent_that_removes_it(tmp_path, key, image, tolerations, is_removed):
+    cluster = with_pool()
+    cluster.daemons("agent")
+    spec = cluster.of("DaemonSet")[0]["spec"]["template"]["spec"]
+    spec["containers"][0]["image"], spec["tolerations"] = image, tolerations
+    edits = {"spec template spec startupTaints": [{"key": key, "effect": "NoExecute"}]}
+    gaps = blocking(loaded(tmp_path, cluster, manifest_of(cluster, "NodePool", "default", edits)))
+    assert (f"startup taint {key}" not in gaps) == is_removed
+
+
+def test_a_startup_taint_that_another_pool_loses_is_removed(tmp_path):
+    cluster = with_pool()
+    cluster.of("NodePool")[0]["spec"]["template"]["spec"]["startupTaints"] = [{"key": "warming", "effect": "NoExecute"}]
+    second = manifest_of(cluster, "NodePool", "default", {"metadata name": "second"})
+    assert "startup taint" not in blocking(loaded(tmp_path, cluster, second))
