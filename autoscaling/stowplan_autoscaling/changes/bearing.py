@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
-from stowplan_autoscaling.inputs.leaves import Leaf
+from stowplan_autoscaling.inputs.leaves import Leaf, Object
 from stowplan_autoscaling.loading.checks.api_fields import unknown_fields
 from stowplan_autoscaling.loading.fields import Use
 from stowplan_autoscaling.loading.heaps import heaps_of
 from stowplan_autoscaling.loading.kinds import kind_of
 from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.marks import MutatingWebhooks
 from stowplan_autoscaling.loading.owners import at, entries, template_of
 from stowplan_autoscaling.loading.pod_security import LEVELS, violations
 from stowplan_autoscaling.results.review import Bearing
@@ -41,6 +42,13 @@ class Surroundings:
     """Whether the old side is the cluster, which may keep the items of a list in another order than a manifest."""
     loaded: tuple[LoadedSimulation, LoadedSimulation] | None = None
     """The simulations without and with the change, once they are loaded."""
+    cluster: Sequence[Object] = ()
+    """The objects of the cluster, if they are known."""
+
+    @cached_property
+    def webhooks(self) -> MutatingWebhooks:
+        """Return the webhooks for new pods, of the cluster and of both sides."""
+        return MutatingWebhooks([*self.cluster, *(manifest.value for manifest in self.objects())])
 
     @cached_property
     def selected_labels(self) -> set[str]:

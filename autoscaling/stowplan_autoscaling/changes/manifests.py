@@ -28,6 +28,7 @@ from stowplan_scheduler.config.schema import CONFIGURATION_KIND
 
 from .bearing import Surroundings
 from .inference import Inference
+from .marks import depends_on_cluster
 from .ownership import Ownership
 from .packaged import Packages, unfolded
 from .pairs import changed_pairs
@@ -63,11 +64,13 @@ class Entry:
 
     @property
     def is_checked(self) -> bool:
-        """Return whether the change needs no run, but could fail a static check if the cluster is known."""
+        """Return whether the change needs no run, but a static check or a webhook of the cluster could matter."""
         if self.change.kind == "ServiceAccount":
             return self.pair.new is None
         if self.is_simulated or self.change.action != "changed" or Identity.of(self.pair.latest)[:2] not in RULES:
             return False
+        if any(map(depends_on_cluster, self.records)):
+            return True
         paths = (record.leaf.path for record in self.records)
         return any(_REFERENCE.search(path) or immutable_field(self.change.kind, path) for path in paths)
 
@@ -88,7 +91,7 @@ class Diff:
         pairs: Sequence[ObjectEdit] | None = None,
     ) -> None:
         objects = [value for side in (base, files) for values in side.values() for value in values]
-        self._around = Surroundings(lambda: map(_manifest, objects), is_cluster=pairs is not None)
+        self._around = Surroundings(lambda: map(_manifest, objects), is_cluster=pairs is not None, cluster=cluster)
         if pairs is None:
             pairs = changed_pairs(base, files)
         self._packages = Packages(objects, pairs)

@@ -18,6 +18,7 @@ from stowplan_autoscaling.loading.owners import at, image_names, template_of
 from stowplan_autoscaling.results.review import Bearing
 
 from .bearing import Surroundings, bearing_of_edit, bearing_of_object, bearing_of_use, outgrows_limit
+from .marks import mark_record
 
 _WHOLE: Final = Leaf((), "", None, None)
 _STOPPED: Final = Leaf(("spec",), "stopping this controller", old=False, new=True)
@@ -110,7 +111,7 @@ def records_of(whole: ChangeRecord, row: ObjectKind, around: Surroundings) -> It
     if was is None or now is None:
         for record in fields:
             use = use_of(RULES[row.key], record.leaf.path)
-            yield replace(record, use=use, bearing=bearing_of_use(use, record.leaf))
+            yield mark_record(record, use, around) or replace(record, use=use, bearing=bearing_of_use(use, record.leaf))
         return
     if was.api_version != now.api_version:
         version = Leaf(("apiVersion",), "apiVersion", was.api_version, now.api_version)
@@ -120,6 +121,9 @@ def records_of(whole: ChangeRecord, row: ObjectKind, around: Surroundings) -> It
         yield from flags
     for record in fields:
         leaf, use = record.leaf, use_of(RULES[row.key], record.leaf.path)
+        if (mark := mark_record(record, use, around)) is not None:
+            yield mark
+            continue
         if _PORT.search(leaf.path) and _binds_host_port(now, leaf):
             use = Use.PLACEMENT
         if ARGUMENTS.search(leaf.path) and (is_heap_too_large or CONTROLLERS.search(images)):

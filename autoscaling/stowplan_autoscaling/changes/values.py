@@ -12,6 +12,7 @@ from typing import Any, Final
 from stowplan_autoscaling.inputs.key_words import CAPACITY_WORD, IMAGE_KEY, is_image, speaks_of_capacity, words_of
 from stowplan_autoscaling.inputs.leaves import Leaf
 from stowplan_autoscaling.loading.fields import Use, use_of
+from stowplan_autoscaling.loading.marks import has_known_reader
 from stowplan_autoscaling.results.review import Bearing
 
 _POD_SETTING: Final = re.compile(
@@ -216,7 +217,7 @@ def _bearing_of_metadata(parent: str, key: str, *, is_beside_pods: bool) -> Bear
         # Budgets and affinity rules may select any other label.
         return "release" if is_release_label(key) else "unknown"
     use = use_of({"metadata": Use.NO_BEARING}, f"metadata.annotations.{key}")
-    return "release" if use is Use.NO_BEARING else "unknown"
+    return "release" if use is Use.NO_BEARING and not has_known_reader(key) else "unknown"
 
 
 def bearing_of_variable(name: str) -> Bearing:

@@ -37,6 +37,10 @@ class Injector:
     skips_host_network: bool = False
     init_only: tuple[Mark, str] | None = None
     """The mark that asks for no sidecar, and the init container that such pods get."""
+    takes_only_image: bool = False
+    """Whether a container of the sidecar's name in a template only chooses the image of the injected one."""
+    sidecar_per_item: str = ""
+    """The annotation of a pod with a list, for each item of which the pod gets a sidecar."""
 
 
 ISTIO_NAMESPACE: Final = Mark("namespace", "labels", "istio-injection")
@@ -89,6 +93,7 @@ INJECTORS: Final = (
             "consul.hashicorp.com/sidecar-proxy-cpu-request",
             "consul.hashicorp.com/sidecar-proxy-memory-request",
         ),
+        sidecar_per_item="consul.hashicorp.com/connect-service",
         is_mesh=True,
     ),
     Injector(
@@ -121,6 +126,7 @@ INJECTORS: Final = (
         containers=("gke-gcsfuse-sidecar",),
         switches=(Mark("pod", "annotations", "gke-gcsfuse/volumes"),),
         request_annotations=("gke-gcsfuse/cpu-request", "gke-gcsfuse/memory-request"),
+        takes_only_image=True,
     ),
 )
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from stowplan_autoscaling.ecosystem.controllers import INJECTORS
+
 _GROUP_SIZES: Final = "cluster-api-autoscaler-node-group-min-size cluster-api-autoscaler-node-group-max-size"
 _NAMES_BY_DOMAIN: Final = {
     "argocd.argoproj.io": "sync-options tracking-id",
@@ -44,12 +46,16 @@ _KEPT: Final = frozenset(
         *(f"{domain}/{name}" for domain, names in _NAMES_BY_DOMAIN.items() for name in names.split()),
     ]
 )
+_SIDECAR_LISTS: Final = frozenset(injector.sidecar_per_item for injector in INJECTORS if injector.sidecar_per_item)
 _NODE_AUTOSCALERS: Final = ("karpenter.", "cluster-autoscaler.")
 
 
 def is_in_snapshots(key: str, value: object = None) -> bool:
     """Return whether a snapshot keeps an annotation.
 
-    A node autoscaler's switch stays under any name, so that a misspelt one gets its warning.
+    A node autoscaler's switch stays under any name, so that a misspelt one gets its warning. A list stays if
+    a pod gets a sidecar for each of its items.
     """
+    if key in _SIDECAR_LISTS:
+        return "," in str(value)
     return key in _KEPT or (value in ("true", "false") and key.startswith(_NODE_AUTOSCALERS))

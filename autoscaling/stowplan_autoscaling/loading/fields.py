@@ -18,6 +18,7 @@ from stowplan_autoscaling.inputs.converters import CONVERTERS
 from stowplan_autoscaling.inputs.converters.converter import Effect
 
 from .kinds import KINDS, Role
+from .marks import is_harmless
 
 
 class Use(Enum):
@@ -333,9 +334,9 @@ def use_of(rules: Rules, path: str) -> Use:
             return Use.NO_BEARING
         if _READ_ANNOTATION.fullmatch(key):
             return Use.PLACEMENT
-        if INJECTS.search(key) or _STEERS.search(key):
+        if (INJECTS.search(key) and not is_harmless(key)) or _STEERS.search(key):
             return Use.AS_RECORDED
-    if INJECTS.search(path.partition("metadata.labels.")[2]):
+    if INJECTS.search(label := path.partition("metadata.labels.")[2]) and not is_harmless(label):
         return Use.AS_RECORDED
     if "metadata.labels.kueue." in path:
         return Use.PLACEMENT

@@ -25,6 +25,7 @@ from .applying import CONTAINERS, amounts_of
 from .changed_fields import workload_of
 from .fields import INJECTS
 from .manifests import Manifest
+from .marks import is_harmless
 from .owners import at, entries, template_of
 
 Marks = Mapping[Mark, str]
@@ -46,7 +47,9 @@ class Injection:
     others: frozenset[str]
     """The projects behind marks that look like an injector's, and are not in the table."""
     sizes: Mapping[str, str]
-    """The settings of CPU and memory for these injectors."""
+    """The settings of CPU and memory for these injectors, and the number of sidecars where it is not one."""
+    settings: frozenset[tuple[Mark, str]] = field(compare=False)
+    """The other marks that the known injectors read. One of them may size the sidecar too."""
     has_inherited_others: bool = field(compare=False)
     """Whether one of `others` is a mark of the namespace, which may be newer than the pods."""
     customized: frozenset[Injector] = field(compare=False)
@@ -95,14 +98,24 @@ class Injections:
         if not known and not others and (has_switches or is_on_host):
             return None
         active = {*(injector.name for injector in known), *others}
+        sizes = {
+            mark.key: value
+            for mark, value in marks.items()
+            if _SIZE.search(mark.key) and _project_of(mark.key) in active
+        }
+        for injector in known:
+            items = str(at(template, "metadata", "annotations").get(injector.sidecar_per_item)).split(",")
+            if len(items) > 1:
+                sizes[injector.sidecar_per_item] = str(len(items))
         return Injection(
             known=known,
             others=frozenset(others),
-            sizes={
-                mark.key: value
+            sizes=sizes,
+            settings=frozenset(
+                (mark, value)
                 for mark, value in marks.items()
-                if _SIZE.search(mark.key) and _project_of(mark.key) in active
-            },
+                if any(_is_setting(mark.key, injector) for injector in known)
+            ),
             has_inherited_others=any(mark.holder == "namespace" for mark in others.values()),
             customized=frozenset(
                 injector for injector in known if any(container.get("name") in injector.containers for container in own)
@@ -161,13 +174,19 @@ def _is_init_only(injector: Injector, marks: Marks) -> bool:
 
 def _is_whole_sidecar(container: Mapping[str, Any], injector: Injector) -> bool:
     """Return whether a template's container is an injector's sidecar, and leaves none of its size to the injector."""
-    if container.get("name") not in injector.containers:
+    if container.get("name") not in injector.containers or injector.takes_only_image:
         return False
     amounts = amounts_of(container.get("resources"))
     if {"cpu", "memory"} <= {*amounts["requests"], *amounts["limits"]}:
         return True
     # Istio lays the container over its own, whatever the image is.
     return injector is not ISTIO and container.get("image") not in {None, "", "auto"}
+
+
+def _is_setting(key: str, injector: Injector) -> bool:
+    """Return whether an injector may size its sidecar by a key, other than by turning it on or by counting a list."""
+    is_special = key in SWITCH_KEYS or key == injector.sidecar_per_item
+    return _is_in_domain(key, injector) and not is_special and not is_harmless(key)
 
 
 def _is_of_other_injector(key: str) -> bool:

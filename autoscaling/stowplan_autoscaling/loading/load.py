@@ -146,6 +146,8 @@ class LoadedSimulation:
     """The pools that launch nothing in the real cluster."""
     supply_faults: tuple[SupplyFault, ...] = ()
     """Why they do not."""
+    resized_sidecars: frozenset[str] = frozenset()
+    """The workloads whose new pods get the sidecars of a peer, because the change gives them that peer's settings."""
     released: Mapping[str, str] = field(default_factory=dict)
     """If this has workloads, a run rehearses their releases, in which they get these scheduler names."""
 
@@ -463,6 +465,7 @@ def _loaded(
         pools=pools,
         failing_pools=frozenset(name for fault in faults for name in fault.pools),
         supply_faults=faults,
+        resized_sidecars=ready.resized_sidecars,
         pool_objects=manifests.pool_objects.all,
         written_pools=frozenset(pool.name for pool in ready.spec.node_pools),
         storage=storage.objects,

@@ -63,7 +63,8 @@ class Mutation:
 def mutations_of(objects: Sequence[Manifest], owners: Owners) -> dict[str, Mutation]:
     """Returns, by outermost workload, how its newest pod on a node differs from its template, if it does.
 
-    An in-place resize belongs to its one pod. So other resources count only if most pods of that controller have them.
+    An in-place resize belongs to its one pod. So other resources count only if most pods of that controller have them,
+    apart from those that show a resize.
     """
     limited = {each.namespace for each in objects if each.kind == "LimitRange"}
     pods: dict[str, list[Manifest]] = defaultdict(list)
@@ -72,14 +73,15 @@ def mutations_of(objects: Sequence[Manifest], owners: Owners) -> dict[str, Mutat
             pods[owners.top(each)].append(each)
     found = {}
     for name, own in pods.items():
-        own.sort(key=lambda each: (not _is_resized(each), str(each.value["metadata"].get("creationTimestamp") or "")))
+        resized = {pod.key for pod in own if _is_resized(pod, owners.objects[owner_of(pod)])}
+        own.sort(key=lambda each: (each.key not in resized, str(each.value["metadata"].get("creationTimestamp") or "")))
         owner, has_defaults = owner_of(own[-1]), own[-1].namespace in limited
         template = at(template_of(owners.objects[owner]), "spec")
         mutation = _mutation(template, own[-1].value["spec"], has_defaults=has_defaults)
         if mutation.resized:
-            peers = [each for each in own if owner_of(each) == owner]
+            peers = [each for each in own if owner_of(each) == owner and each.key not in resized]
             each_one = (_mutation(template, each.value["spec"], has_defaults=has_defaults) for each in peers)
-            if _is_resized(own[-1]) or 2 * sum(bool(each.resized) for each in each_one) <= len(peers):
+            if 2 * sum(bool(each.resized) for each in each_one) <= len(peers):
                 mutation = replace(mutation, resized={})
         if template and (mutation.injected or mutation.resized or mutation.fields):
             found[name] = mutation
@@ -104,8 +106,13 @@ def overwritten(mutations: Mapping[str, Mutation], changed: Sequence[Manifest]) 
         )
 
 
-def _is_resized(pod: Manifest) -> bool:
-    """Returns whether the pod shows an in-place resize that is pending or under way."""
+def _is_resized(pod: Manifest, owner: Manifest) -> bool:
+    """Return whether a pod shows an in-place resize, or another edit of its spec since it was admitted."""
+    generation = pod.value["metadata"].get("generation")
+    # Since Kubernetes 1.33, each edit counts. Lifting a scheduling gate is one too.
+    is_gated = bool(at(template_of(owner), "spec").get("schedulingGates"))
+    if isinstance(generation, int) and generation > 1 and not is_gated:
+        return True
     status = at(pod.value, "status")
     conditions = entries(status, "conditions")
     return bool(status.get("resize")) or any(str(each.get("type")).startswith("PodResize") for each in conditions)

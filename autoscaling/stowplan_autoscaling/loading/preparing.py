@@ -40,7 +40,7 @@ from .providers.unmodelled import unmodelled_features
 from .readmission import readmitted
 from .rebuilding import LACKING, rebuilt, with_live_replicas
 from .runtime_classes import RuntimeClasses
-from .sidecars import new_sidecars
+from .sidecars import new_sidecars, resized_sidecars
 from .typed import check_manifest
 from .vertical import Verticals
 
@@ -67,6 +67,7 @@ class Prepared:
     warnings: list[str]
     gaps: list[Gap]
     scheduler_warnings: list[str]
+    resized_sidecars: frozenset[str]
 
 
 def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Candidate | None) -> Prepared:
@@ -123,6 +124,9 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
     runtimes = RuntimeClasses(written, owners)
     notices.gap(*verticals.gaps(), *overwritten(mutations, changed), *runtimes.gaps(changed), *preview_gaps(given))
     sidecars = new_sidecars(changed, written, owners, mutations, made, notices) if spec.recording else {}
+    resized = resized_sidecars(changed, written, owners, mutations, given) if spec.recording else {}
+    sidecars |= resized
+    objects = [restarted(manifest) if manifest.described in resized else manifest for manifest in objects]
     dumped = {schedulers.scheduler_name(each) for each in map(template_of, filter(_is_dumped, live)) if each}
     others = dumped - {DEFAULT_SCHEDULER_NAME}
     absent = others - profiles
@@ -132,6 +136,8 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
     def adjusted(manifest: Manifest) -> Manifest:
         template = template_of(manifest) if mutations and manifest.kind != "Pod" else None
         if template and (mutation := mutations.get(owners.top(manifest))):
+            if manifest.described in resized:
+                mutation = replace(mutation, injected={})
             manifest = with_template(manifest, {**template, "spec": mutation.of(at(template, "spec"))})
         if sidecar := sidecars.get(manifest.described):
             template = template_of(manifest)
@@ -182,6 +188,7 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
             *warnings,
         ],
         gaps=notices.gaps,
+        resized_sidecars=frozenset(resized),
         scheduler_warnings=[
             *schedulers.idle_profiles(wanted.scheduler, base.scheduler, users),
             *schedulers.pending_warnings(scheduler, left),

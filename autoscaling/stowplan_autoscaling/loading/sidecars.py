@@ -1,7 +1,7 @@
 """Give a new workload the containers that webhooks have injected into the pods of similar ones.
 
 Two workloads are similar if their labels and annotations, and those of their namespaces, turn on the same injectors
-with the same sizes.
+with the same sizes. Of those, the ones with the most other settings in common count.
 """
 
 from __future__ import annotations
@@ -46,14 +46,15 @@ def new_sidecars(
     injected = {name: Mutation(found.injected, {}, {}) for name, found in mutations.items() if found.injected}
     notices.gap(*_late_injection_gaps(changed, running, injections, injected))
     started = [workload for workload in changed if _starts(workload, live) and workload.described not in mutations]
-    peers = [(peer, injections.of(peer)) for peer in running.values()] if started else []
+    injection_of = {name: injections.of(peer) for name, peer in running.items()} if started else {}
     sidecars, unknown = {}, []
     for workload in started:
         wanted = injections.of(workload)
         if wanted is None:
             continue
-        similar = [peer for peer, injection in peers if injection == wanted]
+        similar = [peer for name, peer in running.items() if injection_of[name] == wanted]
         shown = [peer for peer in similar if _shows_all(injected.get(peer.described), wanted)]
+        shown = _nearest(shown, wanted, injection_of)
         nearby = [peer for peer in shown if peer.namespace == workload.namespace]
         if wanted.is_asked_for:
             examples = nearby or shown
@@ -76,6 +77,60 @@ def new_sidecars(
     return sidecars
 
 
+def resized_sidecars(
+    changed: Sequence[Manifest],
+    written: Sequence[Manifest],
+    live: Owners,
+    mutations: Mapping[str, Mutation],
+    before: Sequence[Manifest],
+) -> dict[str, Mutation]:
+    """Return the injected containers of each workload that takes on the injectors' settings of a running peer.
+
+    `written` are all objects with the change, and `before` those without it.
+    """
+    edited = [workload for workload in changed if workload.described in mutations and template_of(workload)]
+    if not edited:
+        return {}
+    old, new, running = Injections(before), Injections(written), _running(live)
+    sidecars = {}
+    for workload in edited:
+        name = workload.described
+        had, wanted = old.of(live.objects[name]), new.of(workload)
+        if had is None or wanted is None or had.known != wanted.known or _is_same(had, wanted):
+            continue
+        own = _names_in(mutations[name])
+        examples = [
+            Mutation(mutations[peer].injected, {}, {})
+            for peer in running
+            # A container that the peer lacks may be another webhook's, and would look like a saving.
+            if peer in mutations and own <= _names_in(mutations[peer]) and _is_same(old.of(running[peer]), wanted)
+        ]
+        if examples := [example for example in examples if _shows_all(example, wanted)]:
+            sidecars[name] = _most_common(examples)
+    return sidecars
+
+
+def _is_same(injection: Injection | None, wanted: Injection) -> bool:
+    return injection is not None and injection == wanted and injection.settings == wanted.settings
+
+
+def _names_in(mutation: Mutation) -> set[str]:
+    return {str(container.get("name")) for part in mutation.injected.values() for container in part}
+
+
+def _nearest(
+    peers: Sequence[Manifest], wanted: Injection, injection_of: Mapping[str, Injection | None]
+) -> list[Manifest]:
+    """Return the peers that differ from a workload in the fewest settings of its injectors."""
+    distances = {
+        peer.described: len(injection.settings ^ wanted.settings)
+        for peer in peers
+        if (injection := injection_of[peer.described]) is not None
+    }
+    least = min(distances.values(), default=0)
+    return [peer for peer in peers if distances.get(peer.described) == least]
+
+
 def _shows_all(mutation: Mutation | None, wanted: Injection) -> bool:
     """Return whether pods have just what the known injectors would add."""
     if mutation is None:
@@ -95,7 +150,7 @@ def _has_init_container(mutation: Mutation, injector: Injector) -> bool:
 
 def _has_sidecar(mutation: Mutation, injector: Injector) -> bool:
     """Return whether pods have an injector's sidecar, under its usual name or renamed."""
-    names = {container.get("name") for part in mutation.injected.values() for container in part}
+    names = _names_in(mutation)
     if injector.init_only is not None:
         names.discard(injector.init_only[1])
     if not names.isdisjoint(injector.containers):

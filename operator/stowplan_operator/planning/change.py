@@ -409,7 +409,7 @@ class ProposedChange:
         if chosen - {"default"}:
             self.warnings.append(f"objects without a namespace were matched by name, in {some_of(sorted(chosen))}")
         deletes_namespace = any(pair.new is None and pair.latest["kind"] == "Namespace" for pair in self._pairs)
-        if chosen or self.has_unknown_kinds or deletes_namespace:
+        if chosen or self.has_unknown_kinds or self.has_checks or deletes_namespace:
             self._entries = self._compared(cluster)
 
     def _newer_accounts(self, cluster: Sequence[Object]) -> list[ObjectEdit]:
