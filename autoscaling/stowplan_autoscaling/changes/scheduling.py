@@ -57,6 +57,8 @@ class SchedulingChange:
     """The workloads that the change itself rolls out, because their template gets a schedulerName or other edits."""
     resized: frozenset[str]
     """Those of them whose template also changes in a way that bears on capacity."""
+    names_profile: bool
+    """Whether the candidate gives workloads a schedulerName. In a profile's first gate, the baseline does so too."""
     is_whole_change: bool
 
     def with_equal_restarts(self) -> tuple[LoadedSimulation, LoadedSimulation]:
@@ -107,9 +109,12 @@ def scheduling_change(before: LoadedSimulation, after: LoadedSimulation) -> Sche
         return None
     records = records_between(before, after)
     of_scheduling = [record for record in records if _is_of_scheduling(record)]
-    if not of_scheduling:
+    bearing = [record for record in records if record.bearing in {"capacity", "unknown"}]
+    rest = [record for record in bearing if not _is_of_scheduling(record)]
+    named = {side.scheduler_name for side in after.spec.candidates if side.name == after.candidate} - {""}
+    if not of_scheduling and (rest or not named):
         return None
-    rescored = {name for record in of_scheduling for name in _rescored_profiles(record, after)}
+    rescored = named.union(*(_rescored_profiles(record, after) for record in of_scheduling))
     former = {manifest.described: manifest for manifest in before.objects}
     old_names, new_names = profile_names(before.scheduler), profile_names(after.scheduler)
     placeholders = placeholders_of(after)
@@ -131,8 +136,6 @@ def scheduling_change(before: LoadedSimulation, after: LoadedSimulation) -> Sche
             others.add(workload_of(now))
     if not moves:
         return None
-    bearing = [record for record in records if record.bearing in {"capacity", "unknown"}]
-    rest = [record for record in bearing if not _is_of_scheduling(record)]
     resized = {name for record in rest if "template" in record.leaf.keys for name in record.workloads}
     # A LimitRange resizes pods too, and is no record of their workloads.
     resized.update(name for name, _, _ in readmitted(before.objects, after.objects))
@@ -143,6 +146,7 @@ def scheduling_change(before: LoadedSimulation, after: LoadedSimulation) -> Sche
         others=frozenset(others),
         restarted=frozenset(restarted),
         resized=frozenset(resized & restarted),
+        names_profile=bool(named),
         is_whole_change=not rest,
     )
 

@@ -87,8 +87,10 @@ def needs_rehearsal(change: SchedulingChange, before: Replay, after: Replay) -> 
     """Return whether two replays leave open what a profile does to the cost."""
     if not any(_mean_pods(after, change.moves).values()):
         return False
+    if change.restarted or change.names_profile:
+        return True
     affected = {*change.moves, *change.others}
-    return bool(change.restarted) or any(_has_scheduled_few(side, affected) for side in (before, after))
+    return any(_has_scheduled_few(side, affected) for side in (before, after))
 
 
 def _mean_pods(replay: Replay, workloads: Collection[str]) -> dict[str, float]:
