@@ -12,9 +12,9 @@ from stowplan_autoscaling.loading.dump_fields import Object, key_of
 from stowplan_autoscaling.loading.owners import dig
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
+from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.report import Finding, FindingCost
 from stowplan_autoscaling.results.supply_findings import STUCK
-from stowplan_autoscaling.spec.errors import some_of
 
 from .dump import Dump
 from .holders import covers
@@ -31,7 +31,7 @@ def deleted_node_findings(dump: Dump) -> Iterator[Finding]:
             stuck[_closed_budget(pods, dump)].append(node)
     for holder, nodes in stuck.items():
         names = sorted(f"Node {key_of(node).name}" for node in nodes)
-        evidence: dict[str, float | str] = {"nodes": len(names), "names": some_of(names)}
+        evidence: dict[str, float | str] = {"nodes": len(names), "names": named(names)}
         evidence |= dump.lasted((node["metadata"]["deletionTimestamp"] for node in nodes), min)
         if holder is None:
             yield finding(SYMPTOM, names, FindingCost(), cause="deleting", **evidence)

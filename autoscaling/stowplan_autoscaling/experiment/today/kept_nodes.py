@@ -14,15 +14,15 @@ from stowplan_autoscaling.edits.instruction import instruction
 from stowplan_autoscaling.edits.origins import Origins
 from stowplan_autoscaling.edits.remedy import Remedy, Setting
 from stowplan_autoscaling.experiment.pricing.placement import Placement
-from stowplan_autoscaling.experiment.pricing.pool_use import runs_on_every_node
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
+from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.results.findings import merged
 from stowplan_autoscaling.results.findings.causes.nodes import consolidate_after
 from stowplan_autoscaling.results.findings.edits import Fixes
 from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.kept_charges import KeptCharges, KeptNode
-from stowplan_autoscaling.results.node_map import read_node_map
+from stowplan_autoscaling.results.node_map import NodeMap, read_node_map
 from stowplan_autoscaling.results.report import Finding, FindingCost, FixEdit
 
 from .idle_autoscaler import nodes_of_today
@@ -48,7 +48,7 @@ def kept_node_findings(plan: Plan, prices: FindingCost) -> list[Finding]:
             owners[pod.node].add(pod.owner)
     charges = KeptCharges()
     charges.add(KeptNode(node.name, node.saving, node.blockers, owners[node.name]) for node in nodes)
-    fixes, slow = Fixes(plan.first), _pools_with_restarted_timer(plan.first)
+    fixes, slow = Fixes(plan.first), _pools_with_restarted_timer(plan.first, node_map) if node_map else set()
     findings = []
     for found in map(fixes.added_to, charges.findings(prices, {node.name for node in nodes})):
         pools = {node.pool for node in nodes if any(blocker.cause == found.cause for blocker in node.blockers)}
@@ -56,26 +56,34 @@ def kept_node_findings(plan: Plan, prices: FindingCost) -> list[Finding]:
     return findings
 
 
-def _pools_with_restarted_timer(loaded: LoadedSimulation) -> set[str]:
+def _pools_with_restarted_timer(loaded: LoadedSimulation, node_map: NodeMap) -> set[str]:
     """Return the NodePools in which, by the history, pods come and go too often for consolidateAfter to pass."""
     timers = {pool.name: consolidate_after(pool) for pool in loaded.pool_objects if pool.kind == "NodePool"}
     timers = {name: timer for name, timer in timers.items() if MINUTE < timer < np.inf}
     if loaded.recording is None or not timers:
         return set()
-    placement = Placement(loaded)
+    pool_of = {node.name: node.pool for node in node_map.nodes}
+    pods: dict[str, Counter[str]] = defaultdict(Counter)
+    for pod in node_map.pods:
+        if pod.node and not pod.belongs_to_node:
+            pods[_group(pod.owner)][pool_of[pod.node]] += 1
     moves: dict[str, float] = defaultdict(float)
-    for name, requested in RecordedCluster(placement).requested.items():
-        hosts = placement.hosts[name]
-        for node, pods in hosts.items():
-            if node in placement.pool_of and not runs_on_every_node(name):
-                steps = float(np.abs(np.diff(requested.pods.values)).sum())
-                moves[placement.pool_of[node].name] += steps * pods / hosts.total()
-    sizes = Counter(pool.name for pool in placement.pool_of.values())
+    for name, requested in RecordedCluster(Placement(loaded)).requested.items():
+        steps, by_pool = float(np.abs(np.diff(requested.pods.values)).sum()), pods[_group(name)]
+        for pool, count in by_pool.items():
+            moves[pool] += steps * count / by_pool.total()
+    sizes = Counter(pool_of.values())
     return {
         name
         for name, timer in timers.items()
         if sizes[name] and moves[name] / sizes[name] * timer / loaded.spec.duration >= _OFTEN_RESTARTED
     }
+
+
+def _group(workload: str) -> str:
+    """Return a workload, or the namespace of pods that run once, since the history has those under other names."""
+    key = Key.parse(workload)
+    return workload if key.kind in LONG_RUNNING else key.namespace
 
 
 def _with_timers(found: Finding, pools: Sequence[str], loaded: LoadedSimulation) -> Finding:

@@ -7,12 +7,13 @@ from typing import Final
 
 from stowplan_autoscaling.experiment.comparison import Finding
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.templates import named
-from stowplan_autoscaling.results.findings.wording import all_codes, filled, reason_clauses
+from stowplan_autoscaling.results.findings.wording import all_codes, filled, has_trait, reason_clauses
 
 from . import counted
 
-_TWO_LINES: Final = 140
+_TWO_LINES: Final = 145
 """So many characters fit on two lines of a terminal, wherever they wrap."""
 
 
@@ -30,8 +31,11 @@ def broken_headline(broken: Sequence[Finding]) -> str:
     others = {Key.parse(found.objects[0]).path for found in broken[1:] if found.objects}
     count = len(others - {Key.parse(name).path for name in told})
     rest = f" {counted(count, 'other object')} {'has' if count == 1 else 'have'} a fault too." if count else ""
-    explained = f"{fault}, because {cause}.{rest}"
-    return explained if cause and len(explained) <= _TWO_LINES else f"{fault}.{rest}"
+    if cause:
+        for explained in (f"{fault}, because {cause}.{rest}", f"{fault}, because {cause}."):
+            if len(explained) <= _TWO_LINES:
+                return explained
+    return f"{fault}.{rest}"
 
 
 def _cause(found: Finding) -> str:
@@ -48,4 +52,7 @@ def _cause(found: Finding) -> str:
     if not clauses and cause.title and "down" in found.evidence:
         # The symptom is all that is known about why it is down.
         clauses = [filled(cause.title.replace("{object}", "it"), found)]
+    if has_trait(found, Trait.AUTOSCALER_IDLE):
+        # The first clause only says what would help.
+        return clauses[-1] if clauses else ""
     return ", and ".join(filter(None, clauses))

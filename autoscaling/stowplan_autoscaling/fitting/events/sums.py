@@ -88,8 +88,10 @@ class EventSums:
         """Return the workload of a pod, or the pool of a NodeClaim, from its name alone."""
         makers = self._by_prefix.get(Key(child.kind, child.namespace, child.name[:-_RANDOM_LETTERS]), ())
         owners = {self._controllers.get(maker, maker) for maker in makers}
-        if not owners and child.kind == "Pod":
-            stem, _, suffix = child.name.rpartition("-")
+        stem, _, suffix = child.name.rpartition("-")
+        if child.kind == "NodeClaim":
+            owners.add(Key("NodePool", "", stem))
+        elif not owners:
             # Its ReplicaSet or its Job may be gone too.
             owners = {Key(kind, child.namespace, stem.rpartition("-")[0]) for kind in ("Deployment", "CronJob")}
             if suffix.isdecimal():
