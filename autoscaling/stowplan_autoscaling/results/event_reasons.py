@@ -20,6 +20,7 @@ KILLING: Final = "Killing"
 FAILED_KILL_POD: Final = "FailedKillPod"
 FAILED_CREATE: Final = "FailedCreate"
 SCALE_UP_FAILED: Final = "ScaleUpFailed"
+FAILED_SCALE_UP: Final = "FailedScaleUp"
 UNHEALTHY: Final = "Unhealthy"
 FAILED_SCHEDULING: Final = "FailedScheduling"
 NOT_TRIGGER_SCALE_UP: Final = "NotTriggerScaleUp"
@@ -46,7 +47,7 @@ OF_PENDING_PODS: Final = frozenset(
         # The Cluster Autoscaler
         NOT_TRIGGER_SCALE_UP,
         "TriggeredScaleUp",
-        "FailedScaleUp",
+        FAILED_SCALE_UP,
         # Karpenter
         "Nominated",
     }
@@ -117,7 +118,7 @@ _WEIGHTS: Final = {
         *OF_EVICTIONS,
         "ProvisioningFailed",
         NOT_TRIGGER_SCALE_UP,
-        "FailedScaleUp",
+        FAILED_SCALE_UP,
         "FailedToScaleUpGroup",
         "ScaleUpTimedOut",
         SCALE_UP_FAILED,

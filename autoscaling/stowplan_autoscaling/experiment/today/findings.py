@@ -12,7 +12,7 @@ from stowplan_autoscaling.results.findings import rank, sentence
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.edits import Fixes
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
-from stowplan_autoscaling.results.findings.wording import has_trait
+from stowplan_autoscaling.results.findings.wording import has_trait, reason_has
 from stowplan_autoscaling.results.quotes import read_messages
 from stowplan_autoscaling.results.report import FindingCost
 from stowplan_autoscaling.results.survey import read_started, read_survey, read_symptoms
@@ -67,7 +67,13 @@ def _beside_survey(
     warming = {name for found in symptoms if found.evidence.get("is_peak") for name in found.objects}
     has_survey = bool(read_survey(plan.source))
     explained = {found.objects[0] for found in symptoms if found.code == SYMPTOM and found.cause != "rollout"}
+    awaiting_group = {found.objects[0] for found in symptoms if found.cause == "scale-up-failed"}
     for found in of_runs:
+        if awaiting_group.intersection(found.objects) and reason_has(
+            str(found.evidence.get("reason")), Trait.LABEL_RULE
+        ):
+            # The real autoscaler knows a node group with that label.
+            continue
         has_cause = "reason" in found.evidence or bool(found.evidence.get("detail"))
         if found.code == "rollout-stalled" and not has_cause and found.objects[0] in explained:
             # The snapshot shows why the new pods are stuck, and the run does not.

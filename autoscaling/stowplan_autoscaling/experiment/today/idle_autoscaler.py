@@ -13,6 +13,7 @@ from stowplan_autoscaling.experiment.pricing.pool_use import runs_on_every_node
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.experiment.run_tables import Floats
 from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.results.event_reasons import FAILED_SCALE_UP
 from stowplan_autoscaling.results.findings import merged
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
@@ -40,7 +41,8 @@ def with_missing_scale_up(
 ) -> Finding:
     """Return the symptom of Pending pods with its cause, if a run launched a node for them and the cluster does not.
 
-    That shows in a long wait, or in a launch of that pool that failed while the pods waited.
+    That shows in a long wait, or in a launch of that pool that failed while the pods waited. A run does not know
+    a node group without nodes, so for that, only the pods' own Event tells.
     """
     if (symptom.code, symptom.cause) != (SYMPTOM, "pending"):
         return symptom
@@ -52,6 +54,9 @@ def with_missing_scale_up(
             if waited >= _LEAST_WAIT or any(age is not None and age <= waited for age in ages):
                 evidence = {**symptom.evidence, "pool": launch.objects[0]}
                 return merged([replace(symptom, cause="no-scale-up", evidence=evidence)])
+    about_pods = messages_about(messages, symptom.objects, [Topic.PENDING])
+    if any(message.quote.reason == FAILED_SCALE_UP for message in about_pods):
+        return merged([replace(symptom, cause="scale-up-failed")])
     return symptom
 
 

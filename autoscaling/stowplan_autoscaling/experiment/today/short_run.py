@@ -98,14 +98,17 @@ class Suspects:
 def as_prediction(explanation: Finding, readings: Mapping[str, HpaReading]) -> Finding:
     """Return an explanation of a short run as a prediction. One about replicas starts from those of the snapshot."""
     explanation = replace(explanation, evidence={**explanation.evidence, "simulated": 1})
-    now = readings.get(explanation.objects[0])
-    if now is None or "decided" in explanation.evidence:
-        title, why = f"In a short simulation, {explanation.title}", explanation.why
+    subject, why = explanation.objects[0], explanation.why
+    now = readings.get(subject)
+    predicted = number_range([float(explanation.evidence.get("replicas", 0))], "replica")
+    if now is None:
+        title = f"In a short simulation, {explanation.title}"
+    elif "decided" in explanation.evidence:
+        title = f"A short simulation shows that another rule would hold {subject} at {predicted} for a time"
     else:
-        title = f"{explanation.objects[0]} has {number_range([now.replicas], 'replica')}"
+        title = f"{subject} has {number_range([now.replicas], 'replica')}"
         if now.metric:
             metric = "CPU" if now.metric == "cpu" else now.metric
             title += f", and its HPA reads {now.value}% of the {metric} request against a target of {now.target}%"
-        predicted = number_range([float(explanation.evidence["replicas"])], "replica")
-        why = (f"A short simulation predicts {predicted}, for the following reason.", *explanation.why)
+        why = (f"A short simulation predicts {predicted}, for the following reason.", *why)
     return replace(explanation, title=title, why=why, message=" ".join([f"{title}.", *why]).removesuffix("."))

@@ -19,7 +19,7 @@ _DESCRIBE: Final = Next("read the Events of such a pod", "kubectl describe pod -
 _LAST_LOG: Final = Next(
     "read the log of the last attempt", "kubectl logs -n {namespace} {pod} -c {container} --previous"
 )
-_DRAINING: Final = "{names} {nodes:is|are} being deleted, and {nodes:has|have} been draining for {lasted:duration}"
+_DRAINING: Final = "{names} {nodes:has|have} been draining for {lasted:duration}"
 
 CODES: Final = {
     SYMPTOM: Code(
@@ -33,6 +33,11 @@ CODES: Final = {
                 "read the log of the node autoscaler",
                 title=_PODS + " stuck in Pending",
                 traits=Trait.AUTOSCALER_IDLE,
+                fault=faults.NO_NEW_NODE,
+            ),
+            "scale-up-failed": Cause(
+                "the scale-up of a node group for {pods:its pod|its pods} failed",
+                title=_PODS + " stuck in Pending",
                 fault=faults.NO_NEW_NODE,
             ),
             "scheduler": Cause(
