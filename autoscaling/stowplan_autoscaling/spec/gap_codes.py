@@ -265,7 +265,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         bears_on="Nothing",
     ),
     "scale-up-fails": GapCode(
-        "A pool or its autoscaler [launches nothing](rules/review.md#broken-pools-and-autoscalers) in the real "
+        "A pool or its autoscaler [launches nothing](rules/verdicts.md#broken-pools-and-autoscalers) in the real "
         "cluster. A change that needs a new node of that pool is not evaluated",
         remedy="repair the pool or its autoscaler, and plan again",
         bears_on="Nothing",
