@@ -488,6 +488,7 @@ def _candidate(
         placeholders=tuple(sorted(placeholders)),
         explanations=explanations_of(by_seed),
         transition=median_transition(list(runs.values())),
+        unused_commitment=quantile([run.unused_commitment for run in runs.values()] or [0.0], 0.5),
     )
 
 

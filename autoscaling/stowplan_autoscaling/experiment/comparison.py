@@ -181,6 +181,8 @@ class CandidateReport(ReportPart, frozen=True, kw_only=True):
     """The monthly rise that a cost gate reads in place of the difference, even if that is noise."""
     explanations: tuple[Finding, ...] = ()
     """The rules that held the replicas and chose the nodes, in the first seed."""
+    unused_commitment: float = 0.0
+    """The monthly price of the committed machines that do not run, as the median over the seeds."""
     after_releases: AfterReleases | None = None
     """Set if a replay cannot judge its profile. `metrics` stay the replay's, while its differences in cost use this."""
 
@@ -238,7 +240,7 @@ class Ruling(ReportPart, frozen=True, kw_only=True):
     blocks: bool = False
     check: str = ""
     title: str = ""
-    """If a check found it, `text` without its reasons, as a sentence that has no full stop. `why` has the reasons."""
+    """What would happen, as a clause with a subject, unless the figures say it. `why` has the reasons, as sentences."""
     why: tuple[str, ...] = ()
 
 

@@ -41,6 +41,7 @@ def more_frequent_expiry(before: LoadedSimulation, after: Releases, cluster: Reb
             check="eviction",
             workload=down[0] if down else "",
             message=message,
+            title=f"the change {message}",
             fix="run replicas on at least two nodes, or keep a longer expireAfter" if down else "",
             is_downtime=bool(down),
         )

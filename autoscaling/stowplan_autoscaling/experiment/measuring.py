@@ -25,6 +25,7 @@ from .elasticity import elasticity_of_run, node_flapping, node_lives, replica_fl
 from .footprints import Footprint, footprints
 from .job_metrics import gpu_metrics, job_metrics
 from .monthly.transition import transition_of
+from .monthly.unused_commitments import unused_commitment
 from .pending import Wait, wait_quantile
 from .pods import PARTS, Pods, read_pods
 from .pricing.pool_use import PoolUse, pool_uses
@@ -91,6 +92,8 @@ class Measures(ReportPart, frozen=True, kw_only=True):
     """The median over time of the latency of each web demand."""
     lagging_workers: tuple[str, ...] = ()
     """The workers whose messages wait ever longer."""
+    unused_commitment: float = 0.0
+    """The monthly price of the committed machines that do not run, after any transition."""
 
 
 def measure(
@@ -141,6 +144,7 @@ def measure(
         namespace_costs=namespace_costs(folder, report, nodes),
         usual_latencies=usual_latencies(folder, loaded, report.duration),
         lagging_workers=lagging_workers(folder, loaded, report.duration),
+        unused_commitment=unused_commitment(folder, loaded, transition.seconds if transition else 0.0, report.reached),
     )
 
 

@@ -245,7 +245,8 @@ def _parked_without_room(old: _Side, new: _Side) -> Iterator[StaticFinding]:
     for number, name in enumerate(sorted(after.keys() - old.shortfalls().keys())):
         symptom = f"leaves no room to start {name}, which has 0 replicas"
         check: Check = "fit" if after[name].unplaced else "admission"
-        yield _finding(new, check, name, after[name], symptom, is_diagnosed=number < _MOST_EXPLAINED)
+        found = _finding(new, check, name, after[name], symptom, is_diagnosed=number < _MOST_EXPLAINED)
+        yield replace(found, title=f"there would be no room to start {name}, which has 0 replicas")
 
 
 def _finding(

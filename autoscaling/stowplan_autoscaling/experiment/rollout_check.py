@@ -236,7 +236,7 @@ def dropped_replicas(before: Releases, after: Releases, diff: Iterable[ObjectCha
 
 
 def _downtime(releases: Releases, check: Check, name: str, cause: Constraint) -> StaticFinding:
-    found = failed_check(releases.loaded.candidate, check, name, cause)
+    found = failed_check(releases.loaded.candidate, check, name, cause, subject="the change")
     return replace(found, is_downtime=True)
 
 
@@ -306,8 +306,8 @@ def _finding(releases: Releases, name: str, holdup: Holdup) -> StaticFinding:
     if not holdup.hangs and not holdup.is_refused:
         # The rollout ended without a new node, so its old pods made the room.
         holdup = holdup._replace(message=_WAITS_FOR_ROOM)
-    surge = _surge(releases, name, holdup)
-    found = failed_check(releases.loaded.candidate, "rollout", name, surge, f"{fault}{size}")
+    surge, subject = _surge(releases, name, holdup), "" if holdup.hangs else "the change"
+    found = failed_check(releases.loaded.candidate, "rollout", name, surge, f"{fault}{size}", subject=subject)
     if holdup.cause and surge.rule == "surge-pod":
         return replace(found, cause=holdup.cause, fix=holdup.fix, edits=holdup.edits)
     return found

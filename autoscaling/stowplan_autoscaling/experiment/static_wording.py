@@ -11,15 +11,24 @@ from stowplan_autoscaling.results.report import Finding
 from stowplan_autoscaling.results.review import Check, StaticFinding
 
 
-def failed_check(candidate: str, check: Check, workload: str, cause: Constraint, symptom: str = "") -> StaticFinding:
+def failed_check(
+    candidate: str, check: Check, workload: str, cause: Constraint, symptom: str = "", *, subject: str = ""
+) -> StaticFinding:
     """Return the finding for a cause. Its clause follows the `symptom`, or else is the whole message."""
     found = Finding(objects=(workload,), evidence=cause.evidence)
     clauses = [*filter(None, [symptom]), *reason_clauses(found.evidence, workload)]
-    return stated_check(candidate, check, workload, clauses, Finding(cause=cause.rule, fix=usual_fix(found)))
+    return stated_check(
+        candidate, check, workload, clauses, Finding(cause=cause.rule, fix=usual_fix(found)), subject=subject
+    )
 
 
-def stated_check(candidate: str, check: Check, workload: str, clauses: Sequence[str], remedy: Finding) -> StaticFinding:
-    """Return a failed check from its symptom and reasons. `remedy` has its cause, its fix and its edits."""
+def stated_check(
+    candidate: str, check: Check, workload: str, clauses: Sequence[str], remedy: Finding, *, subject: str = ""
+) -> StaticFinding:
+    """Return a failed check from its symptom and reasons. `remedy` has its cause, its fix and its edits.
+
+    `subject` begins the title if the symptom has none, as with a side effect such as "slows the rollouts".
+    """
     title, *why = clauses
     return StaticFinding(
         candidate=candidate,
@@ -29,6 +38,6 @@ def stated_check(candidate: str, check: Check, workload: str, clauses: Sequence[
         fix=remedy.fix,
         cause=remedy.cause,
         edits=remedy.edits,
-        title=capitalized(title),
+        title=f"{subject} {title}" if subject else capitalized(title),
         why=tuple(map(as_sentence, why)),
     )

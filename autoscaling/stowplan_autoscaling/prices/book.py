@@ -102,17 +102,29 @@ class PriceBook:
         `prices`: for offerings of which the book says nothing. Raises KeyError for a machine without any price.
         """
         priced = {offering: self._price(offering, prices) for offering, count in running.items() if count}
+        left, _ = self._covered(running, priced)
+        total = sum(commitment.machines * commitment.price for commitment in self.commitments)
+        return total + sum(count * priced[offering] for offering, count in sorted(left.items()))
+
+    def unused(self, running: Mapping[Offering, int]) -> float:
+        """Return what is paid per hour for committed machines while only these run."""
+        return self._covered(running, dict.fromkeys(running, 0.0))[1]
+
+    def _covered(
+        self, running: Mapping[Offering, int], priced: Mapping[Offering, float]
+    ) -> tuple[dict[Offering, int], float]:
+        """Return the machines that no commitment covers, and the hourly price of the commitments that cover none."""
         left = {offering: running[offering] for offering in priced}
-        total = 0.0
+        unused = 0.0
         for commitment in sorted(self.commitments, key=lambda each: not each.offering.zone):
-            total += commitment.machines * commitment.price
             spare = commitment.machines
             fitting = [offering for offering in left if _covers(commitment.offering, offering)]
             for offering in sorted(fitting, key=lambda each: (-priced[each], each)):
                 taken = min(spare, left[offering])
                 left[offering] -= taken
                 spare -= taken
-        return total + sum(count * priced[offering] for offering, count in sorted(left.items()))
+            unused += spare * commitment.price
+        return left, unused
 
     def by_commitments(self, running: Mapping[Offering, int], prices: Mapping[Offering, float]) -> float:
         """By how much they change `rate`: below zero where they save money."""

@@ -7,7 +7,7 @@ from typing import Final, Literal
 
 import msgspec
 
-from stowplan_autoscaling.answers.clauses import sentence
+from stowplan_autoscaling.answers.clauses import capitalized, sentence
 
 from .report import Finding, FindingAction, FixEdit, ReportPart
 from .undo import UndoReport
@@ -89,7 +89,7 @@ class StaticFinding(ReportPart, frozen=True, kw_only=True):
         return Finding(
             cause=self.cause,
             objects=(self.workload,),
-            title=self.title,
+            title=capitalized(self.title),
             why=self.why,
             message=self.message,
             fix=self.fix,

@@ -21,3 +21,7 @@ class Transition(ReportPart, frozen=True, kw_only=True):
     """These nodes were to be replaced or removed, and never were."""
     pending_later: int = 0
     """The pods that are left without a node by the part of the transition that comes after the window."""
+    evictions: dict[str, int] = {}
+    """By workload, the pods that were evicted from the nodes which the transition removes."""
+    later_evictions: dict[str, int] = {}
+    """The same for all other nodes. These evictions go on in the settled cluster."""

@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from stowplan_autoscaling.answers.blocks import Listing
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.one_line import one_line
 from stowplan_operator.planning.driver import answered
@@ -52,6 +54,12 @@ class Showing:
     change_files: Sequence[str] | None = None
     """The options that name the files of the change, or None if a suggested command cannot repeat the change."""
     sets: Sequence[str] = ()
+    files: Sequence[str] = ()
+    """The manifests and patches that the user would apply."""
+    undo: str = ""
+    """The folder that rolls those back."""
+    has_patches: bool = False
+    """Whether this question wrote patches to its results."""
     reads_history: bool = False
     """Whether the command has --history, and not --duration."""
     quiet: bool = False
@@ -148,9 +156,9 @@ class _Terminal(Listener):
         text = StringIO()
         print_answer(answer_of(report).outline, text, {})
         if report.scope.is_replayed:
-            self.note("provisional: the answer of a small run follows. --quick would stop at it")
+            self.note("so far: the answer of a small run follows. --quick would stop at it")
         else:
-            self.note("provisional: the answer without a replay follows. --no-replay would stop at it")
+            self.note("so far: the answer without a replay follows. --no-replay would stop at it")
         if self._display is not None:
             self._display.show(text.getvalue().rstrip())
         self.note("the whole cluster runs now, and decides")
@@ -164,14 +172,16 @@ class _Terminal(Listener):
             again = ["--snapshot", written.recording, *self.showing.price_options]
             self.showing = replace(self.showing, input_options=again)
             say(f"kept what was read; to ask again without Prometheus, use {shlex.join(again)}", quiet=quiet)
-        say(f"wrote {written.source}; `stowplan compare -f` runs it again offline", quiet=quiet)
+        say(f"wrote {written.source}, which `stowplan compare -f` runs again offline", quiet=quiet)
         if (pools := root / DATA / POOLS_FILE).exists():
             say(f"wrote the NodePools to {pools}", quiet=quiet)
 
     def wrote_patches(self, folder: str) -> None:
+        self.showing = replace(self.showing, has_patches=True)
         say(f"wrote the patches to {folder}, and their undo beside it", quiet=self.showing.quiet)
 
     def wrote_undo(self, folder: str) -> None:
+        self.showing = replace(self.showing, undo=folder)
         say(f"wrote the undo to {folder}", quiet=self.showing.quiet)
 
     def needs_scheduler_name(self, arguments: Sequence[str]) -> None:
@@ -218,10 +228,10 @@ class _Terminal(Listener):
                     click.echo(line, err=True)
 
     def release_warnings(self, report: ComparisonReport | None = None) -> None:
-        """Print the warnings that have waited, except those whose first clause the answer about `report` shows."""
-        shown = " ".join(_screen(report, self.showing).lower().split()) if report and self._held else ""
+        """Print the warnings that have waited, except those that the answer about `report` lists."""
+        shown = _listed(report, self.showing) if report and self._held else set()
         for warning, line in self._held.items():
-            if warning.partition(";")[0].lower() not in shown:
+            if sentence(warning) not in shown:
                 click.echo(line, err=True)
         self._held.clear()
 
@@ -361,22 +371,20 @@ def _damage(report: ComparisonReport, root: str) -> str:
     return ""
 
 
-def _screen(report: ComparisonReport, showing: Showing) -> str:
-    """Return the text that the terminal will show of an answer."""
+def _listed(report: ComparisonReport, showing: Showing) -> set[str]:
+    """Return the items of the lists that the terminal will show of an answer."""
     from stowplan_autoscaling.experiment.wording.answer import answer_of
 
-    from .output.answer import print_answer
-
-    text = StringIO()
-    print_answer(answer_of(report, details=showing.details), text, {}, details=showing.details)
-    return text.getvalue()
+    answer = answer_of(report, details=showing.details)
+    blocks = answer.filled if showing.details else answer.unfolded
+    return {item for block in blocks if isinstance(block, Listing) for item in block.items}
 
 
 def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> None:
     from stowplan_autoscaling.experiment.wording.answer import answer_of
 
     if showing.output == "table":
-        from stowplan_autoscaling.experiment.wording.repeating import GivenChange
+        from stowplan_autoscaling.experiment.wording.repeating import Asked, GivenChange
 
         from .output.answer import print_answer
         from .output.compare_tables import print_comparison
@@ -391,7 +399,12 @@ def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> N
 
                 patches = fix_patches(report, root)
             change = None if showing.change_files is None else GivenChange(showing.change_files, showing.sets)
-            answer = answer_of(report, options=showing.input_options, patches=patches, change=change)
+            asked = Asked(showing.input_options, change, showing.files, showing.undo)
+            if showing.has_patches:
+                from .written_patches import written_patches
+
+                asked = replace(asked, patches=written_patches(root))
+            answer = answer_of(report, options=showing.input_options, patches=patches, asked=asked)
             print_answer(answer, sys.stdout, {"map" if report.nodes else "report": page} if page else {"results": root})
     elif showing.output == "markdown":
         from stowplan_autoscaling.answers.markdown import markdown

@@ -60,6 +60,9 @@ def run_plan(options: Mapping[str, Any]) -> int:
         with_report=not options["no_report"],
         input_options=options.get("input_options", ()),
         price_options=price_options,
+        files=()
+        if options.get("example")
+        else [path for path in (*question.proposal.files, *question.proposal.patches) if path != STDIN],
         change_files=_change_files(question.proposal),
         sets=question.proposal.sets,
         reads_history=True,

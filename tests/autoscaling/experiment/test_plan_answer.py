@@ -72,7 +72,6 @@ def test_a_workload_is_weighed_against_its_own_backtest_error(planned, web_error
     assert {rank.candidate: rank.status for rank in report.verdict.ranking}["web-11"] == status
     text = shown(report)
     assert text.startswith("No harm found.")
-    assert "With one seed, any difference may be chance." in text.partition("Checked")[2]
     assert f"{WEB} replicas 12 -> 11" in text
     assert "Replicas of shop/web 12 11" in text
     assert ("replicas of shop/web is within its backtest error" in text) == bool(mark)
@@ -105,8 +104,7 @@ def test_only_hides_the_findings_and_costs_of_others_but_not_their_harm(planned)
     assert "shop/api" not in markdown(answer_of(with_findings(planned(11, only=["shop/web"])))).split("Evidence")[0]
     harm = Ruling(candidate="web-11", kind="harm", text="stops shop/api", workload=API, blocks=True, check="drill")
     text = shown(planned(11, only=["shop/web"], checked=[harm]))
-    assert text.startswith(f"The change harms {API}.")
-    assert "1. The change stops shop/api" in text
+    assert text.startswith("Harm: the change stops shop/api.")
 
 
 @pytest.mark.parametrize("code", ["recorded-oom-kills", "recorded-throttling", "recorded-evictions"])
@@ -158,7 +156,7 @@ def test_a_cost_that_depends_on_the_seed_says_so(planned, costs, sentence):
         for candidate, values in zip(report.candidates, ([730] * len(costs), costs), strict=True)
     )
     cost = paired("web-11", "today", metric, [(value, 730) for value in costs], better="lower", tolerance=7)
-    text = shown(replace(report, candidates=candidates, differences=(cost,)))
+    text = markdown(answer_of(replace(report, candidates=candidates, differences=(cost,))))
     assert sentence in text
     assert (" between " in text) == bool(sentence), text
     assert (MORE_SEEDS in text) == (MORE_SEEDS in sentence), text
@@ -177,7 +175,7 @@ def test_a_change_of_plugins_is_put_in_words(planned, path, old, new, text):
     weight = FieldChange(path="plugins.score.disabled[A].weight", old=None, new="0", bearing="capacity")
     fields = (FieldChange(path=path, old=old, new=new, bearing="capacity"), weight)
     change = ObjectChange(kind="Scheduler", namespace="", name="a", action="changed", bearing="capacity", fields=fields)
-    assert f"Scheduler a {text} Checked" in shown(replace(planned(11), review=Review(diff=(change,))))
+    assert f"Scheduler a {text} Simulated" in shown(replace(planned(11), review=Review(diff=(change,))))
 
 
 @pytest.mark.parametrize(
@@ -204,7 +202,7 @@ def test_a_replay_that_is_far_off_is_said_in_the_headline(planned):
     assert "far off" not in shown(report)
     total = replace(report.backtest.totals[0], error=-0.3)
     headline = answer_of(replace(report, backtest=replace(report.backtest, totals=(total,)))).filled[0]
-    assert "The replay is far off the recording (replicaHours -30.0%)" in headline.text
+    assert "Caution: the replay is far off the recording (replicaHours -30.0%)" in headline.text
 
 
 def stuck(workload, code="pods-pending"):
@@ -228,7 +226,9 @@ def test_the_verdict_is_followed_by_the_findings_that_the_change_fixes_or_leaves
     sides = zip(report.candidates, (before, after), strict=True)
     candidates = tuple(replace(candidate, findings=tuple(findings)) for candidate, findings in sides)
     titles = [getattr(block, "title", "") for block in answer_of(replace(report, candidates=candidates)).unfolded]
-    assert list(filter(None, titles)) == [*dict.fromkeys(["Change", title]), "Checked"]
+    assert list(filter(None, titles)) == [
+        *dict.fromkeys(["Change", "Simulated, mean of the recorded 10 minutes", title])
+    ]
 
 
 def test_shortened_names_still_differ():
@@ -274,7 +274,7 @@ def test_a_harmful_change_states_its_saving_only_if_downtime_is_all_the_harm(pla
     (cost,) = (found for found in report.differences if found.metric == "costPerMonth")
     saving = replace(cost, outcome="better", median=-300.0, share=-0.3)
     text = shown(replace(report, rulings=(harm,), differences=(saving,)))
-    assert text.startswith(f"The change harms {API}. It would save ") == is_told, text
+    assert text.startswith("Harm: the change stops shop/api. It would save ") == is_told, text
 
 
 def test_another_image_of_the_autoscaler_lists_its_flags_without_its_defaults(planned):

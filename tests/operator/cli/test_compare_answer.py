@@ -87,7 +87,7 @@ def test_what_is_left_out_is_counted_and_estimates_are_labelled():
 @pytest.mark.parametrize(("other_lines", "has_room"), [(1, True), (40, False)])
 def test_the_explanations_of_a_change_have_no_title_without_room_for_one(other_lines, has_room):
     held = Finding(code="replicas-held", cause="min", objects=("web", "hpa"), text="at its minimum", seeds=(1,))
-    why = change_explanations(SimpleNamespace(explanations=[held]), {"hpa"})
+    why, _ = change_explanations(SimpleNamespace(explanations=[held]), {"hpa"})
     screen = StringIO()
     print_answer(Answer("plan", [*[Paragraph("a line")] * other_lines, why]), screen, {})
     assert (why.title in screen.getvalue()) == has_room

@@ -67,7 +67,7 @@ def test_a_change_from_standard_input_is_compared_and_compare_repeats_it_offline
 
 @pytest.mark.slow
 def test_the_answer_has_the_backtest_and_an_edited_simulation_is_kept(recorded, tmp_path):
-    assert "The replay matches" in invoke("plan", *recorded).stdout
+    assert "The replay matches" in invoke("plan", *recorded, "--details").stdout
     assert "The replay matches" in invoke("plan", *recorded, "-o", "markdown").stdout
     simulation = tmp_path / "stowplan-plan" / "simulation.yaml"
     simulation.write_text(edited := simulation.read_text().partition("\n")[2])

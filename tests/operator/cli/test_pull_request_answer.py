@@ -66,7 +66,13 @@ def comment(report):
 
 def test_it_has_the_verdict_the_change_the_cost_and_the_new_harm_with_its_fix():
     shown, folded = comment(simulated([changed()], [HARM]))
-    for text in (f"harms {WEB}", f"{WEB}: limits.memory 8Gi → 4Gi", "| 100 | 110 |", "0 to 3", killed(WEB).text):
+    for text in (
+        "Harm: the change raises OOM kills",
+        f"{WEB}: limits.memory 8Gi → 4Gi",
+        "| 100 | 110 |",
+        "0 to 3",
+        killed(WEB).text,
+    ):
         assert text in shown
     assert "legacy" not in shown
     assert "legacy" in folded
@@ -82,10 +88,10 @@ def test_a_large_change_stays_short_and_loses_nothing():
 @pytest.mark.parametrize(
     ("report", "verdict"),
     [
-        (simulated([changed()], [replace(HARM, kind="price", blocks=False)]), "No harm found, but it"),
-        (simulated([changed()], [replace(HARM, kind="undecided")]), "Undecided"),
-        (simulated([changed()], status="no results"), "Keep today"),
-        (replace(simulated([changed()]), is_complete=False), "No verdict"),
+        (simulated([changed()], [replace(HARM, kind="price", blocks=False)]), "Caution: the change raises OOM kills"),
+        (simulated([changed()], [replace(HARM, kind="undecided")]), "Not evaluated: 2 runs cannot rule out harm"),
+        (simulated([changed()], status="no results"), "Not evaluated"),
+        (replace(simulated([changed()]), is_complete=False), "Not evaluated"),
         (reviewed([changed()], gaps=[new_gap("kueue", "a reason")]), "Not evaluated"),
     ],
 )
@@ -111,7 +117,7 @@ def test_fields_are_shown_as_old_and_new(diff, line):
 def test_a_failed_check_is_told_once_and_its_page_needs_no_charts(tmp_path):
     found = StaticFinding(candidate="lean", check="fit", workload=WEB, message="<fits> no node", fix="lower it")
     report = reviewed([changed()], (found,))
-    assert comment(report)[0].count("no node") == 1
+    assert comment(report)[0].count("&gt; no node") == 1
     page = render(report, tmp_path)
     assert "&lt;fits&gt; no node" in page
     assert "<dt>Try</dt><dd>Lower it.</dd>" in page

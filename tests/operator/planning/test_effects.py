@@ -11,16 +11,16 @@ from support.priced_clusters import AKS, EKS, GKE, NODE, candidates, grouped, mo
 
 pytestmark = pytest.mark.slow
 
-NEVER = "The change never took effect"
+NEVER = "Caution: the change never took effect"
 
 
 @pytest.mark.parametrize(
     ("setting", "words"),
     [
-        ("hpa/web:max=12", f"{NEVER} in the run."),
-        ("pdb/web:maxUnavailable=2", f"{NEVER} in the run."),
+        ("hpa/web:max=12", f"{NEVER}."),
+        ("pdb/web:maxUnavailable=2", f"{NEVER}."),
         ("deploy/off:memory=2Gi", f"{NEVER} for Deployment shop/off, which had no pod"),
-        ("hpa/web:max=12,14", f"{NEVER} in the run"),
+        ("hpa/web:max=12,14", f"{NEVER}."),
         ("hpa/web:min=5", ""),
         ("deploy/web:spec.template.spec.nodeSelector.kubernetes.io/os=linux", ""),
     ],
@@ -28,10 +28,10 @@ NEVER = "The change never took effect"
 def test_a_change_that_no_run_reaches_says_so(tmp_path, setting, words):
     cluster = Cluster().deployment("web", 3).deployment("off", 0).hpa("web", 3, "300m", 10)
     text = plan(tmp_path, cluster.budget("web", maxUnavailable=1), "--set", setting)
-    assert f"No harm found. {words}" in text
+    assert (words or "No harm found.") in text
     assert (NEVER in text) == bool(words)
     reasons = {"hpa/web:max=12": "Under this load", "pdb/web:maxUnavailable=2": "No eviction"}
-    assert reasons.get(setting, "") in text.partition("Checked")[2]
+    assert reasons.get(setting, "") in text.partition("Next:")[0]
 
 
 def test_a_new_strategy_is_rehearsed_beside_the_old_one(tmp_path):
@@ -41,7 +41,9 @@ def test_a_new_strategy_is_rehearsed_beside_the_old_one(tmp_path):
     cluster.of("Deployment")[0]["spec"]["strategy"] = strategy
     field = "--set=deploy/web:spec.strategy.rollingUpdate"
     text = plan(tmp_path, cluster, f"{field}.maxSurge=0", f"{field}.maxUnavailable=1")
-    assert re.search(r"keeps 2 of 3 pods available\. Today it takes [^,]+, launches 3 nodes and keeps 3 of 3", text)
+    assert re.search(
+        r"keeps 2 of 3 pods available\. Without the change, it takes [^,]+, launches 3 nodes and keeps 3 of 3", text
+    )
     assert NEVER not in text
 
 
@@ -88,9 +90,7 @@ def test_a_group_that_shrinks_keeps_a_node_in_each_zone(tmp_path):
 
 
 def test_too_small_a_fixed_group_is_harm(tmp_path):
-    assert "The change harms" in plan(
-        tmp_path, fixed_group(), "--set=nodegroup/main:min=1", "--set=nodegroup/main:max=1"
-    )
+    assert "Harm: " in plan(tmp_path, fixed_group(), "--set=nodegroup/main:min=1", "--set=nodegroup/main:max=1")
 
 
 @pytest.mark.parametrize(
@@ -109,7 +109,7 @@ def test_a_long_fix_is_a_patch_that_plan_takes(tmp_path, monkeypatch):
     monkeypatch.setattr("stowplan_autoscaling.experiment.fix_patches._LONGEST_VALUES", 10)
     cluster = Cluster(karpenter=["on-demand"]).deployment("web", 3)
     patch = re.search(r"--patch (\S+/fixes/node-kept-\w+)", plan(tmp_path, cluster))[1]
-    assert "Fixed - The change frees 2 nodes. Today they stay because" in plan(tmp_path, cluster, "--patch", patch)
+    assert "Fixed - NodePool default would " in plan(tmp_path, cluster, "--patch", patch)
     assert all(found["code"] != "node-kept" for found in candidates(tmp_path)[1]["findings"])
 
 

@@ -25,8 +25,9 @@ def test_a_workload_of_negative_priority_is_told_who_preempted_it(tmp_path):
     metadata = {"name": "low", "uid": "low"}
     cluster.add({"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": metadata, "value": -1})
     text = plan(tmp_path, cluster, "--set", "deploy/shop/web:replicas=4")
-    assert "The change harms Deployment shop/indexer." in text
+    assert "Harm: Deployment shop/indexer would " in text
     assert "preempted" in text
+    assert "PriorityClass" not in text
     assert text.count("stowplan.io/placeholder") == 1
 
 

@@ -70,4 +70,4 @@ def test_new_pods_without_requests_are_an_assumption(tmp_path):
     sidecar = {"name": "proxy", "image": "proxy", "restartPolicy": "Always", "resources": {"requests": {"cpu": "1"}}}
     meshed = deployment("meshed", containers=bare, initContainers=[sidecar])
     text = install(tmp_path, [deployment("server", containers=bare), meshed, deployment("cache")])
-    assert "The new pods of Deployment shop/server have no requests" in text.partition("Checked")[2]
+    assert "The new pods of Deployment shop/server have no requests" in text.partition("Not certain")[2]

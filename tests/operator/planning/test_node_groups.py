@@ -72,7 +72,7 @@ def test_pods_that_lose_their_only_nodes_are_harmed(tmp_path, label, setting):
     """They select the group, are too large for the new type, or do not tolerate the taint of AKS's spot nodes."""
     cluster = grouped([("main", 1, 1, 1), ("big", 2, 2, 4)], label, flags=None)
     cluster.deployment("web", 2, cpu="3", nodeSelector={label: "big"})
-    assert "The change harms" in plan(tmp_path, cluster, "--set", f"nodepool/big:{setting}")
+    assert "Harm: " in plan(tmp_path, cluster, "--set", f"nodepool/big:{setting}")
 
 
 def test_a_drain_that_never_ends_is_not_called_harmless(tmp_path):

@@ -434,7 +434,7 @@ def test_a_cost_that_only_new_nodes_show_is_gated(tmp_path):
     another_pool(cluster, "compact", "m5.large")
     options = "--set=nodepool/compact:spec.weight=10", "--fail-on=worse"
     text = plan(tmp_path, cluster, *options, "--max-cost-increase=30%", code=3)
-    assert "No harm found, but it costs 219 USD a month (50%) more once pods and nodes are replaced" in text
+    assert "No harm found. Costs 219 USD a month (50%) more once pods and nodes are replaced" in text
     assert "and the limit is 30%" in text
     assert json.loads((tmp_path / "out/comparison.json").read_text())["verdict"]["ranking"][-1]["status"] == "worse"
 
@@ -444,8 +444,7 @@ def test_a_harmless_limit_shows_what_it_governs(tmp_path):
     options = "--set=nodepool/default:spec.limits.cpu=40", "--fail-on=harm,worse", "--max-cost-increase=0"
     text = plan(tmp_path, pooled(), *options)
     assert "No harm found. The cost stays the same." in text
-    assert "Every pod still finds a node once pods and nodes are replaced." in text
-    assert "The usual replicas then need" not in text
+    assert "nce pods and nodes are replaced" not in text
 
 
 @pytest.mark.slow
@@ -457,6 +456,6 @@ def test_removing_the_replicas_under_an_hpa_is_a_side_effect(tmp_path):
     (tmp_path / "old.json").write_text(json.dumps(head | {"spec": spec | {"replicas": 2}}))
     (tmp_path / "new.json").write_text(json.dumps(head | {"spec": spec}))
     text = plan(tmp_path, cluster, "--base", tmp_path / "old.json", "-f", tmp_path / "new.json")
-    assert "No harm found, but it " in text
+    assert "Caution: the change " in text
     assert f" cuts {WEB} from 3 replicas to 1 until its autoscaler acts" in text
     assert "never took effect" not in text

@@ -24,7 +24,7 @@ def plan_cron_job(folder, annotations):
 
 def test_the_assumed_minute_stands_in_the_answer(tmp_path):
     """It was only a warning, beside a cost that was almost a node too low."""
-    assert ASSUMED in plan_cron_job(tmp_path, {}).partition("Checked")[2]
+    assert ASSUMED in plan_cron_job(tmp_path, {}).partition("Not certain")[2]
 
 
 def test_an_annotation_states_the_run_time(tmp_path):

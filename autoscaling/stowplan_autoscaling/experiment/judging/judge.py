@@ -16,7 +16,7 @@ from stowplan_autoscaling.results.review import REBUILT
 from stowplan_autoscaling.spec.measures import LOSS_RISKS, MESSAGE_WAIT, family_of, split_metric
 
 from .outcomes import BILLS, COSTS, FOOTPRINT, HARMS, NOT_RUNNING, RULES, Accepted, is_repair
-from .redundancy import loss_clause, weigh_risks
+from .redundancy import loss_clause, loss_prediction, weigh_risks
 from .statistics import Sample, Weight, is_likely, weigh, with_outcome
 
 if TYPE_CHECKING:
@@ -322,7 +322,7 @@ def _shortage(metric: MetricReport, workload: str, before: float, after: float) 
     time = amount(after, metric.unit)
     if family == "notRunning":
         time += " summed over the missing pods"
-    today = f" (today {amount(before, metric.unit)})" if before else ""
+    today = f" ({amount(before, metric.unit)} without the change)" if before else ""
     return f"{workload} with fewer ready pods than it needs, for {time}{today}"
 
 
@@ -337,20 +337,24 @@ def _ruling(case: Case, found: _Weighed, metric: MetricReport, *, is_price: bool
     rule = RULES.get(family_of(metric.name))
     why = _WHY.get(rule.accepted, "") if rule and is_price else ""
     text = f"{verb} {metric.title} from {shown(before, metric.unit)} to {shown(after, metric.unit)}{why}"
+    title = ""
     if family_of(metric.name) in LOSS_RISKS and metric.name not in LOSS_RISKS:
         text = loss_clause(metric.name, before, after, is_undecided=kind == "undecided")
+        title = loss_prediction(case, metric.name, after)
     elif (
         family_of(metric.name) == "capacityWait"
         and is_price
         and (name := case.workload_of(metric.name)) in case.no_smaller
     ):
         text = f"leaves the autoscaler of {name} wanting more replicas than it may add, for {shown(after, metric.unit)}"
+        title = f"the autoscaler of {name} would want more replicas than it may add, for {shown(after, metric.unit)}"
     elif after > before and (shortage := _shortage(metric, case.workload_of(metric.name), before, after)):
         text = f"{'may leave' if kind == 'undecided' else 'leaves'} {shortage}{why}"
     return Ruling(
         candidate=case.candidate,
         kind=kind,
         text=text,
+        title=title if kind != "undecided" else "",
         metric=metric.name,
         workload=case.workload_of(metric.name),
         before=rounded(before),

@@ -40,13 +40,16 @@ def beside_replay(
 def cost_rulings(comparisons: Iterable[RebuiltComparison]) -> Iterator[Ruling]:
     """Yield a price for each candidate that costs more once pods and nodes are replaced."""
     for rebuilt in comparisons:
-        if not rebuilt.costs_more:
-            continue
-        if rebuilt.rise is None:
-            cost = f"needs {counted(rebuilt.after.nodes - rebuilt.before.nodes, 'more node')}"
-        else:
-            share = "" if rebuilt.share is None else f" ({share_of(rebuilt.share)})"
-            about = "about " if rebuilt.is_approximate else ""
-            cost = f"costs {about}{money(rebuilt.rise, rebuilt.currency)} a month{share} more"
-        text = f"{cost} once pods and nodes are replaced"
-        yield Ruling(candidate=rebuilt.candidate, kind="price", text=text, check=REBUILT)
+        if rebuilt.costs_more:
+            yield Ruling(candidate=rebuilt.candidate, kind="price", text=later_cost(rebuilt), check=REBUILT)
+
+
+def later_cost(rebuilt: RebuiltComparison) -> str:
+    """Return what a candidate that costs more needs once pods and nodes are replaced, as a clause after "it"."""
+    if rebuilt.rise is None:
+        cost = f"needs {counted(rebuilt.after.nodes - rebuilt.before.nodes, 'more node')}"
+    else:
+        share = "" if rebuilt.share is None else f" ({share_of(rebuilt.share)})"
+        about = "about " if rebuilt.is_approximate else ""
+        cost = f"costs {about}{money(rebuilt.rise, rebuilt.currency)} a month{share} more"
+    return f"{cost} once pods and nodes are replaced"

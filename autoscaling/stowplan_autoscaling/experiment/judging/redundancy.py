@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
 _ONE_SIDED: Final = 2
 """A reshuffle helps about as many workloads as it hurts. A trend is this many times the movement against it."""
+_ALWAYS: Final = 0.95
 
 
 def with_comparable_risks(runs: Mapping[Cell, Measures], baseline: str, goals: Collection[str]) -> dict[Cell, Measures]:
@@ -95,6 +96,15 @@ def _of_trend(samples: Mapping[str, Sample]) -> dict[str, Weight]:
         if sample.rise * total.rise > 0 and weigh(sample) in {Weight.REAL, Weight.UNDECIDED}
     ]
     return dict.fromkeys(moving, _consistent(total))
+
+
+def loss_prediction(case: Case, metric: str, share: float) -> str:
+    """Return what would happen to a workload that is at risk for this share of the time."""
+    workload, place = case.workload_of(metric), "node" if split_metric(metric)[0] == NODE_RISK else "zone"
+    time = "" if share > _ALWAYS else f" for {share:.0%} of the time"
+    if case.needs.get(workload, 1) > 1:
+        return f"{workload} would not survive the loss of a {place}{time}"
+    return f"all pods of {workload} would be {'on' if place == 'node' else 'in'} one {place}{time}"
 
 
 def loss_clause(metric: str, before: float, after: float, *, is_undecided: bool) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
@@ -25,9 +26,13 @@ _NOTICEABLE: Final = 0.01
 
 
 def median_transition(runs: Sequence[Measures]) -> Transition | None:
-    """Return the transition of the run with the median monthly cost."""
+    """Return the transition of the run with the median monthly cost, with the most later evictions of any run."""
     ordered = sorted(runs, key=lambda run: run.values.get("costPerMonth", 0.0))
-    return ordered[(len(ordered) - 1) // 2].transition if ordered else None
+    median = ordered[(len(ordered) - 1) // 2].transition if ordered else None
+    later: Counter[str] = Counter()
+    for run in runs:
+        later |= Counter(run.transition.later_evictions if run.transition else {})
+    return median and replace(median, later_evictions=dict(sorted(later.items())))
 
 
 def with_settled_nodes(runs: Mapping[Cell, Measures]) -> Mapping[Cell, Measures]:

@@ -14,6 +14,7 @@ from stowplan_autoscaling.results.transition import Transition
 
 from .bill import Bill
 from .conditions import can_settle, gets_larger_nodes, has_steady_load, outdated_nodes, patience_of
+from .evictions import with_evictions
 from .lead_in import LeadIn
 
 if TYPE_CHECKING:
@@ -39,7 +40,9 @@ def transition_of(
     """
     if report.cost is None or not can_settle(loaded):
         return None
-    return _Pricing(Bill.read(folder), report, loaded).transition(stop)
+    pricing = _Pricing(Bill.read(folder), report, loaded)
+    transition = pricing.transition(stop)
+    return transition and with_evictions(transition, folder, pricing.leaving_nodes())
 
 
 class _Pricing:
@@ -68,6 +71,12 @@ class _Pricing:
             return self._after_lead_in(budgets, stop)
         # Every part of this window has the same load, so its rest stands for the whole.
         return self._result(self._bill, end, [], lambda column: self._bill.series(column).mean(end, self._window))
+
+    def leaving_nodes(self) -> set[str]:
+        """Return the nodes that go once. Under a load that varies, nodes that are not outdated go again and again."""
+        if self._is_steady and not self._was_interrupted:
+            return self._outdated | self._bill.removed.keys()
+        return self._outdated
 
     def _budgets(self) -> list[PoolBudgets]:
         if self._loaded.spec.supply.karpenter is None:

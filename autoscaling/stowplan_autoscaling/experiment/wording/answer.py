@@ -1,8 +1,8 @@
-"""Lay out the answer of `plan` and `compare`: the verdict, harm with its cause, the figures, the change, the checks."""
+"""Lay out the answer of `plan` and `compare`: the verdict, the change, harm, the figures, doubts, the next step."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import filterfalse
@@ -11,18 +11,19 @@ from typing import Final
 from stowplan_autoscaling.answers.blocks import Answer, Block, FindingCard, FindingList, Listing, Paragraph
 from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.ecosystem.real_names import RealNames
-from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding, Ruling
+from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.findings import chains, identity, is_harmful, rank
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
+from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.findings.wording import has_trait, kept_by
 
-from . import cost_tables, counted, parts
+from . import cost_tables, parts
 from .changes import change_blocks
-from .checked import checked_blocks
+from .checked import all_do_harm, doubt_blocks, effect_blocks
 from .cluster_answer import cluster_answer, is_about_cluster
-from .effect import mean_nodes
+from .effect import untested_setting
 from .explanations import change_explanations
 from .finding_cards import Patches, finding_card
 from .growth import first_limits, growth_verdict, limit_blocks
@@ -30,12 +31,14 @@ from .harm_cards import CommandOf, gap_card, harm_cards, of_candidates
 from .jobs import job_table
 from .labels import labels_of, with_group_names, with_labels
 from .narrowing import narrowed
+from .next_step import next_step
 from .payback import payback_blocks
-from .repeating import GivenChange, command_with_change
+from .predictions import rulings_to_list
+from .repeating import Asked, command_with_change
 from .sizes import alternative_blocks, comparison_blocks
 from .subject import Subject
 from .transitions import transition_blocks
-from .verdict import Verdict, rulings_to_list, verdict_of
+from .verdict import Verdict, verdict_of
 
 _LINES: Final = 30
 _LINES_OF_CHANGE: Final = 40
@@ -50,11 +53,11 @@ def answer_of(
     options: Sequence[str] = (),
     details: bool = False,
     patches: Patches | None = None,
-    change: GivenChange | None = None,
+    asked: Asked | None = None,
 ) -> Answer:
     """Return the answer. Without `with_costs`, it has no tables of who costs what.
 
-    `options` and `change` are what a suggested command must repeat. With `details`, all blocks will be shown beside a
+    `options` and `asked` are what a suggested command must repeat. With `details`, all blocks will be shown beside a
     table of all metrics, so those that only sum up others are left out. `patches` stand in for long fixes in commands.
     """
     report = RealNames(report.rollouts).view(report)
@@ -70,8 +73,7 @@ def answer_of(
     if report.review is None:
         blocks += _ranking(report)
     else:
-        command_of = partial(command_with_change, options=options, change=change)
-        of_change, told = _change_blocks(report, verdict, command_of, details=details)
+        of_change, told = _change_blocks(report, verdict, asked or Asked(options), details=details)
         blocks += of_change
         lines = _LINES_OF_CHANGE
     if report.seeds:
@@ -85,10 +87,11 @@ def answer_of(
 
 
 def _change_blocks(
-    report: ComparisonReport, verdict: Verdict, command_of: CommandOf, *, details: bool
+    report: ComparisonReport, verdict: Verdict, asked: Asked, *, details: bool
 ) -> tuple[list[Block], list[Finding]]:
     """Return the blocks below the headline about a change of a real cluster, and the findings that they tell."""
     subjects = [Subject(report, candidate) for candidate in report.candidates if not candidate.is_baseline]
+    command_of = partial(command_with_change, options=asked.options, change=asked.change)
     causes = {subject.candidate.name: causes_of(report, subject.candidate) for subject in subjects}
     told = [found for own in causes.values() for found in own]
     remaining = {subject.candidate.name: _remaining(subject, told) for subject in subjects}
@@ -96,21 +99,35 @@ def _change_blocks(
     elsewhere = _remaining_harm(narrowed(report)) if report.seeds else {}
     elsewhere = {name: [found for found in own if found not in told] for name, own in elsewhere.items()}
     told += [found for own in elsewhere.values() for found in own]
-    fixed = {subject.candidate.name: [_fixed_line(subject, found) for found in subject.fixed()] for subject in subjects}
-    objections = [*_harm(report, causes, command_of), *_open_questions(report, verdict, subjects)]
-    figures = _figures(report, subjects, details=details)
+    fixed = {subject.candidate.name: list(map(_fixed_line, subject.fixed())) for subject in subjects}
+    harm, corrected = _with_first_command(_harm(report, causes, command_of, verdict))
+    objections = [*harm, *_open_questions(report, verdict, subjects)]
+    change, figures = change_blocks(report, details=details), _figures(report, subjects, details=details)
     # Of several alternatives, the table is the answer.
-    blocks: list[Block] = [*objections, *figures] if len(subjects) == 1 else [*figures, *objections]
+    blocks: list[Block] = [*change, *objections, *figures] if len(subjects) == 1 else [*figures, *change, *objections]
+    if len(subjects) == 1 and (test := untested_setting(subjects[0])):
+        blocks.append(Paragraph(test.why, is_apart=True))
     blocks += [
-        *_side_effects(report, verdict, subjects),
-        *change_blocks(report, details=details),
+        *effect_blocks(report, subjects, verdict),
         Listing("Fixed", parts.by_candidate(fixed), most=2),
-        FindingList(_cards(remaining, command_of), title="Still a problem", most=_CARDS),
+        FindingList(_cards(remaining, command_of), title="Still a problem", most=_CARDS, least=1),
         FindingList(_cards(elsewhere, command_of), title="Already a problem", most=1),
     ]
     if len(subjects) == 1 and not causes[subjects[0].candidate.name]:
-        blocks.append(change_explanations(subjects[0].candidate, subjects[0].objects))
-    return [*blocks, *checked_blocks(report, subjects, verdict.sentences)], told
+        blocks += change_explanations(subjects[0].candidate, subjects[0].objects)
+    return [*blocks, *doubt_blocks(report, subjects), next_step(report, verdict, asked, corrected)], told
+
+
+def _with_first_command(blocks: list[Block]) -> tuple[list[Block], str]:
+    """Return the blocks without the command of their first finding if that plans an edit, and that command."""
+    for place, block in enumerate(blocks):
+        if isinstance(block, FindingList) and block.findings:
+            first, *rest = block.findings
+            if not any(line.label in {"Fix", "Try"} for line in first.lines):
+                break
+            shortened = replace(block, findings=[replace(first, command=""), *rest])
+            return [*blocks[:place], shortened, *blocks[place + 1 :]], first.command
+    return blocks, ""
 
 
 def _cards(findings: Mapping[str, Sequence[Finding]], command_of: CommandOf) -> list[FindingCard]:
@@ -145,13 +162,15 @@ def _figures(report: ComparisonReport, subjects: Sequence[Subject], *, details: 
     return blocks
 
 
-def _harm(report: ComparisonReport, causes: dict[str, list[Finding]], command_of: CommandOf) -> list[Block]:
+def _harm(
+    report: ComparisonReport, causes: dict[str, list[Finding]], command_of: CommandOf, verdict: Verdict
+) -> list[Block]:
     """Return the harm to any workload of the cluster, with its cause and its fix."""
     limits = first_limits(report, causes)
     cards, limit_cards = {}, {}
     for name, own in causes.items():
         limit = limits.get(name)
-        cards[name] = harm_cards(report, name, sorted(own, key=lambda found: found != limit), command_of)
+        cards[name] = harm_cards(report, name, sorted(own, key=lambda found: found != limit), command_of, verdict.told)
         if limit in own and cards[name]:
             # A limit that does harm has one card with that harm.
             limit_cards[name] = [cards[name].pop(0)]
@@ -163,54 +182,33 @@ def _harm(report: ComparisonReport, causes: dict[str, list[Finding]], command_of
 
 def _open_questions(report: ComparisonReport, verdict: Verdict, subjects: Sequence[Subject]) -> list[Block]:
     """Return what the seeds leave open, and what could not be evaluated."""
-    undecided, gaps = {}, {}
+    undecided, by_chance, gaps = {}, {}, {}
     for subject in subjects:
         name = subject.candidate.name
-        undecided[name] = _ruling_lines(filterfalse(subject.is_chance, report.rulings_of(name, "undecided")), verdict)
-        gaps[name] = [gap_card(gap) for gap in report.coverage.gaps_of(name)] if report.coverage else []
-    is_moot = _all_do_harm(subjects)
-    is_open = any(ruling.blocks and ruling.kind == "undecided" for ruling in report.rulings) and not is_moot
+        rulings = rulings_to_list(report.rulings_of(name, "undecided"))
+        undecided[name] = [sentence(f"it {ruling.text}") for ruling in filterfalse(subject.is_chance, rulings)]
+        by_chance[name] = [sentence(f"it {ruling.text}") for ruling in filter(subject.is_chance, rulings)]
+        own = report.coverage.gaps_of(name) if report.coverage else []
+        gaps[name] = [gap_card(gap) for gap in own if gap.finding or gap.reason not in verdict.told]
     has_verdict = len(subjects) > 1 or any(ruling.blocks for ruling in report.rulings)
     return [
-        Listing("Undecided", parts.by_candidate(undecided), most=2, is_folded=is_moot),
-        Paragraph(f"More runs may settle this: add --seeds {max(2 * len(report.seeds), 8)}." if is_open else ""),
+        Listing("Undecided", parts.by_candidate(undecided), most=2, is_folded=all_do_harm(subjects)),
+        Listing("Perhaps by chance", parts.by_candidate(by_chance), is_folded=True),
         FindingList(of_candidates(gaps), title="Not evaluated" if has_verdict else "", most=_CARDS + 1),
     ]
 
 
-def _side_effects(report: ComparisonReport, verdict: Verdict, subjects: Sequence[Subject]) -> list[Listing]:
-    """Return what gets worse without counting as harm."""
-    prices, by_chance = {}, {}
-    for subject in subjects:
-        name = subject.candidate.name
-        prices[name] = _ruling_lines(report.rulings_of(name, "price"), verdict)
-        by_chance[name] = _ruling_lines(filter(subject.is_chance, report.rulings_of(name, "undecided")), verdict)
-    return [
-        Listing("Side effects", parts.by_candidate(prices), most=2, is_folded=_all_do_harm(subjects)),
-        Listing("Perhaps by chance", parts.by_candidate(by_chance), is_folded=True),
-    ]
-
-
-def _all_do_harm(subjects: Sequence[Subject]) -> bool:
-    return all(subject.report.rulings_of(subject.candidate.name, "harm") for subject in subjects)
-
-
-def _ruling_lines(rulings: Iterable[Ruling], verdict: Verdict) -> list[str]:
-    """Return rulings as sentences, without those that the verdict states."""
-    untold = (ruling for ruling in rulings_to_list(list(rulings)) if ruling not in verdict.told)
-    return [sentence(ruling.title or f"it {ruling.text}", *ruling.why) for ruling in untold]
-
-
-def _fixed_line(subject: Subject, found: Finding) -> str:
-    """Return a problem that a change ends. The cost of its spare capacity is left out, as it is not the saving."""
+def _fixed_line(found: Finding) -> str:
+    """Return a problem that a change ends. Its nodes and their cost are left out, as they are not the saving."""
     if found.code != "node-kept":
         return sentence(finding_card(found).title)
-    kept, freed = int(found.evidence["nodes"]), round(mean_nodes(subject.baseline) - mean_nodes(subject.candidate))
-    cause = kept_by(found.cause, found.objects, str(found.evidence.get("detail", "")))
-    if kept > freed:
-        return sentence("the change removes one reason why nodes stay", f"today they stay because {cause}")
-    stay = "it stays" if kept == 1 else "they stay"
-    return sentence(f"the change frees {counted(kept, 'node')}", f"today {stay} because {cause}")
+    detail = str(found.evidence.get("detail", ""))
+    if found.cause == "when-empty":
+        return f"{named(found.objects)} would also remove underused nodes."
+    if found.cause in {"consolidate-after", "unneeded-time"} and detail:
+        return f"{named(found.objects)} would no longer keep an unneeded node for {detail}."
+    cause = kept_by(found.cause, found.objects, detail)
+    return sentence(f"without the change, unneeded nodes stay because {cause}", "that reason would be gone")
 
 
 def _remaining(subject: Subject, told: Sequence[Finding]) -> list[Finding]:

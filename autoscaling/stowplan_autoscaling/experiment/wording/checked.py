@@ -1,8 +1,8 @@
-"""List what the verdict on a change rests on: its runs, their backtest, the rebuilt cluster and the assumptions."""
+"""List what else a change does, and what its verdict rests on. Only what could change the decision is not folded."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from msgspec.structs import replace
@@ -11,85 +11,118 @@ from stowplan_autoscaling.answers.blocks import Listing
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 
 from . import counted, parts, seconds
-from .effect import rebuilt_sentences, rollout_lines, saving_source, why_no_effect
+from .effect import rebuilt_sentences, rollout_lines, saving_source
+from .side_effects import side_effects
 from .sizes import size_doubts
 from .small_changes import is_priced_by_requests, scope_sentence
 from .subject import Subject
-from .transitions import transition_lines
-from .verdict import FEW_SEEDS, cost_doubt, cost_of
+from .transitions import remaining_nodes, transition_line
+from .verdict import FEW_SEEDS, Verdict, cost_doubt, cost_of
 
-_PREMISES: Final = 4
+_BY_REQUESTS: Final = "The change is priced by its requests, and not by whole nodes."
+_MOST: Final = 4
+_WIDE_RANGE: Final = 0.2
+"""The range of a saving over the seeds is a doubt from this share of the saving."""
 
 
-def checked_blocks(report: ComparisonReport, subjects: Sequence[Subject], told: Sequence[str]) -> list[Listing]:
-    """Return the list "Checked", without what the headline has `told`. Beside harm, most of it is folded."""
-    own = {subject.candidate.name: _of_change(subject, is_alone=len(subjects) == 1) for subject in subjects}
+def effect_blocks(report: ComparisonReport, subjects: Sequence[Subject], verdict: Verdict) -> list[Listing]:
+    """Return the side effects that last, those that end, and other effects. Beside harm, they are folded."""
+
+    def lasting(subject: Subject) -> list[str]:
+        own = (effect for effect in side_effects(subject) if effect.lasts)
+        return [" ".join(effect.why) if effect.clause in verdict.told else effect.text for effect in own]
+
+    def passing(subject: Subject) -> list[str]:
+        lines = [effect.text for effect in side_effects(subject) if not effect.lasts]
+        return [*lines, transition_line(report, subject.candidate)] if _is_evaluated(subject) else lines
+
+    is_folded = all_do_harm(subjects)
+    return [
+        Listing("Side effects", _lines(subjects, lasting), most=2, is_folded=is_folded),
+        Listing("Other effects", _lines(subjects, _other_effects), most=_MOST, is_folded=is_folded),
+        Listing("Only while pods and nodes are replaced", _lines(subjects, passing), most=3, is_folded=is_folded),
+    ]
+
+
+def doubt_blocks(report: ComparisonReport, subjects: Sequence[Subject]) -> list[Listing]:
+    """Return the list "Not certain", and a folded one of all else that the answer rests on."""
     notes = [note for note in parts.notes_of(report) if note.is_decisive]
     warnings = [note.sentences for note in notes if note.code == "input-warning"]
     premises = [note.sentences for note in notes if note.code != "input-warning"]
-    of_runs = [_runs(report, subjects), _backtest(report)] if report.seeds else []
-    lines = [line for line in (*of_runs, *parts.by_candidate(own)) if line and line not in told]
-    scope = [scope_sentence(report)] if report.seeds and scope_sentence(report) else []
-    if all(report.rulings_of(subject.candidate.name, "harm") for subject in subjects):
-        shown = [*warnings, *(() if report.scope.is_whole_cluster else scope)]
+    backtest, scope = "", scope_sentence(report) if report.seeds else ""
+    if report.backtest is not None:
+        # The changed workloads have their own doubts and gaps, and the error of the others does not matter here.
+        backtest = parts.backtest_sentence(replace(report.backtest, workloads=()))
+    doubts = _lines(subjects, _doubts)
+    if all_do_harm(subjects):
+        shown = [*warnings, "" if report.scope.is_whole_cluster else scope]
     else:
-        shown = [*lines, *warnings, *premises[:_PREMISES], *scope]
-    rest = [line for line in (*lines, *premises, *scope) if line not in shown]
-    if premises[_PREMISES:] and premises[0] in shown:
-        shown.append(f"The details list {counted(len(premises) - _PREMISES, 'more assumption')}.")
+        shown = [*doubts, "" if parts.is_close(report.backtest) else backtest, *warnings, *premises[:_MOST], scope]
+        if premises[_MOST:]:
+            shown.append(f"The details list {counted(len(premises) - _MOST, 'more assumption')}.")
     if report.seeds and report.coverage and (elsewhere := [gap for gap in report.coverage.gaps if not gap.candidates]):
         shown.append(f"The details list {counted(len(elsewhere), 'gap')} elsewhere in the cluster.")
-    return [Listing("Checked", shown), Listing("Also checked", rest, is_folded=True)]
+    basis = [_runs(report), backtest, *doubts, *_lines(subjects, _basis), *premises, scope]
+    rest = [line for line in dict.fromkeys(basis) if line and line not in shown]
+    return [Listing("Not certain", list(filter(None, shown))), Listing("What this rests on", rest, is_folded=True)]
 
 
-def _runs(report: ComparisonReport, subjects: Sequence[Subject]) -> str:
-    """Say what ran and, for one change, how much its effect on the cost varies."""
+def all_do_harm(subjects: Sequence[Subject]) -> bool:
+    """Return whether every candidate does harm, so that its lesser effects cannot change the decision."""
+    return all(subject.report.rulings_of(subject.candidate.name, "harm") for subject in subjects)
+
+
+def _lines(subjects: Sequence[Subject], of: Callable[[Subject], Iterable[str]]) -> list[str]:
+    return parts.by_candidate({subject.candidate.name: list(filter(None, of(subject))) for subject in subjects})
+
+
+def _is_evaluated(subject: Subject) -> bool:
+    """Return whether the runs had the whole change. One that left out a part would only reassure."""
+    coverage = subject.report.coverage
+    return not (coverage and coverage.gaps_of(subject.candidate.name))
+
+
+def _other_effects(subject: Subject) -> list[str]:
+    report, candidate = subject.report, subject.candidate
+    cost = cost_of(report, candidate)
+    return [
+        saving_source(subject, cost) if cost and cost.outcome == "better" else "",
+        *rollout_lines(report, candidate.name),
+        rebuilt_sentences(report, candidate.name) if _is_evaluated(subject) else "",
+    ]
+
+
+def _doubts(subject: Subject) -> list[str]:
+    report, candidate = subject.report, subject.candidate
+    if not report.seeds:
+        return []
+    amounts, cost = parts.cost_by_seed(report, candidate.name), cost_of(report, candidate)
+    is_wide = bool(cost and amounts and max(amounts) - min(amounts) > _WIDE_RANGE * abs(cost.median))
+    return [
+        (parts.cost_range(report, candidate.name) if is_wide else "") or _cost_doubt(subject),
+        _BY_REQUESTS if cost and is_priced_by_requests(candidate, cost) else "",
+        remaining_nodes(subject.baseline, candidate) if _is_evaluated(subject) else "",
+        *size_doubts(report, candidate),
+    ]
+
+
+def _basis(subject: Subject) -> list[str]:
+    report, candidate = subject.report, subject.candidate
+    lines = [parts.cost_range(report, candidate.name), _cost_doubt(subject)]
+    rebuilt = report.review.rebuilt_of(candidate.name) if report.review else None
+    if rebuilt and not rebuilt.after.missing_pods and _is_evaluated(subject):
+        lines.append("Every pod still finds a node once pods and nodes are replaced.")
+    return lines
+
+
+def _runs(report: ComparisonReport) -> str:
     count = len(report.seeds)
+    if not count:
+        return ""
     if report.backtest is None:
         runs = f"{counted(count, 'run')} of {seconds(report.duration)} at the present load"
-        remarks = ["Without history, there is no backtest."]
-    else:
-        runs = f"{counted(count, 'replay')} of {seconds(report.backtest.duration)} from {report.start[:10]}"
-        remarks = []
-    has_doubt = any(_cost_doubt(subject) for subject in subjects)
-    if (
-        count == 1
-        and not has_doubt
-        and not all(subject.candidate.metrics == subject.baseline.metrics for subject in subjects)
-    ):
-        remarks.append("With one seed, any difference may be chance.")
-    spread = parts.cost_range(report, subjects[0].candidate.name, runs) if len(subjects) == 1 else ""
-    return " ".join([spread or f"The figures are from {runs}.", *remarks])
-
-
-def _backtest(report: ComparisonReport) -> str:
-    # The changed workloads have their own doubts and gaps, and the error of the others does not matter here.
-    if report.backtest is None:
-        return ""
-    return parts.backtest_sentence(replace(report.backtest, workloads=()))
-
-
-def _of_change(subject: Subject, *, is_alone: bool) -> list[str]:
-    report, candidate = subject.report, subject.candidate
-    lines = [why_no_effect(subject) if report.seeds else ""]
-    if cost := cost_of(report, candidate):
-        if is_priced_by_requests(candidate, cost):
-            lines.append("The change is priced by its requests, and not by whole nodes.")
-        lines.append(_cost_doubt(subject))
-        if cost.outcome == "better":
-            lines.append(saving_source(subject, cost))
-        if not is_alone:
-            lines.append(parts.cost_range(report, candidate.name))
-    # A run that left out a part of the change would only reassure.
-    is_evaluated = not (report.coverage and report.coverage.gaps_of(candidate.name))
-    if report.seeds and is_evaluated:
-        lines += transition_lines(report, candidate)
-    if report.seeds:
-        lines += size_doubts(report, candidate)
-    lines += rollout_lines(report, candidate.name)
-    if is_evaluated:
-        lines.append(rebuilt_sentences(report, candidate.name))
-    return list(filter(None, lines))
+        return f"The figures are from {runs}. Without history, there is no backtest."
+    return f"The figures are from {counted(count, 'replay')} of {seconds(report.duration)} from {report.start[:10]}."
 
 
 def _cost_doubt(subject: Subject) -> str:
@@ -99,5 +132,5 @@ def _cost_doubt(subject: Subject) -> str:
         return ""
     doubt = cost_doubt(subject.report, cost)
     if doubt == FEW_SEEDS:
-        return "Runs differ by chance, and there were too few seeds to be sure of the amount. --seeds 4 adds runs."
+        return "Runs differ by chance, and there were too few to be sure of the amount. --seeds 4 adds runs."
     return f"The difference in cost is uncertain: {doubt}." if doubt else ""

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, NamedTuple
 
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
 from stowplan_autoscaling.results.review import ObjectChange, RolloutCourse
 from stowplan_autoscaling.spec.errors import some_of
@@ -11,17 +12,34 @@ from stowplan_autoscaling.spec.errors import some_of
 from . import counted, money, parts, seconds
 from .subject import Subject
 
-_NEVER: Final = "The change never took effect in the run."
-_SAME_REPLICAS: Final = "Under this load, the replicas are the same without it. `stowplan drill traffic` tries more."
-_SAME_NODES: Final = "The nodes are the same without it. A longer --history may have a scale-down."
-_SAME_VOLUMES: Final = "The present volumes stay. More replicas of a StatefulSet would need new ones."
-_SAME_FIGURES: Final = "Every figure is the same without it. `stowplan drill` tries it under a fault."
+
+class Test(NamedTuple):
+    """Why no run reached a setting, the step that would, and the name of its drill if it is one."""
+
+    why: str
+    step: str
+    drill: str = ""
+
+
+_NEVER: Final = "the change never took effect"
+_SAME_REPLICAS: Final = Test(
+    "Under this load, the replicas are the same without it.",
+    "try it under more load",
+    "traffic",
+)
+_SAME_NODES: Final = Test(
+    "The nodes are the same without it.", "plan it on a longer --history, which may have a scale-down"
+)
+_SAME_VOLUMES: Final = Test(
+    "The present volumes stay.", "plan it together with more replicas of a StatefulSet, which need new volumes"
+)
+_SAME_FIGURES: Final = Test("Every figure is the same without it.", "try it under a fault", "node")
 _WHY_IDLE: Final = {
     "HorizontalPodAutoscaler": _SAME_REPLICAS,
     "ScaledObject": _SAME_REPLICAS,
     "NodePool": _SAME_NODES,
     "Autoscaler": _SAME_NODES,
-    "PodDisruptionBudget": "No eviction depended on it. `stowplan drill` tries it on a drain.",
+    "PodDisruptionBudget": Test("No eviction depended on it.", "try it on a drain", "upgrade"),
     "StorageClass": _SAME_VOLUMES,
     "CSIStorageCapacity": _SAME_VOLUMES,
 }
@@ -34,8 +52,8 @@ _NEARLY_ALL: Final = 0.95
 _MORE_SPOT: Final = 0.05
 
 
-def no_effect_sentence(subject: Subject) -> str:
-    """Return the sentence for a change, or a workload's part of it, that no run reached. Otherwise return ""."""
+def no_effect_clause(subject: Subject) -> str:
+    """Return the clause for a change, or a workload's part of it, that no run reached. Otherwise return ""."""
     report, candidate = subject.report, subject.candidate
     diff = report.review.diff_of(candidate.name) if report.review else ()
     changes = [change for change in diff if change.bearing == "capacity"]
@@ -45,7 +63,7 @@ def no_effect_sentence(subject: Subject) -> str:
     if rebuilt and (rebuilt.before != rebuilt.after or any(change.kind not in _OF_NEW_VOLUMES for change in changes)):
         return ""
     if without_pods := sorted(changed - running):
-        return f"The change never took effect for {some_of(without_pods, 2)}, which had no pod in the run."
+        return f"{_NEVER} for {some_of(without_pods, 2)}, which had no pod"
     if not changes or any(map(_replaces_pods, changes)) or not has_same_runs(subject):
         return ""
     if rollout_lines(report, candidate.name) or subject.fixed() or report.rulings_of(candidate.name, "price"):
@@ -53,14 +71,14 @@ def no_effect_sentence(subject: Subject) -> str:
     return _NEVER
 
 
-def why_no_effect(subject: Subject) -> str:
-    """Say why no run reached a change and how to test it, or name the workloads that it did not reach."""
-    review, text = subject.report.review, no_effect_sentence(subject)
-    if text != _NEVER or review is None:
-        return text
+def untested_setting(subject: Subject) -> Test | None:
+    """Return why no run reached a change and how to test it, or None if a run did."""
+    review = subject.report.review
+    if review is None or not subject.report.seeds or no_effect_clause(subject) != _NEVER:
+        return None
     changes = [change for change in review.diff_of(subject.candidate.name) if change.bearing == "capacity"]
-    reasons = {_WHY_IDLE.get(change.kind, _SAME_FIGURES) for change in changes}
-    return reasons.pop() if len(reasons) == 1 else _SAME_FIGURES
+    tests = {_WHY_IDLE.get(change.kind, _SAME_FIGURES) for change in changes}
+    return tests.pop() if len(tests) == 1 else _SAME_FIGURES
 
 
 def has_same_runs(subject: Subject) -> bool:
@@ -80,21 +98,20 @@ def rebuilt_sentences(report: ComparisonReport, name: str) -> str:
     if rebuilt is None:
         return ""
     before, after = rebuilt.before, rebuilt.after
-    lines = ["Every pod still finds a node once pods and nodes are replaced."]
+    lines = []
     if after.missing_pods:
-        missing = f"{counted(after.missing_pods, 'pod')} cannot run ({before.missing_pods:,} without the change)"
-        lines = [f"Once pods and nodes are replaced, {missing}."]
+        lines.append(f"{counted(after.missing_pods, 'pod')} cannot run ({before.missing_pods:,} without the change)")
     if before.nodes != after.nodes and not rebuilt.is_replayed:
-        lines.append(f"The usual replicas then need {_count(before.nodes, after.nodes, 'node')}.")
+        lines.append(f"the usual replicas need {_count(before.nodes, after.nodes, 'node')}")
     if rebuilt.has_other_cost and rebuilt.rise is not None and rebuilt.rise < 0:
         about = "about " if rebuilt.is_approximate else ""
-        lines.append(f"The cluster then costs {about}{money(-rebuilt.rise, report.currency)} a month less.")
+        lines.append(f"the cluster costs {about}{money(-rebuilt.rise, report.currency)} a month less")
     placed_today = [workload for workload in after.spreads if before.spreads[workload].nodes]
     for workload in placed_today[:_MOST_SPREADS]:
         old, new = before.spreads[workload], after.spreads[workload]
         zones = f" in {_count(old.zones, new.zones, 'zone')}" if old.zones or new.zones else ""
-        lines.append(f"{workload} then runs on {_count(old.nodes, new.nodes, 'node')}{zones}.")
-    return " ".join(lines)
+        lines.append(f"{workload} runs on {_count(old.nodes, new.nodes, 'node')}{zones}")
+    return sentence(f"once pods and nodes are replaced, {lines[0]}", *lines[1:]) if lines else ""
 
 
 def _count(before: int, after: int, noun: str) -> str:
@@ -108,7 +125,7 @@ def rollout_lines(report: ComparisonReport, name: str) -> list[str]:
     for rollout in report.review.rehearsed if report.review else ():
         if rollout.candidate == name:
             old, new = _course(rollout.before), _course(rollout.after)
-            comparison = ", as it does today" if old == new else f". Today it {old}"
+            comparison = ", as it does without the change" if old == new else f". Without the change, it {old}"
             lines.append(f"A rollout of {rollout.workload} {new}{comparison}.")
     return lines
 
@@ -131,12 +148,17 @@ def saving_source(subject: Subject, cost: Difference) -> str:
     if part < _NOTABLE_PART:
         return ""
     subject_text = "The saving" if part > _NEARLY_ALL else f"About {round(part * 20) / 20:.0%} of the saving"
-    old_spot, new_spot = _median(before, "spotShare"), _median(after, "spotShare")
-    if new_spot > old_spot + _MORE_SPOT or (new_spot and not old_spot):
+    if moves_to_spot(subject):
         return f"{subject_text} comes from a move to spot nodes, which can be interrupted."
     # If nodes only go, the mean price also falls whenever the larger ones do.
     is_replaced = _median(after, "nodesStarted") > _median(before, "nodesStarted")
     return f"{subject_text} comes from nodes with a lower price." if is_replaced or part > _NEARLY_ALL else ""
+
+
+def moves_to_spot(subject: Subject) -> bool:
+    """Return whether a change puts a notable part of the cluster on spot nodes."""
+    old, new = _median(subject.baseline, "spotShare"), _median(subject.candidate, "spotShare")
+    return new > old + _MORE_SPOT or (new > 0 and not old)
 
 
 def mean_nodes(candidate: CandidateReport) -> float:

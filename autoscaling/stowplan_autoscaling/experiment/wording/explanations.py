@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Listing
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding
+
+_LIMITS: Final = frozenset({"min", "max", "at-max"})
 
 
 def cluster_explanations(report: ComparisonReport) -> Listing:
@@ -17,11 +20,16 @@ def cluster_explanations(report: ComparisonReport) -> Listing:
     return Listing("Why", lines, most=3, least=2)
 
 
-def change_explanations(candidate: CandidateReport, changed: Collection[str]) -> Listing:
-    """Return what holds the replicas of the workloads whose autoscalers a candidate changes."""
+def change_explanations(candidate: CandidateReport, changed: Collection[str]) -> list[Listing]:
+    """Return what holds the replicas of the changed autoscalers. It is folded unless a setting limits them."""
     held = [found for found in candidate.explanations if found.code == "replicas-held" and found.cause != "target"]
-    lines = [_sentences(found) for found in held if any(name in changed for name in found.objects[1:])]
-    return Listing("Why, with the change", lines, most=1, least=0, is_optional=True)
+    own = [found for found in held if any(name in changed for name in found.objects[1:])]
+    limits = [_sentences(found) for found in own if found.cause in _LIMITS]
+    others = [_sentences(found) for found in own if found.cause not in _LIMITS]
+    return [
+        Listing("What would limit the replicas", limits, most=1, least=0, is_optional=True),
+        Listing("What else would hold the replicas", others, is_folded=True),
+    ]
 
 
 def _sentences(found: Finding) -> str:

@@ -67,6 +67,11 @@ def limit_blocks(
     ]
 
 
+def multiplies_load(report: ComparisonReport, candidate: CandidateReport) -> bool:
+    """Return whether a candidate has another load than the recorded one."""
+    return bool(_loads(report, candidate))
+
+
 def _loads(report: ComparisonReport, candidate: CandidateReport) -> frozenset[tuple[str, str | None]]:
     diff = report.review.diff_of(candidate.name) if report.review else ()
     return frozenset((change.described, field.new) for change in diff for field in change.fields if field.path == LOAD)

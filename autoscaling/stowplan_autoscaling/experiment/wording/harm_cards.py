@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from typing import Final
+from functools import partial
 
 from stowplan_autoscaling.answers.blocks import FindingCard, LabelledLine
 from stowplan_autoscaling.answers.clauses import capitalized, sentence
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding, Ruling
-from stowplan_autoscaling.experiment.judging.outcomes import NOT_RUNNING
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.placeholders import PLACEHOLDER
 from stowplan_autoscaling.results.coverage import GapReport
@@ -20,23 +19,22 @@ from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of, measure_of
 
-from . import seconds
 from .finding_cards import finding_card
-from .verdict import rulings_to_list
-
-_SHORTAGES: Final = {"capacityWait": 1, NOT_RUNNING: 3600}
-"""The metrics of missing pods, with the seconds of their units."""
+from .predictions import SHORTAGES, failed_checks, measured_harms, prediction
 
 CommandOf = Callable[[RunFinding], str]
 """Return the command that plans the change again with a finding's edits, or ""."""
 
 
 def harm_cards(
-    report: ComparisonReport, name: str, causes: Sequence[Finding], command_of: CommandOf
+    report: ComparisonReport, name: str, causes: Sequence[Finding], command_of: CommandOf, told: Sequence[str] = ()
 ) -> list[FindingCard]:
-    """Return a card for each cause of a candidate's harm, and one for each harmed workload that has no known cause."""
-    checks = [check for check in report.review.findings if check.candidate == name] if report.review else []
-    harms = _measured_harms(report, name, {check.check for check in checks})
+    """Return a card for each cause of a candidate's harm, and one for each harmed workload that has no known cause.
+
+    A card does not repeat the harm that the headline has `told`.
+    """
+    checks, harms = failed_checks(report, name), measured_harms(report, name)
+    led_by = partial(_led_by, report, told)
     cards = []
     has_told_placeholder = False
     for found, *alike in _by_fix(causes):
@@ -57,16 +55,17 @@ def harm_cards(
         if "preemptedPriority" in found.evidence and not has_told_placeholder:
             card, has_told_placeholder = _with_placeholder_hint(card), True
         harmed = [*(owner for cause in alike for owner in cause.objects), *(check.workload for check in own_checks)]
-        cards.append(_led_by(own_harms, card, [name for name in harmed if name not in found.objects]))
+        cards.append(led_by(own_harms, card, [name for name in harmed if name not in found.objects]))
         harms = [harm for harm in harms if harm not in own_harms]
         checks = [check for check in checks if check not in own_checks]
     for same in _by_cause(checks):
         paths = {_path(check.workload) for check in same}
         own_harms = [harm for harm in harms if _path(harm.workload) in paths]
         others = [check.workload for check in same if check.workload != same[0].workload]
-        cards.append(_led_by(own_harms, finding_card(same[0].finding, command_of(same[0].finding)), others))
+        cards.append(led_by(own_harms, finding_card(same[0].finding, command_of(same[0].finding)), others))
         harms = [harm for harm in harms if harm not in own_harms]
-    return [*cards, *_unexplained(harms)]
+    cards += [led_by(own, FindingCard("", lines=_lines(Next=_advice(own)))) for own in _by_workload(harms)]
+    return [card for card in cards if card.title]
 
 
 def gap_card(gap: GapReport) -> FindingCard:
@@ -108,34 +107,23 @@ def _is_same_cause(found: Finding, check: StaticFinding) -> bool:
     return _has_fix(found, check.fix) or check.cause in {found.cause, found.evidence.get("reason")}
 
 
-def _measured_harms(report: ComparisonReport, name: str, failed_checks: set[str]) -> list[Ruling]:
-    """Return the harms that no failed check states. A total only repeats what its workloads say."""
-    harms = [harm for harm in rulings_to_list(report.rulings_of(name, "harm")) if harm.check not in failed_checks]
-    by_workload = {family_of(harm.metric) for harm in harms if harm.workload and harm.metric}
-    own = [harm for harm in harms if harm.workload or family_of(harm.metric) not in by_workload]
-    # Missing pods are the easiest harm to picture, and cause most others.
-    return sorted(dict.fromkeys(own), key=lambda harm: (not harm.workload, family_of(harm.metric) not in _SHORTAGES))
-
-
-def _harm_title(harm: Ruling) -> str:
-    family = family_of(harm.metric)
-    if family not in _SHORTAGES or not harm.workload or harm.after is None:
-        return f"The change {harm.text}"
-    title = f"{_path(harm.workload)} has too few ready pods for {seconds(harm.after * _SHORTAGES[family])}"
-    remarks = ["summed over its pods"] if family == NOT_RUNNING else []
-    if harm.before:
-        remarks.append(f"today {seconds(harm.before * _SHORTAGES[family])}")
-    return f"{title} ({', '.join(remarks)})" if remarks else title
-
-
-def _led_by(harms: Sequence[Ruling], cause: FindingCard, others: Sequence[str] = ()) -> FindingCard:
+def _led_by(
+    report: ComparisonReport,
+    told: Sequence[str],
+    harms: Sequence[Ruling],
+    cause: FindingCard,
+    others: Sequence[str] = (),
+) -> FindingCard:
     """Return a card whose title is the first harm, and whose `Why` is the cause. It also harms the `others`."""
     card = cause
     if harms:
         first, *rest = harms
-        more = [harm for harm in rest if harm.workload == first.workload and family_of(harm.metric) not in _SHORTAGES]
-        also = [sentence(f"the change also {harm.text}") for harm in more[:1]]
-        card = replace(_with_why(cause, [sentence(cause.title)], also), title=_harm_title(first), amount="")
+        more = [harm for harm in rest if harm.workload == first.workload and family_of(harm.metric) not in SHORTAGES]
+        title, also = prediction(report, first), [sentence(prediction(report, harm)) for harm in more[:1]]
+        if title in told and (cause.title or not (also or cause.lines)):
+            card = replace(_with_why(cause, [], also), amount="")
+        else:
+            card = replace(_with_why(cause, [sentence(cause.title)], also), title=capitalized(title), amount="")
         others = [name for name in (*others, *(harm.workload for harm in rest)) if name not in {"", first.workload}]
     if others and not any(line.label == "Where" for line in card.lines):
         card = replace(card, lines=[LabelledLine("Where", f"Also {named(list(dict.fromkeys(others)))}."), *card.lines])
@@ -165,15 +153,16 @@ def _by_cause(checks: Sequence[StaticFinding]) -> list[list[StaticFinding]]:
     return list(groups.values())
 
 
-def _unexplained(harms: Sequence[Ruling]) -> Iterator[FindingCard]:
-    """Yield a card for the harms of each workload."""
-    by_workload: dict[str, list[Ruling]] = defaultdict(list)
+def _by_workload(harms: Sequence[Ruling]) -> list[list[Ruling]]:
+    groups: dict[str, list[Ruling]] = defaultdict(list)
     for harm in harms:
-        by_workload[harm.workload].append(harm)
-    for own in by_workload.values():
-        measures = filter(None, (measure_of(harm.metric) for harm in own))
-        advice = next((measure.advice for measure in measures if measure.advice), "")
-        yield _led_by(own, FindingCard("", lines=_lines(Next=advice)))
+        groups[harm.workload].append(harm)
+    return list(groups.values())
+
+
+def _advice(harms: Sequence[Ruling]) -> str:
+    measures = filter(None, (measure_of(harm.metric) for harm in harms))
+    return next((measure.advice for measure in measures if measure.advice), "")
 
 
 def _lines(**texts: str) -> list[LabelledLine]:

@@ -35,7 +35,7 @@ _USUAL: Final = ("downtime", "unserved", "slo", "latency", "capacityWait", "repl
 """These columns are shown, as far as there is room, even if all candidates are equal in them."""
 _HEADINGS: Final = {
     "unserved": "not served",
-    "slo": "SLO",
+    "slo": "SLO met",
     "latency": "latency",
     "nodes.mean": "nodes",
     "nodes.settled": "nodes",
@@ -141,10 +141,23 @@ def supported(value: float, amounts: Sequence[float]) -> float:
 
 def poor_replay(backtest: Backtest | None) -> str:
     """Return the sentence for a headline whose figures rest on a replay that is far off, or else ""."""
+    return sentence(far_off(backtest))
+
+
+def far_off(backtest: Backtest | None) -> str:
+    """Return the same as a clause."""
     if backtest is None or not is_poor(backtest):
         return ""
     worst = max(backtest.decisive_totals, key=lambda total: abs(total.error or 0.0))
-    return f"The replay is far off the recording ({worst.title} {percent(worst.error or 0.0)}), so this is rough."
+    return f"the replay is far off the recording ({worst.title} {percent(worst.error or 0.0)}), so this is rough"
+
+
+def is_close(backtest: Backtest | None) -> bool:
+    """Return whether a backtest gives no reason for doubt."""
+    if backtest is None:
+        return True
+    errors = [1.0 if total.error is None else abs(total.error) for total in backtest.decisive_totals]
+    return max(errors, default=1.0) <= _CLOSE_BACKTEST and not backtest.missed_waits
 
 
 def is_poor(backtest: Backtest) -> bool:
@@ -235,7 +248,7 @@ def _shown_metrics(report: ComparisonReport) -> list[MetricReport]:
 def _column(metric: MetricReport, metrics: dict[str, MetricReport]) -> Column:
     family, member = split_metric(metric.name)
     if family == MONTHLY:
-        return Column("cost/month", "figure", metric.unit)
+        return Column(f"{metric.unit} a month", "figure")
     title = _HEADINGS.get(family) or (metrics[family].title if family in metrics else metric.title)
     return Column(title.strip(), "figure", member)
 
@@ -312,7 +325,7 @@ def by_candidate(lines: Mapping[str, Sequence[str]]) -> list[str]:
     """Return each line once, after the names of the candidates that have it unless all do."""
     about: dict[str, list[str]] = {}
     for name, own in lines.items():
-        for text in dict.fromkeys(own):
+        for text in dict.fromkeys(filter(None, own)):
             about.setdefault(text, []).append(name)
     return [text if len(names) == len(lines) else f"{some_of(names)}: {text}" for text, names in about.items()]
 

@@ -1,8 +1,10 @@
-"""Write the command that plans a change again, together with the edits of a finding."""
+"""Write the commands that repeat a change: with the edits of a finding, with more seeds, or as a drill."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import shlex
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from stowplan_autoscaling.inputs.keys import Key
@@ -16,6 +18,36 @@ class GivenChange(NamedTuple):
 
     file_options: Sequence[str] = ()
     sets: Sequence[str] = ()
+
+
+class WrittenPatches(NamedTuple):
+    """The folders of a change's patches and of their undo, and the command that applies them if one does."""
+
+    folder: str
+    undo: str
+    command: str
+
+
+@dataclass(frozen=True)
+class Asked:
+    """How the question was asked. `options` name the cluster, and `change` is None if no command can repeat it.
+
+    `files` are the manifests and patches that the user gave, and `undo` is the folder that rolls them back.
+    `patches` were written for --set, by candidate.
+    """
+
+    options: Sequence[str] = ()
+    change: GivenChange | None = None
+    files: Sequence[str] = ()
+    undo: str = ""
+    patches: Mapping[str, WrittenPatches] = field(default_factory=dict)
+
+    def command(self, *words: str) -> str:
+        """Return a command with the same cluster and the same change, or "" if none can repeat the change."""
+        if self.change is None or not any(self.change):
+            return ""
+        sets = [word for argument in self.change.sets for word in ("--set", argument)]
+        return shlex.join(["stowplan", *words, *self.options, *self.change.file_options, *sets])
 
 
 def command_with_change(found: Finding, options: Sequence[str], change: GivenChange | None) -> str:

@@ -8,31 +8,39 @@ from math import isclose
 from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Block, Cell, Column, Paragraph, Table
+from stowplan_autoscaling.answers.clauses import capitalized
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, WorkloadEffect, WorkloadSize
 from stowplan_autoscaling.experiment.workload_metrics import member_names
+from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.errors import some_of
 
-from . import money, parts, percent, share_of
+from . import parts, percent, share_of
 from .effect import mean_nodes
+from .predictions import in_words
 from .queues import QUEUE_COLUMNS, queue_cells, queue_table, workers_among
 from .subject import Subject
 
 _GIB: Final = 2**30
+_HOUR: Final = 3600
+_WHOLE: Final = 10
+"""From this amount upwards, cents are noise."""
 _MISFIT: Final = 0.1
 _ROWS: Final = 10
 _NOTABLE: Final = 0.02
 """The surge pods of a rollout move a workload's mean requests by less than this share."""
 _SIZES: Final = (Column("Replicas", "figure"), Column("Cores", "figure"), Column("GiB", "figure"))
-_SIDES: Final = (Column("", "name", longest=40), Column("Today", "figure"), Column("With the change", "figure"))
+_SIDES: Final = (Column("Without", "figure"), Column("With the change", "figure"))
+_FAR_OFF: Final = 0.05
+"""The table shows the real cluster too if the replay's cost is off by more than this share."""
 _DOUBTS: Final = {"backtest": "its backtest error", "noise": "the variation between seeds"}
 
 _Row = tuple[str, str, str]
-"""A title, with the figure of today and that with the change."""
+"""A title, with the figure without the change and that with it."""
 
 
 def comparison_blocks(subject: Subject) -> list[Block]:
-    """Return the figures of today beside those with one change. Several changed workloads get a table of their own."""
+    """Return the figures without a change beside those with it. Several changed workloads get a table of their own."""
     report, candidate = subject.report, subject.candidate
     effects = sorted(_selected(report, candidate), key=_size_of_change, reverse=True)
     workloads = [effect.workload for effect in effects]
@@ -45,8 +53,41 @@ def comparison_blocks(subject: Subject) -> list[Block]:
         rows += _workload_rows(effects[0])
     else:
         blocks = _workload_tables(report, candidate, effects)
-    cells = [list(map(Cell, row)) for row in rows]
-    return [Table("", _SIDES, cells, is_plain=True), *blocks, queue_table(report, candidate, workloads[:_ROWS])]
+    columns, cells = [Column("", "name", longest=40), *_SIDES], [list(map(Cell, row)) for row in rows]
+    if cells and (real := _real_figures(subject)):
+        columns.insert(1, Column("Real", "figure"))
+        cells = [[title, Cell(real.get(title.text, "")), *sides] for title, *sides in cells]
+    table = Table(_simulated(report, [candidate]), columns, cells, is_plain=True)
+    return [table, *blocks, queue_table(report, candidate, workloads[:_ROWS])]
+
+
+def _simulated(report: ComparisonReport, candidates: Sequence[CandidateReport]) -> str:
+    """Return the heading that says for which time the figures are."""
+    time = "at the present load" if report.backtest is None else f"mean of the recorded {in_words(report.duration)}"
+    has_transition = any(candidate.transition and candidate.transition.seconds for candidate in candidates)
+    return f"Simulated, {time}, once the nodes have settled" if has_transition else f"Simulated, {time}"
+
+
+def _real_figures(subject: Subject) -> dict[str, str]:
+    """Return the real cluster's cost and nodes by the titles of their rows, or nothing if the run is close to them."""
+    report, simulated = subject.report, subject.baseline.metrics.get(parts.MONTHLY)
+    monthly, nodes = report.snapshot_monthly, float(len(report.nodes))
+    if report.backtest is not None:
+        hourly = {total.name: total.recorded * _HOUR / report.backtest.duration for total in report.backtest.totals}
+        monthly, nodes = hourly.get("cost", 0.0) * HOURS_PER_MONTH, hourly.get("nodeHours", 0.0)
+    elif subject.baseline.transition is not None:
+        monthly = subject.baseline.transition.hourly_before * HOURS_PER_MONTH
+    if simulated is None or not monthly or abs(simulated.median - monthly) <= _FAR_OFF * monthly:
+        return {}
+    return {_cost_title(report): _amount(monthly), "Nodes": _number(nodes) if nodes else ""}
+
+
+def _cost_title(report: ComparisonReport) -> str:
+    return f"{report.currency} a month{', estimated' if report.is_estimate else ''}"
+
+
+def _amount(monthly: float) -> str:
+    return f"{monthly:,.0f}" if abs(monthly) >= _WHOLE else f"{monthly:.2f}"
 
 
 def _cluster_rows(subject: Subject) -> list[_Row]:
@@ -62,17 +103,16 @@ def _cluster_rows(subject: Subject) -> list[_Row]:
     before = today.metrics[cost.metric].median
     after = before if parts.is_negligible(cost) else before + cost.median
     if cost.metric == parts.MONTHLY:
-        title = f"{report.currency} a month{', estimated' if report.is_estimate else ''}"
-        old, new = (money(value, report.currency).removesuffix(f" {report.currency}") for value in (before, after))
-        rows = [(title, old, new)]
+        rows = [(_cost_title(report), _amount(before), _amount(after))]
     else:
         rows = [("Node-hours (no node has a price)", _number(before), _number(after))]
     others: list[_Row] = []
     if changed.priced_by == "nodes" and "nodes.mean" in today.metrics and "nodes.mean" in changed.metrics:
         others.append(_side_by_side("Nodes", mean_nodes(today), mean_nodes(changed)))
-    if subject.has_moved("evictions"):
+    # More evictions are a side effect, which has a line of its own.
+    if subject.has_moved("evictions") and differences["evictions"].median < 0:
         evictions = (side.metrics["evictions"].median for side in (today, changed))
-        others.append(_side_by_side("Evictions", *evictions))
+        others.append(_side_by_side("Evictions, in all", *evictions))
     return [*rows, *(row for row in others if row[1] != row[2])]
 
 
@@ -131,8 +171,8 @@ def alternative_blocks(report: ComparisonReport) -> list[Block]:
     """Return the candidates with their cost and nodes, and the size of the workloads that any of them changes."""
     has_transition = any(candidate.transition for candidate in report.candidates)
     table = parts.ranking_table(report, [parts.MONTHLY, "nodes.settled" if has_transition else "nodes.mean"])
-    titles = {"cost/month": f"{report.currency} a month", "candidate": "Alternative"}
-    columns = [Column(titles.get(column.title, column.title.capitalize()), column.kind) for column in table.columns]
+    table = replace(table, title=_simulated(report, report.candidates))
+    columns = [Column("Alternative", "name"), *(Column(capitalized(one.title), one.kind) for one in table.columns[1:])]
     # Only the first figure has room for its change.
     rows = [[*row[:3], *(Cell(cell.text) for cell in row[3:])] for row in table.rows]
     effects = {candidate.name: _selected(report, candidate) for candidate in report.candidates}

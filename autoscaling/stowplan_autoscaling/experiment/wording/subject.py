@@ -79,7 +79,7 @@ class Subject:
             if (self.is_cluster_wide or metric in _OF_JOBS) and metric != without and self.has_moved(metric):
                 before, after = (amount(self._value(side, metric), "") for side in (self.baseline, self.candidate))
                 if before != after:
-                    return f"{title} go from {before} to {after}."
+                    return f"{title} would go from {before} to {after}."
         return ""
 
     def fixed(self) -> list[Finding]:
@@ -143,12 +143,16 @@ class Subject:
         before = amount(round(sum(effect.before.replicas for effect in effects), 1), "pods")
         after = amount(round(sum(effect.after.replicas for effect in effects), 1), "pods")
         whose = Key.parse(effects[0].workload).path if len(effects) == 1 else counted(len(effects), "workload")
-        return f"The mean replicas of {whose} go from {before} to {after}." if before != after else ""
+        return f"The mean replicas of {whose} would go from {before} to {after}." if before != after else ""
 
     def has_moved(self, metric: str) -> bool:
         """Return whether the candidate differs from the baseline in a metric, beyond noise."""
-        difference = self._differences.get(metric)
+        difference = self.difference(metric)
         return difference is not None and difference.outcome != "no difference"
+
+    def difference(self, metric: str) -> Difference | None:
+        """Return how the candidate differs from the baseline in a metric, if both have it."""
+        return self._differences.get(metric)
 
     @cached_property
     def _differences(self) -> dict[str, Difference]:

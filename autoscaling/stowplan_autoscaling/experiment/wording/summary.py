@@ -120,11 +120,11 @@ def _use(best: Judgement, evidence: Evidence) -> list[str]:
         return [f"Use {name}: it {gains}, but {price}." if price else f"Use {name}: it {gains}.", undecided]
     is_noisy = any(each.kind == "noise" for each in evidence.decision(name).rulings)
     aside = " beyond noise" if is_noisy else ""
-    evicted = more_evictions(evidence.against_baseline(name, "evictions"))
+    evicted = _more_evictions(evidence.against_baseline(name, "evictions"))
     return [f"Use {name}: it {gains}, and no {_what(evidence)} gets worse{aside}.", evicted and f"It causes {evicted}."]
 
 
-def more_evictions(evictions: Difference | None) -> str:
+def _more_evictions(evictions: Difference | None) -> str:
     """Return a clause such as "about 9 more evictions", or "" unless there are more beyond noise."""
     if evictions is None or evictions.is_noise or evictions.median <= evictions.tolerance:
         return ""
@@ -238,6 +238,8 @@ def _no_difference(others: Sequence[Judgement], evidence: Evidence) -> list[str]
         # Of hundreds of services, the first three say nothing.
         metrics = [family_of(name) if family_of(name) in evidence.metrics else name for name in metrics]
     unsure = dict.fromkeys(evidence.metrics[name].title for name in metrics)
+    if unsure and all(each.seeds == 1 for each in evidence.differences.values()):
+        return ["One run cannot show a difference.", "Add --seeds 4."]
     if unsure:
         return [f"No difference shown: the seeds do not rule one out in {some_of(list(unsure))}.", "Run more of them."]
     noise = [each for other in others for each in evidence.decision(other.name).rulings if each.kind == "noise"]

@@ -13,23 +13,19 @@ from stowplan_autoscaling.spec.errors import some_of
 from . import counted, money, parts, seconds
 
 _DAY: Final = 24 * 3600
-_CENT: Final = 0.01
 _SAME: Final = 0.01
 
 
 def transition_blocks(report: ComparisonReport) -> list[Paragraph]:
-    """Return the same as `transition_lines` for all candidates."""
-    others = [candidate for candidate in report.candidates if not candidate.is_baseline] or report.candidates
-    return list(map(Paragraph, parts.by_candidate({other.name: transition_lines(report, other) for other in others})))
-
-
-def transition_lines(report: ComparisonReport, candidate: CandidateReport) -> list[str]:
-    """Return a line if a change has a transition, and one if the unchanged cluster has one too."""
+    """Return a line for each transition of a Simulation's candidates, and one if its baseline has one too."""
     current = min(report.candidates, key=lambda other: not other.is_baseline)
-    lines = _transition_lines(report, current, candidate)
+    others = [candidate for candidate in report.candidates if not candidate.is_baseline]
+    lines = parts.by_candidate(
+        {one.name: [transition_line(report, one), remaining_nodes(current, one)] for one in others}
+    )
     if present := present_cost(report, current):
         lines.append(f"Today's nodes cost {present} a month. The run changes them even without this change.")
-    return lines
+    return list(map(Paragraph, lines))
 
 
 def present_cost(report: ComparisonReport, current: CandidateReport) -> str:
@@ -43,25 +39,29 @@ def present_cost(report: ComparisonReport, current: CandidateReport) -> str:
     return money(transition.hourly_before * HOURS_PER_MONTH, report.currency)
 
 
-def _transition_lines(report: ComparisonReport, current: CandidateReport, proposed: CandidateReport) -> list[str]:
-    transition = proposed.transition
-    if transition is None or transition == current.transition or parts.MONTHLY not in proposed.metrics:
-        return []
-    lines = []
-    if transition.seconds:
-        cost = "nothing extra"
-        if transition.cost >= _CENT:
-            cost = f"{money(transition.cost, report.currency)}, once"
-        text = f"The transition takes about {_length(transition.seconds)} and costs {cost}."
-        if transition.seconds > report.duration:
-            text += f" Only its first {seconds(report.duration)} were checked for harm."
-        lines.append(text)
-    already = current.transition.remaining_nodes if current.transition else ()
-    if names := [name for name in transition.remaining_nodes if name not in already]:
-        lines.append(
-            f"The cost includes {counted(len(names), 'old node')} that the run could not remove: {some_of(names, 2)}."
-        )
-    return lines
+def transition_line(report: ComparisonReport, proposed: CandidateReport) -> str:
+    """Return how long a change takes to replace or remove nodes, and what that costs once, or "" if it does neither."""
+    transition, current = proposed.transition, min(report.candidates, key=lambda other: not other.is_baseline)
+    if (
+        not (transition and transition.seconds)
+        or transition == current.transition
+        or parts.MONTHLY not in proposed.metrics
+    ):
+        return ""
+    cost = f", and costs {money(transition.cost, report.currency)} once" if transition.cost >= 1 else ""
+    text = f"Replacing or removing the nodes takes about {_length(transition.seconds)}{cost}."
+    if transition.seconds > report.duration:
+        text += f" Only the first {seconds(report.duration)} were checked for harm."
+    return text
+
+
+def remaining_nodes(current: CandidateReport, proposed: CandidateReport) -> str:
+    """Return a sentence on the old nodes that only a change leaves behind, or "" if there are none."""
+    old, new = (side.transition.remaining_nodes if side.transition else () for side in (current, proposed))
+    names = [name for name in new if name not in old]
+    if not names or parts.MONTHLY not in proposed.metrics:
+        return ""
+    return f"The cost includes {counted(len(names), 'old node')} that the run could not remove: {some_of(names, 2)}."
 
 
 def _length(value: float) -> str:

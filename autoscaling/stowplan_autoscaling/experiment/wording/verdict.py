@@ -3,35 +3,55 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from enum import Enum
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.answers.blocks import Cell, Paragraph
-from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference, Ruling
+from stowplan_autoscaling.answers.clauses import sentence
+from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
 from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
-from stowplan_autoscaling.experiment.judging.outcomes import COSTS, FOOTPRINT, HARMS
+from stowplan_autoscaling.experiment.judging.later_cost import later_cost
+from stowplan_autoscaling.experiment.judging.outcomes import HARMS
+from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
 
 from . import counted, money, parts, share_of
-from .effect import has_same_runs, no_effect_sentence
+from .effect import no_effect_clause
+from .predictions import check_prediction, failed_checks, measured_harms, prediction
+from .side_effects import side_effects
 from .sizes import requests_sentence
 from .small_changes import is_priced_rise
 from .subject import Subject
-from .summary import more_evictions
 
 FEW_SEEDS: Final = "too few seeds to be sure"
-_UNJUDGED: Final = frozenset({"no results", "unknown", "pods missing", "misses a limit"})
-"""The rulings alone do not explain these statuses."""
+_UNJUDGED: Final = frozenset({"no results", "unknown", "not evaluated"})
 _HEADLINE: Final = 150
 """So many characters fit on two lines of a terminal, wherever they wrap."""
 
 
+class Outcome(Enum):
+    """The word that the headline about a change begins with, and its badge."""
+
+    NO_HARM = "No harm found", Cell("no harm", "good")
+    CAUTION = "Caution", Cell("caution", "doubtful")
+    HARM = "Harm", Cell("harm", "bad")
+    NOT_EVALUATED = "Not evaluated", Cell("not evaluated", "doubtful")
+
+    def __init__(self, word: str, badge: Cell) -> None:
+        self.word, self.badge = word, badge
+
+
 class Verdict(NamedTuple):
-    """What an answer decides. The first of its `sentences` does so alone, and `told` has the rulings that it states."""
+    """What an answer decides. The first of its `sentences` does so alone.
+
+    `told` has the clauses that it states, so that no other block repeats them. `chosen` is the best of several changes.
+    """
 
     sentences: Sequence[str]
     badge: Cell
-    told: Sequence[Ruling] = ()
+    told: Sequence[str] = ()
+    chosen: str = ""
 
     @property
     def text(self) -> str:
@@ -42,79 +62,76 @@ class Verdict(NamedTuple):
     def paragraphs(self) -> list[Paragraph]:
         """Return the headline, which has the second sentence too if that fits, and a paragraph of the others."""
         sentences = list(filter(None, self.sentences))
-        count = 2 if len(" ".join(sentences[:2])) <= _HEADLINE else 1
+        count = 2 if _fits(*sentences[:2]) else 1
         first, rest = " ".join(sentences[:count]), " ".join(sentences[count:])
         return [Paragraph(first, "headline", badge=self.badge), Paragraph(rest, is_apart=True)]
 
 
 def verdict_of(report: ComparisonReport) -> Verdict:
     """Say whether one change of a real cluster is safe. Of several, or with the user's goals, say which is best."""
-    verdict = _verdict(report)
-    first, *rest = verdict.sentences
-    # The doubt matters more than any figure, so it follows the verdict at once.
-    return verdict._replace(sentences=[first, parts.poor_replay(report.backtest) if report.review else "", *rest])
+    subjects = [Subject(report, candidate) for candidate in report.candidates if not candidate.is_baseline]
+    if report.review is not None and not report.has_own_goals and subjects:
+        return _safety(subjects[0]) if len(subjects) == 1 else _of_alternatives(report, subjects)
+    first, *rest = _stored(report)
+    doubt = parts.poor_replay(report.backtest) if report.review else ""
+    return Verdict([first, doubt, *rest], _recommendation(report), chosen=report.verdict.recommended)
 
 
-def _verdict(report: ComparisonReport) -> Verdict:
-    others = [candidate for candidate in report.candidates if not candidate.is_baseline]
-    if report.review is not None and not report.has_own_goals:
-        if len(others) == 1:
-            return _safety(report, others[0])
-        for best in others:
-            if best.name == report.verdict.recommended and report.is_complete:
-                sentences = [f"No harm found at {best.name}, the best alternative.", _effect(Subject(report, best))]
-                if is_open(report, best.name):
-                    sentences = [f"Best: {best.name}.", *_safety(report, best).sentences]
-                return Verdict(sentences, _recommendation(report))
-        if report.is_complete and any(_is_harmful(report, candidate.name) for candidate in others):
-            return outcomes_verdict(report)
-        if no_effect := _without_effect(report, others):
-            return Verdict(["No harm found.", no_effect], _recommendation(report))
-    return Verdict(report.verdict.sentences or [report.verdict.summary], _recommendation(report))
+def outcome_of(subject: Subject) -> Outcome:
+    """Return how a change is to be judged. A gate on harm and not-evaluated passes the first two outcomes."""
+    report, name = subject.report, subject.candidate.name
+    status = next((rank.status for rank in report.verdict.ranking if rank.candidate == name), "no results")
+    # Results of the first versions have a status, but no rulings.
+    is_bad = status in {"pods missing", "misses a limit"} or (status in {"worse", "trade-off"} and not report.rulings)
+    if (is_bad and report.is_complete) or report.rulings_of(name, "harm"):
+        return Outcome.HARM
+    has_gaps = bool(report.coverage and report.coverage.gaps_of(name))
+    is_undecided = any(ruling.blocks for ruling in report.rulings_of(name))
+    if has_gaps or is_undecided or status in _UNJUDGED or not report.is_complete:
+        return Outcome.NOT_EVALUATED
+    return Outcome.CAUTION if _catches(subject) else Outcome.NO_HARM
 
 
-def _without_effect(report: ComparisonReport, others: list[CandidateReport]) -> str:
-    """Return the sentence for alternatives of which none took effect, or "" if any did or has no verdict."""
-    subjects = [Subject(report, other) for other in others]
-    if not report.is_complete or any(is_open(report, other.name) for other in others):
-        return ""
-    sentences = set(map(no_effect_sentence, subjects))
-    return sentences.pop() if len(sentences) == 1 and all(map(has_same_runs, subjects)) else ""
+def is_open(report: ComparisonReport, name: str) -> bool:
+    """Return whether harm, a gap or its status keeps a candidate from passing."""
+    candidate = next(candidate for candidate in report.candidates if candidate.name == name)
+    return outcome_of(Subject(report, candidate)) in {Outcome.HARM, Outcome.NOT_EVALUATED}
 
 
 def outcomes_verdict(report: ComparisonReport) -> Verdict:
     """Say which alternatives do harm, which do none, and which have no verdict."""
-    harmless, harmful, unevaluated, unknown = [], [], [], []
+    names: dict[Outcome, list[str]] = {outcome: [] for outcome in Outcome}
     for candidate in report.candidates:
-        if candidate.is_baseline:
-            continue
-        if _is_harmful(report, candidate.name):
-            harmful.append(candidate.name)
-        elif _status(report, candidate.name) == "not evaluated":
-            unevaluated.append(candidate.name)
-        elif is_open(report, candidate.name):
-            unknown.append(candidate.name)
-        else:
-            harmless.append(candidate.name)
-    outcomes = {"No harm found": harmless, "Harm": harmful, "Not evaluated": unevaluated, "No verdict": unknown}
-    sentences = [f"{outcome} at {some_of(names, 8)}." for outcome, names in outcomes.items() if names]
-    if harmful or unevaluated:
-        return Verdict(sentences, Cell("harm", "bad") if harmful else Cell("not evaluated", "doubtful"))
-    return Verdict(sentences, Cell("no verdict", "doubtful") if unknown else Cell("no harm", "good"))
+        if not candidate.is_baseline:
+            names[outcome_of(Subject(report, candidate))].append(candidate.name)
+    sentences = [f"{outcome.word} at {some_of(own, 8)}." for outcome, own in names.items() if own]
+    gravity = Outcome.HARM, Outcome.NOT_EVALUATED, Outcome.CAUTION, Outcome.NO_HARM
+    worst = next(outcome for outcome in gravity if names[outcome])
+    return Verdict([" ".join(sentences), parts.poor_replay(report.backtest)], worst.badge)
 
 
-def is_open(report: ComparisonReport, name: str) -> bool:
-    """Return whether harm, a gap or its status keeps a candidate from being called harmless."""
-    has_gaps = bool(report.coverage and report.coverage.gaps_of(name))
-    return has_gaps or _status(report, name) in _UNJUDGED or any(ruling.blocks for ruling in report.rulings_of(name))
+def _of_alternatives(report: ComparisonReport, subjects: Sequence[Subject]) -> Verdict:
+    for best in subjects:
+        if (name := best.candidate.name) == report.verdict.recommended and report.is_complete:
+            outcome = outcome_of(best)
+            sentences = f"{outcome.word} at {name}, the best alternative.", _effect(best)
+            return Verdict([*sentences, parts.poor_replay(report.backtest)], outcome.badge, chosen=name)
+    if any(is_open(report, subject.candidate.name) for subject in subjects):
+        return outcomes_verdict(report)
+    idle = set(map(no_effect_clause, subjects))
+    if len(idle) == 1 and (clause := idle.pop()):
+        return Verdict([f"Caution: {clause}."], Outcome.CAUTION.badge, [clause])
+    outcomes = outcomes_verdict(report)
+    first, doubt = outcomes.sentences
+    return Verdict([first, "None is clearly better than the cluster as it is.", doubt], outcomes.badge)
 
 
-def _is_harmful(report: ComparisonReport, name: str) -> bool:
-    return _status(report, name) == "pods missing" or bool(report.rulings_of(name, "harm"))
+def _stored(report: ComparisonReport) -> Sequence[str]:
+    return report.verdict.sentences or [report.verdict.summary]
 
 
-def _status(report: ComparisonReport, name: str) -> str:
-    return next((rank.status for rank in report.verdict.ranking if rank.candidate == name), "no results")
+def _fits(*sentences: str) -> bool:
+    return len(" ".join(sentences)) <= _HEADLINE
 
 
 def _recommendation(report: ComparisonReport) -> Cell:
@@ -126,27 +143,67 @@ def _recommendation(report: ComparisonReport) -> Cell:
     return Cell("no change") if name == report.baseline else Cell("recommended", "good")
 
 
-def _safety(report: ComparisonReport, candidate: CandidateReport) -> Verdict:
-    name = candidate.name
-    status, stored = _status(report, name), report.verdict.sentences or [report.verdict.summary]
-    if harms := report.rulings_of(name, "harm"):
-        workloads = list(dict.fromkeys(harm.workload for harm in harms if harm.workload))
-        text = f"The change harms {some_of(workloads, 2)}." if workloads else "The change does harm."
-        return Verdict([text, _saving_despite_outages(report, candidate)], Cell("harm", "bad"))
+def _safety(subject: Subject) -> Verdict:
+    outcome, report = outcome_of(subject), subject.report
+    if outcome is Outcome.NO_HARM:
+        return Verdict(
+            ["No harm found.", *([_effect(subject)] if _has_run(report) else _stored(report))], outcome.badge
+        )
+    if outcome is Outcome.HARM:
+        clause, rest = _worst_harm(subject)
+        stand_in = "a workload would get less than it needs"
+    elif outcome is Outcome.NOT_EVALUATED:
+        clause, rest = _missing(subject), []
+        stand_in = "the effect of this change on capacity is not known"
+    else:
+        clause, rest = _catches(subject)[0], [_effect(subject) if _has_run(report) else ""]
+        stand_in = "the change has a side effect that lasts"
+    # The amount of a change that passes belongs on the first two lines too.
+    amount = rest if outcome is Outcome.CAUTION and subject.has_moved(parts.MONTHLY) else []
+    if not _fits(f"{outcome.word}: {clause}.", *amount) and clause != parts.far_off(report.backtest):
+        clause = stand_in
+    if (doubt := parts.far_off(report.backtest)) != clause:
+        rest.append(sentence(doubt))
+    return Verdict([f"{outcome.word}: {clause}.", *rest], outcome.badge, [clause])
+
+
+def _has_run(report: ComparisonReport) -> bool:
+    return bool(report.seeds) and (report.review is None or report.review.stage == "runs")
+
+
+def _catches(subject: Subject) -> list[str]:
+    """Return the reasons for caution with a change that does no harm, the worst first."""
+    clauses = [effect.clause for effect in side_effects(subject) if effect.lasts]
+    if _has_run(subject.report):
+        clauses += [parts.far_off(subject.report.backtest), no_effect_clause(subject)]
+    return list(filter(None, clauses))
+
+
+def _worst_harm(subject: Subject) -> tuple[str, list[str]]:
+    """Return who lacks what, and the sentences on the other harmed workloads and on the saving."""
+    report, name = subject.report, subject.candidate.name
+    harms, checks = measured_harms(report, name), failed_checks(report, name)
+    if harms and (harms[0].workload or not checks):
+        clause, first = prediction(report, harms[0]), harms[0].workload
+    elif checks:
+        clause, first = check_prediction(checks[0]), checks[0].workload
+    else:
+        return "the change is worse than the cluster as it is", list(_stored(report))
+    harmed = dict.fromkeys(harm.workload for harm in report.rulings_of(name, "harm"))
+    others = [workload for workload in harmed if workload not in {"", first}]
+    also = f"The change also harms {named(others)}." if others else ""
+    return clause, [also, _saving_despite_outages(report, subject.candidate)]
+
+
+def _missing(subject: Subject) -> str:
+    """Return why a change has no verdict."""
+    report, name = subject.report, subject.candidate.name
     if not report.is_complete:
-        return Verdict(["No verdict yet."], Cell("no verdict", "doubtful"))
-    if status in _UNJUDGED or (status in {"worse", "trade-off"} and not report.rulings):
-        # Results of the first versions have a status, but no rulings.
-        return Verdict(stored, Cell(status, "bad"))
+        return "not all runs have finished"
     if any(ruling.blocks for ruling in report.rulings_of(name)):
-        text = f"Undecided: {counted(len(report.seeds), 'seed')} cannot rule out harm."
-        return Verdict([text], Cell("undecided", "doubtful"))
-    if report.coverage and report.coverage.gaps_of(name):
-        text = "Not evaluated: the effect of this change on capacity is not known."
-        return Verdict([text], Cell("not evaluated", "doubtful"))
-    if report.seeds and (report.review is None or report.review.stage == "runs"):
-        return _harmless(report, candidate)
-    return Verdict(stored, Cell("no harm", "good"))
+        return f"{counted(len(report.seeds), 'run')} cannot rule out harm"
+    gaps = report.coverage.gaps_of(name) if report.coverage else []
+    return gaps[0].reason if gaps else "the runs have no figures to compare"
 
 
 def _saving_despite_outages(report: ComparisonReport, candidate: CandidateReport) -> str:
@@ -161,47 +218,31 @@ def _saving_despite_outages(report: ComparisonReport, candidate: CandidateReport
     return f"It would save {_monthly(report, cost)}."
 
 
-def _harmless(report: ComparisonReport, candidate: CandidateReport) -> Verdict:
-    """Return the verdict with its worst side effect, and one sentence on what the change brings."""
-    # A rollout that waits for room is no news, and has its own line.
-    slower = {slow.message for slow in report.review.slowed if not slow.is_downtime} if report.review else set()
-    rulings = rulings_to_list(report.rulings_of(candidate.name, "price"))
-    subject = Subject(report, candidate)
-    worst = [ruling for ruling in rulings if ruling.text not in slower and subject.is_about(ruling)][:1]
-    text = "No harm found."
-    if worst:
-        text = f"No harm found, but it {worst[0].text}."
-    elif evictions := more_evictions(_difference(report, candidate, "evictions")):
-        text = f"No harm found, but it causes {evictions}."
-    return Verdict([text, _effect(subject)], Cell("no harm", "good"), worst)
-
-
 def _effect(subject: Subject) -> str:
     """Return the sentence on the cost or, if that stays, on what else the change does."""
     report, candidate = subject.report, subject.candidate
-    cost = _difference(report, candidate, parts.MONTHLY)
+    cost = subject.difference(parts.MONTHLY)
+    rebuilt = report.review.rebuilt_of(candidate.name) if report.review else None
+    later = sentence(later_cost(rebuilt)) if rebuilt and rebuilt.costs_more else ""
     if cost is not None and (cost.outcome != "no difference" or is_priced_rise(candidate, cost)):
         if parts.is_negligible(cost):
-            return "The cost is about the same."
-        if cost.median > 0:
-            return f"Costs {_monthly(report, cost)} more."
-        return f"{'May save' if _is_small_saving(report, cost) else 'Saves'} {_monthly(report, cost)}."
-    if no_effect := no_effect_sentence(subject):
-        return no_effect
-    for news in (subject.outcome(without="evictions"), requests_sentence(report, candidate), _gains(report, candidate)):
+            return later or "The cost is about the same."
+        verb = "May save" if _is_small_saving(report, cost) else "Saves"
+        now = f"Costs {_monthly(report, cost)} more" if cost.median > 0 else f"{verb} {_monthly(report, cost)}"
+        return f"{now} at first. {later}" if later else f"{now}."
+    for news in (
+        later,
+        subject.outcome(without="evictions"),
+        requests_sentence(report, candidate),
+        _gains(report, candidate),
+    ):
         if news:
             return news
-    rebuilt = report.review.rebuilt_of(candidate.name) if report.review else None
     if rebuilt and rebuilt.has_other_cost:
-        return "" if rebuilt.costs_more else "It costs less once pods and nodes are replaced."
+        return "It costs less once pods and nodes are replaced."
     if cost is None:
         return ""
     return "The cost does not clearly change." if cost.median else "The cost stays the same."
-
-
-def rulings_to_list(rulings: list[Ruling]) -> list[Ruling]:
-    """Return the rulings other than on cost and replicas, which an answer gives as figures."""
-    return [ruling for ruling in rulings if ruling.metric not in {*COSTS, FOOTPRINT}]
 
 
 def _gains(report: ComparisonReport, candidate: CandidateReport) -> str:

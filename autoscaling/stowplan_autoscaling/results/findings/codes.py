@@ -58,7 +58,6 @@ CODES: Final[Mapping[str, Code]] = {
         when="Pods of a workload were preempted, and their replacements stayed Pending.",
         title="{object} had {pods:pod} preempted",
         why=("the first was preempted by {by}, with a priority of {said}",),
-        fix=f"{room.OUTRANK}. Pods older than a default PriorityClass get it only when recreated",
         traits=Trait.WAITED,
         fault=faults.NO_NODE,
     ),

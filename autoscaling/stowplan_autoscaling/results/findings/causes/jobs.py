@@ -14,7 +14,6 @@ from stowplan_autoscaling.loading.job_groups import runs_by_group
 
 from .cause import Cause, Fix
 from .resources import OOM, RAISE_REQUEST
-from .room import OUTRANK
 from .traits import Trait
 
 _ANNOTATIONS: Final = "spec.template.metadata.annotations"
@@ -53,7 +52,7 @@ KILLS: Final = {
         fix=Fix("annotate the pods so that the node autoscaler does not evict them", _protect),
         title=_KILLED + " got evicted from a drained node",
     ),
-    "preemption": Cause(fix=OUTRANK, title=_KILLED + " got preempted"),
+    "preemption": Cause(title=_KILLED + " got preempted"),
     "node-lost": Cause(title=_KILLED + " went down with a failed or reclaimed node"),
     "deletion": Cause(title=_KILLED + " got deleted with a node that was removed or tainted"),
     "node-pressure": Cause(

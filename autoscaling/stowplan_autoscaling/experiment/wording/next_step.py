@@ -1,0 +1,85 @@
+"""Choose the one step that ends the answer about a change."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from stowplan_autoscaling.answers.blocks import Paragraph
+from stowplan_autoscaling.answers.clauses import sentence
+from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.spec.errors import some_of
+
+from .effect import moves_to_spot, untested_setting
+from .growth import multiplies_load
+from .payback import measured_saving
+from .repeating import Asked
+from .subject import Subject
+from .verdict import Outcome, Verdict, outcome_of
+
+_ENOUGH_SEEDS: Final = 8
+
+
+def next_step(report: ComparisonReport, verdict: Verdict, asked: Asked, corrected: str) -> Paragraph:
+    """Return the last line of the answer. `corrected` is the command that plans the change with the first edit."""
+    text, command = _step(report, verdict, asked, corrected)
+    return Paragraph(sentence(f"Next: {text}"), is_apart=True, command=command)
+
+
+def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, corrected: str) -> tuple[str, str]:
+    subjects = [Subject(report, candidate) for candidate in report.candidates if not candidate.is_baseline]
+    undo = report.review.undo if report.review else None
+    if not report.is_complete:
+        return "run the same command again, which resumes", ""
+    if undo and len(subjects) == 1 and (measured_saving(report, undo) or 0) > 0:
+        return "keep the change, and do not apply its undo", ""
+    # A multiplied load is a question, and nothing that anybody applies.
+    is_load = any(multiplies_load(report, subject.candidate) for subject in subjects)
+    best = [subject for subject in subjects if len(subjects) == 1 or subject.candidate.name == verdict.chosen]
+    outcomes = {outcome_of(subject) for subject in best or subjects}
+    if Outcome.HARM in outcomes and (best or is_load):
+        if corrected:
+            start = "plan it" if is_load else "do not apply it as it is. Plan it"
+            return f"{start} again with the edit of the first finding", corrected
+        return ("lift the first limit" if is_load else "do not apply it. Correct the change") + ", and plan again", ""
+    if Outcome.NOT_EVALUATED in outcomes:
+        return _to_evaluate(report, asked)
+    if is_load:
+        return "plan a higher load, to find the first limit", ""
+    if not best:
+        return "keep the cluster as it is, or plan other values", ""
+    return _to_apply(best[0], asked, is_alone=len(subjects) == 1)
+
+
+def _to_evaluate(report: ComparisonReport, asked: Asked) -> tuple[str, str]:
+    if any(ruling.blocks and ruling.kind == "undecided" for ruling in report.rulings):
+        seeds = str(max(2 * len(report.seeds), _ENOUGH_SEEDS))
+        return f"plan again with --seeds {seeds}, since more runs may settle this", asked.command(
+            "plan", "--seeds", seeds
+        )
+    gaps = [gap for gap in report.coverage.gaps if gap.candidates] if report.coverage else []
+    if gaps and gaps[0].remedy:
+        return gaps[0].remedy, ""
+    return "try this change on a test cluster, since this answer cannot tell what it does", ""
+
+
+def _drill(step: str, name: str, asked: Asked) -> tuple[str, str]:
+    command = asked.command("drill", name)
+    return step if command else f"{step} with `stowplan drill {name}`", command
+
+
+def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, str]:
+    report, name = subject.report, subject.candidate.name
+    if report.review is not None and not report.seeds and not report.review.diff_of(name):
+        return "there is nothing to apply", ""
+    if is_alone and (test := untested_setting(subject)):
+        return _drill(test.step, test.drill, asked) if test.drill else (test.step, "")
+    if is_alone and moves_to_spot(subject):
+        return _drill("rehearse an interruption of the spot nodes", "spot", asked)
+    start = "if you accept that, apply" if outcome_of(subject) is Outcome.CAUTION else "apply"
+    patches = asked.patches.get(name)
+    if patches is None:
+        what = some_of(asked.files, 2) if asked.files else "it" if is_alone else "the best one"
+        return f"{start} {what}. Its undo is in {asked.undo}" if asked.undo else f"{start} {what}", ""
+    if asked.files:
+        return f"{start} {some_of(asked.files, 2)}, and then the patches in {patches.folder}", ""
+    return f"{start} the patches in {patches.folder}. Their undo is in {patches.undo}", patches.command

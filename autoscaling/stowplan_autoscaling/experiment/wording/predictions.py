@@ -1,0 +1,96 @@
+"""Say what a ruling predicts, as a clause that can stand alone or follow "Harm:" or "Caution:"."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from stowplan_autoscaling.experiment.comparison import ComparisonReport, Ruling
+from stowplan_autoscaling.experiment.judging.outcomes import COSTS, FOOTPRINT, NOT_RUNNING
+from stowplan_autoscaling.results.findings.templates import named
+from stowplan_autoscaling.results.review import Check, StaticFinding
+from stowplan_autoscaling.spec.measures import family_of
+
+from . import amount, counted, seconds
+
+SHORTAGES: Final = ("capacityWait", NOT_RUNNING)
+"""The metrics of missing pods."""
+_MINUTE: Final = 60
+_HOUR: Final = 3600
+_OF_CHECKS: Final[dict[Check, str]] = {
+    "fit": "pods of {} would find no node",
+    "admission": "pods of {} would be refused",
+    "eviction": "{} would block the drain of a node",
+    "reference": "the change would break {}",
+    "apply": "the API server would refuse the change of {}",
+    "rollout": "{} could not finish a rollout",
+    "rebuilt": "{} would lack pods once pods and nodes are replaced",
+}
+
+
+def rulings_to_list(rulings: Sequence[Ruling]) -> list[Ruling]:
+    """Return the rulings other than on cost and replicas, which an answer gives as figures."""
+    return [ruling for ruling in rulings if ruling.metric not in {*COSTS, FOOTPRINT}]
+
+
+def measured_harms(report: ComparisonReport, name: str) -> list[Ruling]:
+    """Return a candidate's harms that no failed check states. A total only repeats what its workloads say."""
+    failed = {check.check for check in failed_checks(report, name)}
+    harms = [harm for harm in rulings_to_list(report.rulings_of(name, "harm")) if harm.check not in failed]
+    by_workload = {family_of(harm.metric) for harm in harms if harm.workload and harm.metric}
+    own = [harm for harm in harms if harm.workload or family_of(harm.metric) not in by_workload]
+    # Missing pods are the easiest harm to picture, and cause most others.
+    return sorted(dict.fromkeys(own), key=lambda harm: (not harm.workload, family_of(harm.metric) not in SHORTAGES))
+
+
+def failed_checks(report: ComparisonReport, name: str) -> list[StaticFinding]:
+    """Return the static checks that a candidate fails."""
+    return [check for check in report.review.findings if check.candidate == name] if report.review else []
+
+
+def check_prediction(check: StaticFinding) -> str:
+    """Return who lacks what because of a failed check. Its card has the particulars."""
+    if check.is_downtime:
+        return f"{check.workload} would be down at times"
+    return _OF_CHECKS[check.check].format(named([check.workload]))
+
+
+def prediction(report: ComparisonReport, ruling: Ruling, *, lasts: bool = True) -> str:
+    """Return what would happen with the change. Unless it `lasts`, the length of the run does not matter."""
+    if ruling.title:
+        return ruling.title
+    metric = next((metric for metric in report.metrics if metric.name == ruling.metric), None)
+    if metric is None or ruling.before is None or ruling.after is None or ruling.kind == "undecided":
+        return f"the change {ruling.text}"
+    before, after, workload = ruling.before, ruling.after, ruling.workload
+    old, new = amount(before, metric.unit), amount(after, metric.unit)
+    time = _part_of(after, report.duration) if lasts else seconds(after)
+    match family_of(ruling.metric) if workload else "":
+        case "capacityWait":
+            clause = f"{workload} would have too few replicas for {time}"
+        case "notRunning":
+            clause = f"{workload} would lack pods for {seconds(after * _HOUR)}, summed over those pods"
+            old = seconds(before * _HOUR)
+        case "downtime":
+            clause = f"{workload} would be down for {time}"
+        case "oomKills":
+            clause = f"{workload} would be OOM-killed {counted(max(round(after), 1), 'time')}"
+        case "unserved":
+            clause = f"{workload} would drop {new} of its load"
+        case _:
+            return f"the change would {'raise' if after > before else 'cut'} {metric.title} from {old} to {new}"
+    return f"{clause} ({old} without the change)" if before else clause
+
+
+def in_words(duration: float) -> str:
+    """Return the length of a run, such as "90 minutes" or "24 hours"."""
+    if duration < 2 * _HOUR:
+        return counted(max(round(duration / _MINUTE), 1), "minute")
+    return counted(round(duration / _HOUR), "hour")
+
+
+def _part_of(part: float, whole: float) -> str:
+    """Return a time within a run, such as "42 of 90 minutes" or "20 s in 24 hours"."""
+    if 2 * _MINUTE <= part <= whole < 2 * _HOUR:
+        return f"{round(part / _MINUTE)} of {in_words(whole)}"
+    return f"{seconds(part)} in {in_words(whole)}" if part <= whole else seconds(part)

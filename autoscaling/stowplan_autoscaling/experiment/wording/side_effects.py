@@ -1,0 +1,87 @@
+"""Sort what a change makes worse, without harm, into what lasts and what ends once pods and nodes are replaced."""
+
+from __future__ import annotations
+
+from math import ceil
+from typing import Final, NamedTuple
+
+from stowplan_autoscaling.answers.clauses import sentence
+from stowplan_autoscaling.experiment.comparison import Ruling
+from stowplan_autoscaling.results.review import REBUILT
+from stowplan_autoscaling.spec.measures import family_of
+
+from . import counted, money
+from .predictions import in_words, prediction, rulings_to_list
+from .subject import Subject
+
+_OF_EVICTIONS: Final = frozenset({"downtime", "unserved", "capacityWait", "workRepeated"})
+"""An eviction can cause these, so they end when the evictions do."""
+_NOTABLE_SPEND: Final = 0.01
+
+
+class SideEffect(NamedTuple):
+    """Something that gets worse without being harm."""
+
+    clause: str
+    lasts: bool = True
+    why: tuple[str, ...] = ()
+
+    @property
+    def text(self) -> str:
+        """Return it as sentences."""
+        return sentence(self.clause, *self.why)
+
+
+def side_effects(subject: Subject) -> list[SideEffect]:
+    """Return the side effects of a change, the worst first. Its cost is none of them."""
+    report = subject.report
+    rulings = [
+        ruling
+        for ruling in rulings_to_list(report.rulings_of(subject.candidate.name, "price"))
+        if ruling.workload or ruling.check != REBUILT
+    ]
+    rulings.sort(key=lambda ruling: not subject.is_about(ruling))
+    ruled = []
+    for ruling in rulings:
+        lasts = _lasts(subject, ruling)
+        ruled.append(SideEffect(prediction(report, ruling, lasts=lasts), lasts, ruling.why))
+    return list(dict.fromkeys(filter(None, [_unused_commitment(subject), *ruled, more_evictions(subject)])))
+
+
+def more_evictions(subject: Subject) -> SideEffect | None:
+    """Return the evictions that a change adds, if they are beyond noise."""
+    evictions = subject.difference("evictions")
+    if evictions is None or evictions.is_noise or evictions.median <= evictions.tolerance:
+        return None
+    later, count = _later_evictions(subject), counted(ceil(evictions.median), "more eviction")
+    if later is not None and sum(later.values()) <= subject.baseline.metrics["evictions"].high:
+        return SideEffect(f"the change would cause about {count}", lasts=False)
+    return SideEffect(f"the change would cause about {count} in {in_words(subject.report.duration)}")
+
+
+def _lasts(subject: Subject, ruling: Ruling) -> bool:
+    review = subject.report.review
+    if review and ruling.check == "rollout":
+        # A rollout that waits for room keeps its pods, but one that stops them all does so at every release.
+        return any(slow.is_downtime for slow in review.slowed if slow.message == ruling.text)
+    later, transition = _later_evictions(subject), subject.candidate.transition
+    if later is None or transition is None or family_of(ruling.metric) not in _OF_EVICTIONS:
+        return True
+    if not ruling.workload:
+        return bool(later) or not transition.evictions
+    return ruling.workload in later or ruling.workload not in transition.evictions
+
+
+def _later_evictions(subject: Subject) -> dict[str, int] | None:
+    """Return the evictions that are no part of the change's transition, or None if no transition evicts a pod."""
+    transition = subject.candidate.transition
+    return transition.later_evictions if transition and transition.evictions else None
+
+
+def _unused_commitment(subject: Subject) -> SideEffect | None:
+    cost = subject.baseline.metrics.get("costPerMonth")
+    unused = subject.candidate.unused_commitment - subject.baseline.unused_commitment
+    if cost is None or unused < max(_NOTABLE_SPEND * cost.median, 1):
+        return None
+    more = "another " if subject.baseline.unused_commitment else ""
+    return SideEffect(f"{more}{money(unused, subject.report.currency)} a month of your committed spend would go unused")
