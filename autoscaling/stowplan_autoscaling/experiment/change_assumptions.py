@@ -20,6 +20,7 @@ from stowplan_autoscaling.spec.group_edits import GroupEdit
 from stowplan_scheduler.config import default_configuration
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
+from .monthly.conditions import outdated_nodes
 from .monthly.weekdays import days_seen
 from .wording import share_of
 
@@ -54,6 +55,7 @@ def change_assumptions(
             *_spot(
                 loaded, *({metric: each.median for metric, each in bands[who].items()} for who in (plan.baseline, name))
             ),
+            *_zones(plan.first, loaded),
             *_addresses(plan.first, loaded),
             *_processors(*(_cost_by_processor(plan.loaded[who], runs[who]) for who in (plan.baseline, name))),
             *_of_workloads(change, loaded),
@@ -178,6 +180,18 @@ def _spot(loaded: LoadedSimulation, before: Mapping[str, float], after: Mapping[
             "spot-interruptions",
             f"spot instances make up {share_of(share)} of the cost, and the run has no interruptions",
             remedy="set spec.provider.spot.interruptionsPerHour, or lose them with `stowplan drill`",
+        )
+
+
+def _zones(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Note]:
+    """Yield an assumption if Karpenter replaces nodes in several zones, and a pool leaves the zone to the cloud."""
+    if after.spec.supply.karpenter is None:
+        return
+    replaced = outdated_nodes(after) - outdated_nodes(before)
+    zones = {offer.zone for pool in after.pools for name, (_, offer) in pool.given.items() if name in replaced}
+    if len(zones) > 1 and any(len(pool.spec.zones) > 1 and not pool.is_deleted for pool in after.pools):
+        yield note(
+            "zones", "the new nodes are assumed to be spread over the zones as today's are, though the cloud chooses"
         )
 
 

@@ -78,12 +78,13 @@ def lost_daemons(old: RebuiltCluster, new: RebuiltCluster, stopped: Collection[s
         nodes, left = counted(len(losses), "node"), len(successions) - len(without)
         causes = (_edit_of_pool(pod, loss.old[0], loss.new, old_pools) for loss in losses)
         if cause := next(filter(None, causes), None):
-            symptom = f"{name} no longer runs on {nodes} once they are replaced"
+            symptom = f"{name} would no longer run on {nodes} once they are replaced"
             found.harms.append(failed_check(after.candidate, "rebuilt", name, cause, symptom))
         else:
-            symptom = f"takes {name} off {nodes}, and leaves it on {counted(left, 'node') if left else 'none'}"
             cause = Constraint("daemon-leaves", said=some_of(sorted({_place(loss.new) for loss in losses})))
-            found.side_effects.append(failed_check(after.candidate, "fit", name, cause, symptom))
+            finding = failed_check(after.candidate, "fit", name, cause, f"takes {name} off {nodes}")
+            title = f"{name} would run on {counted(left, 'node') if left else 'no node'}, and no longer on {nodes}"
+            found.side_effects.append(replace(finding, title=title))
     return found
 
 

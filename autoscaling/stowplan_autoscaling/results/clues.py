@@ -92,7 +92,8 @@ class Clues:
         if row.nodes < 0 and row.reason in {"Underutilized", "Drifted"} and row.pods:
             self.disruptions.append(row)
         if row.nodes < 0 and row.loop in _DRAINED_FOR:
-            self.drained_for[row.message.rpartition(" ")[2]] = _DRAINED_FOR[row.loop]
+            cause = "deleted-pool" if row.reason == "NodePoolDeleted" else _DRAINED_FOR[row.loop]
+            self.drained_for[row.message.rpartition(" ")[2]] = cause
 
     def take_failures(self, demand: str, begin: float, end: float, requests: float) -> None:
         """So many requests failed between two samples."""

@@ -9,9 +9,10 @@ from stowplan_autoscaling.changes.effects import changes_between
 from stowplan_autoscaling.cosim.assembly import Assembly
 from stowplan_autoscaling.cosim.observers.loop_reports import loop_reports
 from stowplan_autoscaling.cosim.stripping import stripped
-from stowplan_autoscaling.experiment import plan_of
+from stowplan_autoscaling.experiment import compare, plan_of
 from stowplan_autoscaling.experiment.rebuilt_check import rebuilt_findings
 from stowplan_autoscaling.experiment.rollout_check import Releases
+from stowplan_autoscaling.experiment.runner import InProcess
 from stowplan_autoscaling.experiment.static_checks import static_findings
 from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.loading.owners import put
@@ -126,6 +127,20 @@ def test_a_deleted_pool_drains_all_nodes_at_once_whatever_its_budgets_say(tmp_pa
     assert [machine.is_leaving for machine in replayed(after, SECOND) if machine.pool.name == "default"] == [True] * 3
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("has_budget", [False, True])
+def test_only_a_budget_keeps_a_workload_up_while_its_pool_is_replaced(tmp_path, has_budget):
+    cluster = Cluster(3, karpenter=["on-demand"]).deployment("web", 3, cpu="3")
+    if has_budget:
+        cluster.budget("web", maxUnavailable=1)
+    candidates = [{"name": "current"}, {"name": "proposed", "objects": [node_pool(cluster, "next")], "delete": DELETED}]
+    source = cluster.write(tmp_path, recording={}, candidates=candidates, duration="20m")
+    report = compare(plan_of(source, seeds=1), str(tmp_path / "out"), InProcess())
+    assert any(ruling.blocks for ruling in report.rulings) != has_budget
+    assert ("deleted-pool" in [finding.cause for finding in report.candidates[1].findings]) != has_budget
+    assert "zones" in [note.code for note in report.notes]
+
+
 def test_a_deletion_is_not_evaluated_where_karpenter_does_not_run(tmp_path):
     _, after = sides(tmp_path, full_pool(), delete=DELETED, spec={"supply": {"none": {}}})
     assert "deletion-not-simulated" in [gap.code for gap in after.gaps]
@@ -193,7 +208,7 @@ def test_a_narrower_selector_of_the_daemon_itself_is_a_side_effect(tmp_path):
     patch = {"target": target, "patch": {"spec": {"template": {"spec": {"nodeSelector": {ZONE: "a"}}}}}}
     found = rebuilt(*sides(tmp_path, with_daemon(), patches=[patch]))
     assert (found.hanging, [finding.cause for finding in found.slowed]) == ([], ["daemon-leaves"])
-    assert "2 nodes" in found.slowed[0].message
+    assert found.slowed[0].title == "DaemonSet shop/logs would run on 1 node, and no longer on 2 nodes"
 
 
 def test_a_deleted_daemon_loses_nothing(tmp_path):

@@ -23,7 +23,7 @@ REASONS: Final = {
     ),
     "daemon-label": Cause(
         "it selects nodes by the label {said}, which the change alters in pool {by}",
-        f"keep that label, or change its selector too. If this is meant, {_IF_MEANT}",
+        f"change its selector too. If this is meant, {_IF_MEANT}",
     ),
     "daemon-untolerated": Cause(
         "it does not tolerate the new taint {said} of pool {by}",

@@ -189,6 +189,11 @@ OUTAGES: Final = {
     "static-pool": Cause(
         "its static NodePool got fewer replicas, which drained its last ready pod", PROTECT, traits=Trait.PLANNED
     ),
+    "deleted-pool": Cause(
+        "the deletion of its NodePool drained all nodes at once, which ignores the pool's disruption budgets",
+        PROTECT,
+        traits=Trait.PLANNED,
+    ),
     "spot-interruption": Cause(
         "a spot interruption took its last ready pod", _ON_DEMAND, traits=Trait.CHURN | Trait.BY_CHANCE | Trait.PLANNED
     ),
