@@ -12,7 +12,9 @@ import yaml
 from gitops.helm import DEPLOY, REPOSITORY
 from stowplan_autoscaling.edits.component import components_of
 from stowplan_autoscaling.edits.edit import ObjectEdit
+from stowplan_autoscaling.edits.fields import with_field
 from stowplan_autoscaling.edits.folders import replace_components
+from stowplan_autoscaling.edits.helm_releases import releases_file
 from support.programs import program
 from support.tuning import deployment
 
@@ -20,6 +22,7 @@ pytestmark = pytest.mark.slow
 
 ACTION = DEPLOY / "github-action/adopt"
 BRANCH = "stowplan/advice"
+HELM_LABELS = {"app.kubernetes.io/managed-by": "Helm", "chart": "cart-1.0.0"}
 GH = """
 import json, os, sys
 endpoint, arguments, path = sys.argv[2], sys.argv[3:], os.environ["PULLS"]
@@ -43,7 +46,7 @@ import os, shutil, sys
 from pathlib import Path
 from stowplan_autoscaling.edits.component import Components
 from stowplan_autoscaling.edits.folders import files_of
-from stowplan_operator.cli.merge_into import merge_advice
+from stowplan_operator.cli.merge_into import checked_targets, log_merge, merge_advice
 options = dict(word.split("=", 1) for word in sys.argv if "=" in word)
 if sys.argv[1] == "plan":
     print("The check.", open(options["--base"]).read(), "becomes", open(options["--file"]).read())
@@ -51,7 +54,8 @@ if sys.argv[1] == "plan":
 assert sys.argv[1:3] == ["report", "nightly"]
 shutil.copytree(os.environ["ADVICE"], options["--results"])
 advice = Components(*(files_of(Path(options["--results"], name)) for name in ("patches", "undo")))
-merge_advice(advice, options["--merge-into"], written=[], uses_stderr=False)
+targets = [word.partition("=")[2] for word in sys.argv if word.startswith("--merge-into=")]
+log_merge(merge_advice(advice, checked_targets({"merge_into": targets}, None), options["--save-edited"]), details=True)
 """
 
 
@@ -102,6 +106,7 @@ class Remote:
         given |= {"token": "t", "overlay": "prod", "folder": "prod/advice", **inputs}
         values = {f"${{{{ inputs.{name} }}}}": value for name, value in given.items()}
         step = action["runs"]["steps"][-1]
+        programs = [str(Path(program(name)).parent) for name in ("kubectl", "helm")]
         environment = {
             **self.environment,
             **{name: values.get(text, "") for name, text in step["env"].items()},
@@ -113,7 +118,7 @@ class Remote:
             "RUNNER_TEMP": str(self.root),
             "KUBECONFIG": os.devnull,
             "PULLS": str(self.root / "pulls.json"),
-            "PATH": os.pathsep.join([str(self.root), str(Path(program("kubectl")).parent), os.environ["PATH"]]),
+            "PATH": os.pathsep.join([str(self.root), *programs, os.environ["PATH"]]),
             **environment,
         }
         done = subprocess.run(
@@ -126,8 +131,9 @@ class Remote:
         advice = self.root / f"advice-{self.clones}"
         advice.mkdir()
         if requests:
-            edit = ObjectEdit("", deployment(name), deployment(name, **requests))
-            components = components_of([edit], [], [])
+            edits = [ObjectEdit("", deployment(own), deployment(own, **requests)) for own in name.split()]
+            components = components_of(edits, [], [])
+            components.undo.update(releases_file([with_field(edits[-1].old, ("metadata", "labels"), HELM_LABELS)], ""))
             components.patches["README.md"] = b"Saves 280 USD.\n"
             replace_components(str(advice), {"": components})
         environment = {"STOWPLAN": str(self.root / "stand-in"), "ADVICE": str(advice), "CHECK": str(check)}
@@ -182,7 +188,25 @@ def test_the_advice_edits_the_users_own_file_and_only_the_check_states_a_saving(
     assert "\ufeff" not in pull["body"]
 
 
-@pytest.mark.parametrize("inputs", [{"branch": "main"}, {"branch": "a..b"}, {"folder": "absent"}])
+def test_one_pull_request_edits_an_overlay_and_a_values_file(tmp_path):
+    remote = Remote(tmp_path, [deployment("web")])
+    chart = {
+        "cart/Chart.yaml": "apiVersion: v2\nname: cart\nversion: 1.0.0\n",
+        "cart/templates/cart.yaml": yaml.safe_dump(deployment("cart", cpu="CPU")).replace("CPU", "{{ .Values.cpu }}"),
+        "cart/values-prod.yaml": "cpu: 500m\n",
+    }
+    remote.commit(chart, "main")
+    inputs = {"overlay": "prod\ncart/values-prod.yaml\n", "folder": ""}
+    assert remote.review(name="web cart", inputs=inputs, cpu="200m") == (0, ["open"])
+    changed = ["cart/.values-prod.stowplan-merged", "cart/values-prod.yaml", "prod/.stowplan-merged", "prod/apps.yaml"]
+    assert remote.git("diff", "--name-only", "main", BRANCH).split() == changed
+    (pull,) = json.loads((tmp_path / "pulls.json").read_text())
+    assert pull["body"].partition("becomes")[2].count("cpu: 200m") == 2
+
+
+@pytest.mark.parametrize(
+    "inputs", [{"branch": "main"}, {"branch": "a..b"}, {"folder": "absent"}, {"overlay": "prod\nx"}]
+)
 def test_unusable_inputs_fail_before_anything_runs(tmp_path, inputs):
     done, pulls = Remote(tmp_path, [deployment("web")]).night({}, **inputs)
     assert (done.returncode, pulls, done.stdout.startswith("::error::")) == (2, [], True)

@@ -126,7 +126,7 @@ def test_an_annotation_starts_one_run_and_its_event_says_that_the_advice_is_not_
 
 def test_the_advice_is_merged_into_a_repository(site):
     folder = site.folder / "repository/advice"
-    for said in ("is a new component", "merged: nothing"):
+    for said in ("is a new component", "Nothing was edited"):
         done = fetch_report(site.bench.plane.kubeconfig, "nightly", f"--merge-into={folder}")
         assert done.exit_code == 0, done.stderr
         assert said in done.stderr, done.stderr

@@ -71,17 +71,17 @@ def files_of(folder: Path) -> dict[str, bytes]:
     return {path.name: path.read_bytes() for path in sorted(_files_in(folder))}
 
 
-def write_together(folder: Path, files: Mapping[str, bytes]) -> None:
-    """Write all files, or leave the folder as it was. Raises OSError."""
+def write_together(files: Mapping[Path, bytes]) -> None:
+    """Write all files, or leave them and their folders as they were. Raises OSError."""
     with ExitStack() as rollback:
-        for parent in reversed([folder, *folder.parents]):
+        for parent in sorted({parent for file in files for parent in file.parents}):
             if not parent.exists():
                 parent.mkdir()
                 rollback.callback(parent.rmdir)
         # A full disk shows while the drafts are written, before any file is replaced.
         drafts = {}
-        for name, data in files.items():
-            file = (folder / name).resolve()
+        for path, data in files.items():
+            file = path.resolve()
             draft = drafts[file] = file.with_name(f".{file.name}.part")
             rollback.callback(draft.unlink, missing_ok=True)
             draft.write_bytes(data)

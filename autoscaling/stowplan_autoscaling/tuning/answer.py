@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -45,38 +46,17 @@ def provisional_answer(report: TuningReport) -> Answer:
 def answer_of(report: TuningReport, command: str = "stowplan tune", *, offers_merge: bool = False) -> Answer:
     """Return the result, the changes, and then the notes.
 
-    `command` checks what a quick search did not. With `offers_merge`, the next step is its --merge-into.
+    With `offers_merge`, the next step is `command` with --merge-into.
     """
     report = RealNames(report.rollouts).view(report)
-    repairs = [_repair(report, change) for change in report.changes if change.is_repair]
-    savings = [
-        [Cell(change.subject), Cell(change.text), Cell(change.reason)]
-        for change in report.changes
-        if not change.is_repair
-    ]
     blocks: list[Block] = [
         _headline(report),
-        Paragraph(_about_cost(report), is_apart=True),
-        Listing("Repairs", repairs, most=_CHANGES, least=2),
+        Paragraph(about_cost(report), is_apart=True),
+        repairs_of(report),
         _requests(report),
         _autoscalers(report),
         Listing("Other changes", _other_changes(report), most=_CHANGES, least=_NOTES),
-        Listing("Side effects", report.side_effects),
-    ]
-    for title, items in notes(report):
-        if title == COVERAGE:
-            has_doubts = report.coverage and (report.coverage.gaps or report.coverage.warnings)
-            blocks.append(Listing(title, items, is_folded=not has_doubts))
-        elif title == LEFT_ALONE:
-            blocks.append(Listing(title, items, most=_CHANGES, least=_NOTES))
-        else:
-            # What the patches need from the user is never cut.
-            blocks.append(Listing(title, items, most={BY_HAND: None, ELSEWHERE: _CHANGES}.get(title, _NOTES)))
-    doubts = _doubts(report, command)
-    blocks += [
-        Listing("Not certain", [*doubts, *report.caveats], most=len(doubts) + 1, least=max(len(doubts), 1)),
-        Table("Reasons for the savings", _REASONS, savings, is_folded=True),
-        Listing("Evidence", _evidence(report), is_folded=True),
+        *remarks_of(report),
         _next_step(report, command if offers_merge else ""),
     ]
     title = "tuning advice" if report.name == WRITTEN_NAME else f"tuning {report.name}"
@@ -87,12 +67,44 @@ def answer_of(report: TuningReport, command: str = "stowplan tune", *, offers_me
     return Answer(title, blocks, lines=_LINES)
 
 
+def repairs_of(report: TuningReport) -> Listing:
+    """Return why each repaired workload needs its repair."""
+    repairs = [_repair(report, change) for change in report.changes if change.is_repair]
+    return Listing("Repairs", repairs, most=_CHANGES, least=2)
+
+
+def remarks_of(report: TuningReport, more_doubts: Sequence[str] = ()) -> list[Block]:
+    """Return what follows the changes: side effects, what is left alone, doubts, and the folded reasons."""
+    blocks: list[Block] = [Listing("Side effects", report.side_effects)]
+    for title, items in notes(report):
+        if title == COVERAGE:
+            has_doubts = report.coverage and (report.coverage.gaps or report.coverage.warnings)
+            blocks.append(Listing(title, items, is_folded=not has_doubts))
+        elif title == LEFT_ALONE:
+            blocks.append(Listing(title, items, most=_CHANGES, least=_NOTES))
+        else:
+            # What the patches need from the user is never cut.
+            blocks.append(Listing(title, items, most={BY_HAND: None, ELSEWHERE: _CHANGES}.get(title, _NOTES)))
+    doubts = [*more_doubts, *_doubts(report)]
+    savings = [
+        [Cell(change.subject), Cell(change.text), Cell(change.reason)]
+        for change in report.changes
+        if not change.is_repair
+    ]
+    return [
+        *blocks,
+        Listing("Not certain", [*doubts, *report.caveats], most=len(doubts) + 1, least=max(len(doubts), 1)),
+        Table("Reasons for the savings", _REASONS, savings, is_folded=True),
+        Listing("Evidence", _evidence(report), is_folded=True),
+    ]
+
+
 def _headline(report: TuningReport) -> Paragraph:
     # A report of an earlier release may have only its summary.
     return Paragraph(report.headline or report.summary, "headline")
 
 
-def _doubts(report: TuningReport, command: str) -> list[str]:
+def _doubts(report: TuningReport) -> list[str]:
     """Return what could change the decision to adopt the advice."""
     lines = [report.notice] if report.headline else []
     if report.backtest and is_poor(report.backtest):
@@ -102,11 +114,13 @@ def _doubts(report: TuningReport, command: str) -> list[str]:
             lines.append("The new HPA settings were not tested for a lost node.")
         *others, last = report.unchecked
         what = "them, and what is left out" if report.left_out else "them"
-        lines.append(sentence(f"{', '.join(others)} and {last} were not checked", f"`{command}` checks {what}"))
+        lines.append(
+            sentence(f"{', '.join(others)} and {last} were not checked", f"without --quick, tune checks {what}")
+        )
     return [line for line in lines if line]
 
 
-def _about_cost(report: TuningReport) -> str:
+def about_cost(report: TuningReport) -> str:
     """Return why the headline has no saving, and what the repairs cost."""
     clauses = [report.cost_basis] if report.saving is None else []
     if report.repair_cost is not None and report.repair_cost > 0:
@@ -128,8 +142,8 @@ def _next_step(report: TuningReport, command: str) -> Paragraph:
         return Paragraph(resume, is_apart=True)
     if not command:
         return Paragraph("")
-    command += " --quick --merge-into FOLDER" if report.is_quick else " --merge-into FOLDER"
-    return Paragraph(f"Next: write the advice into the folder of your manifests: `{command}`", is_apart=True)
+    command += " --quick --merge-into PATH" if report.is_quick else " --merge-into PATH"
+    return Paragraph("Next: write the advice into your manifests or Helm values.", is_apart=True, command=command)
 
 
 def _repair(report: TuningReport, change: ChangeReport) -> str:

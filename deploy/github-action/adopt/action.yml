@@ -1,11 +1,11 @@
 name: Stowplan advice
-description: Writes Stowplan's advice into your manifests, checks the rendered result, and keeps one pull request open.
+description: Writes Stowplan's advice into your manifests and Helm values, checks the rendered result, and keeps one pull request open.
 inputs:
   overlay:
-    description: The directory that is deployed to the cluster, with a kustomization or with plain manifests.
+    description: What is deployed to the cluster, one per line. Each is an overlay, a folder of plain manifests or a Helm values file.
     required: true
   folder:
-    description: A component that the overlay lists, and that gets the advice as patches. Empty edits the overlay itself.
+    description: A component that the one overlay lists, and that gets the advice as patches. Empty edits the overlay itself.
     default: ""
   review:
     description: The name of the operator's review, such as nightly, whose advice is fetched. Empty runs stowplan tune --quick.
@@ -14,7 +14,7 @@ inputs:
     description: Arguments that say where the cluster and its history are, one per line. Both tune and plan get them.
     default: ""
   advice-args:
-    description: More arguments of stowplan tune, or with review of stowplan report, one per line, as in --only=shop.
+    description: More arguments of stowplan tune, or with review of stowplan report, one per line, as in --only=shop or --helm-chart=charts/web.
     default: ""
   fail-on:
     description: The results of the check that fail the step and keep the advice out of the pull request, as for --fail-on.

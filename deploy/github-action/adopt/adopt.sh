@@ -18,17 +18,28 @@ lines_of() {
 }
 cluster=()
 more=()
+targets=()
 lines_of cluster "$ARGS"
 lines_of more "$ADVICE_ARGS"
+lines_of targets "$OVERLAY"
 
 base=$(git symbolic-ref --quiet --short HEAD) || fail "check out the branch that the pull request is for"
 if [[ $BRANCH == "$base" ]] || ! git check-ref-format "refs/heads/$BRANCH"; then
   fail "branch must be the name of a branch other than $base"
 fi
-FOLDER=${FOLDER:-$OVERLAY}
-if [[ ! -d $OVERLAY || ! -d $FOLDER ]]; then
-  fail "overlay must name an existing overlay or folder of manifests, and folder, if you give it, an existing component"
+((${#targets[@]})) || fail "overlay must name an overlay, a folder of manifests or a values file"
+for target in "${targets[@]}"; do
+  [[ -e $target ]] || fail "overlay names $target, which does not exist"
+done
+if [[ -n $FOLDER ]]; then
+  if ((${#targets[@]} > 1)) || [[ ! -d ${targets[0]} || ! -d $FOLDER ]]; then
+    fail "folder must name an existing component, and overlay the one overlay that lists it"
+  fi
+  OVERLAY=${targets[0]}
+  targets=("$FOLDER")
 fi
+named=${targets[0]}
+if ((${#targets[@]} > 1)); then named+=" and $((${#targets[@]} - 1)) more"; fi
 
 # Without GH_HOST, gh would send the token to github.com.
 export GH_HOST=${GITHUB_SERVER_URL#*://}
@@ -36,7 +47,7 @@ if [[ $GH_HOST != github.com && $GH_HOST != *.ghe.com ]]; then export GH_ENTERPR
 export GIT_AUTHOR_NAME=Stowplan GIT_AUTHOR_EMAIL=stowplan@example.invalid
 export GIT_COMMITTER_NAME=$GIT_AUTHOR_NAME GIT_COMMITTER_EMAIL=$GIT_AUTHOR_EMAIL
 pulls="repos/$GITHUB_REPOSITORY/pulls"
-title="Adopt Stowplan's advice in $FOLDER"
+title="Adopt Stowplan's advice in $named"
 work=$(mktemp -d "$RUNNER_TEMP/stowplan-advice.XXXXXX")
 
 open=$(gh api "$pulls" --method GET --raw-field state=open --raw-field "base=$base" \
@@ -58,50 +69,53 @@ withdraw() {
   exit 0
 }
 
-# Prints what the overlay deploys. Of plain manifests, those are the files that the advice changed, at the revision $1.
+# Prints what the overlay of a component deploys.
 rendered() {
-  local file
-  for file in kustomization.yaml kustomization.yml Kustomization; do
-    if [[ -f $OVERLAY/$file ]]; then
-      kubectl kustomize --load-restrictor=LoadRestrictionsNone "$OVERLAY"
-      return
-    fi
-  done
-  git diff --cached --name-only -z --diff-filter=M -- "$OVERLAY" ':!*.stowplan-merged' | while read -r -d '' file; do
-    # A byte order mark is allowed only at the start of the joined text.
-    git show "$1:$file" | sed $'1s/^\xef\xbb\xbf//'
-    printf '\n---\n'
-  done
+  kubectl kustomize --load-restrictor=LoadRestrictionsNone "$OVERLAY"
 }
 
-rendered HEAD >"$work/old.yaml"
+if [[ -n $FOLDER ]]; then rendered >"$work/before.yaml"; fi
 if [[ -n $REVIEW ]]; then
-  advise=(report "$REVIEW" --output "$work/report.html")
+  advise=(report "$REVIEW" --output -)
 else
-  advise=(tune --quick --no-report "${cluster[@]}")
+  advise=(tune --quick --no-report --output markdown "${cluster[@]}")
 fi
-"$STOWPLAN" "${advise[@]}" "${more[@]}" --results="$work/advice" --merge-into="$FOLDER" 2>&1 | tee "$work/log"
-# A review's answer is not printed when it is fetched.
-if [[ -n $REVIEW && -f $work/advice/patches/README.md ]]; then sed 's/^/  /' "$work/advice/patches/README.md"; fi
-git add -- "$FOLDER"
-if git diff --cached --quiet -- "$FOLDER"; then
-  if grep --quiet --fixed-strings "warning: $FOLDER: not merged: " "$work/log"; then
-    echo "::warning::None of the advice could be merged into $FOLDER. The log says what to edit by hand."
+"$STOWPLAN" "${advise[@]}" "${more[@]}" --results="$work/advice" "${targets[@]/#/--merge-into=}" --details \
+  --save-edited="$work" 2>&1 >"$work/answer" | tee "$work/log"
+if [[ -f $work/advice/patches/README.md ]]; then sed 's/^/  /' "$work/advice/patches/README.md"; fi
+if [[ -z $REVIEW && ! -d $work/advice/patches ]]; then sed 's/^/  /' "$work/answer"; fi
+paths=("${targets[@]}")
+for target in "${targets[@]}"; do
+  # The record of a values file lies beside it.
+  name=$(basename -- "$target")
+  record="$(dirname -- "$target")/.${name%.*}.stowplan-merged"
+  if [[ -f $target && -f $record ]]; then paths+=("$record"); fi
+done
+git add -- "${paths[@]}"
+if git diff --cached --quiet -- "${paths[@]}"; then
+  if grep --quiet "^warning: not merged: " "$work/log"; then
+    echo "::warning::None of the advice could be merged into $named. The log says what to edit by hand."
   fi
   withdraw "There is no new advice to merge."
 fi
 
-rendered "" >"$work/new.yaml"
-if [[ ! -s $work/old.yaml ]]; then rendered HEAD >"$work/old.yaml"; fi
-# Kustomize does not render the post-renderer of a HelmRelease, so that file is proposed in any case.
-if cmp --silent "$work/old.yaml" "$work/new.yaml" && git diff --cached --quiet -- "$FOLDER/postrenderer_*"; then
-  echo "::warning::The advice changes no object of $OVERLAY. Does its kustomization list $FOLDER under components?"
-  withdraw "The advice changes no object of $OVERLAY."
+if [[ -n $FOLDER ]]; then
+  mv "$work/before.yaml" "$work/old.yaml"
+  rendered >"$work/new.yaml"
+  # Kustomize does not render the post-renderer of a HelmRelease, so that file is proposed in any case.
+  if cmp --silent "$work/old.yaml" "$work/new.yaml" && git diff --cached --quiet -- "$FOLDER/postrenderer_*"; then
+    echo "::warning::The advice changes no object of $OVERLAY. Does its kustomization list $FOLDER under components?"
+    withdraw "The advice changes no object of $OVERLAY."
+  fi
 fi
 
 code=0
-"$STOWPLAN" plan --quick --base="$work/old.yaml" --file="$work/new.yaml" ${FAIL_ON:+"--fail-on=$FAIL_ON"} "${cluster[@]}" \
-  --results="$work/plan" --no-report --output markdown >"$work/check.md" || code=$?
+if [[ -s $work/new.yaml ]]; then
+  "$STOWPLAN" plan --quick --base="$work/old.yaml" --file="$work/new.yaml" ${FAIL_ON:+"--fail-on=$FAIL_ON"} \
+    "${cluster[@]}" --results="$work/plan" --no-report --output markdown >"$work/check.md" || code=$?
+else
+  echo "This only removes earlier advice for containers that are gone." >"$work/check.md"
+fi
 
 # Prints the whole lines among the first 30,000 bytes of a file. GitHub takes 65,536 characters in all.
 shortened() {
@@ -111,8 +125,8 @@ shortened() {
   shortened "$work/check.md"
   echo
   # The answer of tune is only in the log, since its saving is that of all advice, merged or not.
-  if grep --fixed-strings -e "warning: $FOLDER: " -e "merged: " "$work/log" >"$work/merged"; then
-    sed 's/^merged: //; s/^/    /' "$work/merged" >"$work/listed"
+  if grep -e "^warning: " -e "^edited: " "$work/log" >"$work/merged"; then
+    sed 's/^edited: //; s/^/    /' "$work/merged" >"$work/listed"
     shortened "$work/listed"
   fi
   printf '\n[The reasons for this advice are in the log](%s)\n' "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID"
@@ -121,9 +135,9 @@ cat "$work/body.md" >>"$GITHUB_STEP_SUMMARY"
 if ((code != 0)); then fail "The advice is not proposed, because its check ended with exit code $code." "$code"; fi
 
 git switch --quiet --detach
-git commit --quiet --message "$title" -- "$FOLDER"
+git commit --quiet --message "$title" -- "${paths[@]}"
 # A push of the same files would dismiss the approvals.
-if [[ -z $pushed || -z $open ]] || ! git diff --quiet "$pushed" HEAD -- "$FOLDER"; then
+if [[ -z $pushed || -z $open ]] || ! git diff --quiet "$pushed" HEAD -- "${paths[@]}"; then
   git push --quiet --force-with-lease="refs/heads/$BRANCH:$pushed" origin "HEAD:refs/heads/$BRANCH"
 fi
 if [[ -n $open ]]; then

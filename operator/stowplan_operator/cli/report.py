@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import click
 
 from .options.live import cluster_options
+from .options.merge import merge_options
 from .options.types import folder
 
 
@@ -18,11 +21,8 @@ from .options.types import folder
     "--results", callback=folder, metavar="DIR",
     help="Directory for patches/ and undo/. Default: stowplan-NAME beside the report; with -o -, they are not written.",
 )  # fmt: skip
-@click.option(
-    "--merge-into", callback=folder, metavar="FOLDER",
-    help="Write the advice into this overlay or folder of plain manifests, and check the result by rendering it. "
-    "A Kustomize component, or a new folder, gets patches.",
-)  # fmt: skip
+@merge_options
+@click.option("--details", is_flag=True, help="With --merge-into, list every value that is edited or left.")
 @cluster_options
 def report(
     resource: str,
@@ -31,7 +31,7 @@ def report(
     kubeconfig: str | None,
     context: str | None,
     results: str | None = None,
-    merge_into: str | None = None,
+    **merge: Any,
 ) -> None:
     """Save the HTML report of the last completed run of a Simulation, or of a SchedulerProfile's gate.
 
@@ -48,4 +48,4 @@ def report(
     """  # noqa: D301 - click looks for the character \b
     from .report_run import save_report
 
-    save_report(resource, output, namespace, kubeconfig, context, results, merge_into)
+    save_report(resource, output, namespace, kubeconfig, context, results, merge)

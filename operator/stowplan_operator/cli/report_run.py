@@ -5,9 +5,11 @@ from __future__ import annotations
 import asyncio
 import gzip
 import re
+import sys
 import zlib
+from collections.abc import Mapping
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import click
 
@@ -16,6 +18,7 @@ from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER
 from stowplan_autoscaling.inputs.atomic import replacing
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.tuning.merge_answer import merge_answer
 from stowplan_operator.api.call import Call
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.connection import Connection
@@ -26,9 +29,10 @@ from stowplan_operator.handlers.observed import mapping, observed
 from stowplan_operator.handlers.simulations.report_store import first_part, parts_of, read_sections
 from stowplan_operator.simulations.patches import unpack_patches, write_patches
 
-from .application import BadInput, Failure
-from .merge_into import check_destination, merge_advice
+from .application import BadInput, Failure, reader_may_leave
+from .merge_into import checked_targets, log_merge, merge_advice, warn_of_results
 from .options.live import connection_of
+from .output.answer import print_answer
 
 _KINDS: Final = {
     **dict.fromkeys(("", "sim", "simulation", "simulations"), SIMULATION),
@@ -44,7 +48,7 @@ def save_report(
     kubeconfig: str | None,
     context: str | None,
     results: str | None = None,
-    merge_into: str | None = None,
+    merge_options: Mapping[str, Any] | None = None,
 ) -> None:
     """Write the report and the patches, and say which run they are from. Raises BadInput, Failure."""
     prefix, _, name = resource.rpartition("/")
@@ -57,13 +61,13 @@ def save_report(
     is_piped = output == "-"
     if results is None and not is_piped:
         results = str(Path(output).parent / f"stowplan-{name}")
-    if merge_into is not None:
-        check_destination(merge_into, results)
+    merge_options = merge_options or {}
+    targets = checked_targets(merge_options, results)
     try:
         page, components, about = asyncio.run(_fetch(connection_of(kubeconfig, context), kind, name, namespace))
     except ApiError as error:
         raise Failure(f"the report of {kind} {name} cannot be read: {error}") from None
-    if merge_into is not None and len(components) > 1:
+    if targets and len(components) > 1:
         raise BadInput(f"--merge-into: {kind} {name} has patches for alternatives: {', '.join(components)}")
     if page:
         _save_page(page, output)
@@ -80,10 +84,17 @@ def save_report(
         for component in components:
             folders = Path(results, PATCHES_FOLDER, component), Path(results, UNDO_FOLDER, component)
             click.echo(one_line(f"patches: {folders[0]}, undo: {folders[1]}"), err=is_piped)
-    if merge_into is not None:
+    if targets:
         advice = next(iter(components.values()), Components({}, {}))
-        written = [path for path in (output, results) if path and path != "-"]
-        merge_advice(advice, merge_into, written=written, uses_stderr=is_piped)
+        merge = merge_advice(advice, targets, merge_options.get("save_edited"))
+        warn_of_results(merge, [path for path in (output, results) if path and path != "-"])
+        details = merge_options.get("details", False)
+        if is_piped:
+            log_merge(merge, details=details)
+        else:
+            with reader_may_leave():
+                click.echo()
+                print_answer(merge_answer(merge), sys.stdout, {}, details=details)
 
 
 def _save_page(page: bytes, output: str) -> None:

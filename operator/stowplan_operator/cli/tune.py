@@ -10,6 +10,7 @@ import click
 from .compare import OUTPUTS
 from .example import example_recording
 from .options.groups import GroupedCommand
+from .options.merge import merge_options
 from .options.types import duration as duration_option
 from .options.types import folder as folder_option
 from .options.types import given_options, max_input_option
@@ -125,11 +126,7 @@ def _allowed(ctx: click.Context, param: click.Parameter, values: tuple[str, ...]
     "--results", default="stowplan-tune", show_default=True, callback=folder_option, metavar="DIR",
     help="Directory for patches/, simulation.yaml, the comparison and the report.",
 )  # fmt: skip
-@click.option(
-    "--merge-into", callback=folder_option, metavar="FOLDER",
-    help="Write the advice into this overlay or folder of plain manifests, and check the result by rendering it. "
-    "A Kustomize component, or a new folder, gets patches.",
-)  # fmt: skip
+@merge_options
 @click.option(
     "--seeds", type=click.IntRange(1, 1000), metavar="NUMBER",
     help="Seeds that the advice is validated with. Default: 3, or spec.seeds of -f; up to 8 while undecided. "
@@ -159,7 +156,7 @@ def tune(ctx: click.Context, /, **options: Any) -> None:
     Examples:
       stowplan tune --example --quick
       stowplan tune --quick
-      stowplan tune --quick --merge-into clusters/prod
+      stowplan tune --quick --merge-into clusters/prod --merge-into charts/web/values-prod.yaml
       stowplan tune
       stowplan tune --budget 1h --only shop --no-repairs
       stowplan tune -f simulation.yaml --trials 12 -o markdown

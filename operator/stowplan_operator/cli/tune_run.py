@@ -19,6 +19,7 @@ import click
 from stowplan_autoscaling.answers.markdown import markdown
 from stowplan_autoscaling.edits.component import Components
 from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER, files_of
+from stowplan_autoscaling.edits.repository.values import Merge
 from stowplan_autoscaling.experiment import ExecutorError, WorkerLostError
 from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE
 from stowplan_autoscaling.experiment.run_tables import DamagedTableError
@@ -26,6 +27,7 @@ from stowplan_autoscaling.experiment.runner import Progress, RunFailedError
 from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
 from stowplan_autoscaling.tuning.answer import answer_of, provisional_answer
 from stowplan_autoscaling.tuning.containers import csv_of
+from stowplan_autoscaling.tuning.merge_answer import merge_answer
 from stowplan_operator.garbage import relax_collector
 from stowplan_operator.planning.advice import REPORT_PAGE, write_page
 from stowplan_operator.planning.driver import advised
@@ -34,7 +36,7 @@ from stowplan_operator.planning.question import DEFAULT_LOOKBACK, Listener, Ques
 from .application import Failure, reader_may_leave
 from .comparison_run import executor_of
 from .configurations import third_party_plugins
-from .merge_into import check_destination, merge_advice
+from .merge_into import checked_targets, log_merge, merge_advice, warn_of_results
 from .output.answer import print_answer
 from .output.documents import print_document
 from .output.progress import FASTER_READING, FASTER_REPLAY, Display, Report, progress, say
@@ -49,9 +51,7 @@ def run_tune(options: Mapping[str, Any], *, has_history: bool, has_budget: bool)
     """Run the command with its parsed options, and return the exit code. The flags tell which options were given."""
     deadline = math.inf if options["trials"] is not None else time.monotonic() + options["budget"] / 1e9
     executor, root = executor_of(options["executor"], options["jobs"]), Path(options["results"])
-    quiet, merge_into = options["quiet"], options.get("merge_into")
-    if merge_into is not None:
-        check_destination(merge_into, str(root))
+    quiet, targets = options["quiet"], checked_targets(options, str(root))
     # Drills run in this process and in its forks.
     relax_collector()
 
@@ -82,16 +82,22 @@ def run_tune(options: Mapping[str, Any], *, has_history: bool, has_budget: bool)
         if result.status == "unconfirmed" and not terminal.is_stopped() and terminal.display.pace:
             minutes = math.ceil(_FEWEST_STEPS * terminal.display.pace / 60)
             say(f"at this pace a first answer needs about --budget {minutes}m, or a shorter --history", quiet=quiet)
-        _print(result, options)
-        if not options["no_report"]:
-            with _errors(root):
-                write_page(result, root)
-        if merge_into is not None and terminal.is_stopped():
-            say(f"the search was stopped, so nothing is merged into {merge_into}", quiet=quiet)
-        elif merge_into is not None:
-            with _errors(root):
-                advice = Components(files_of(root / PATCHES_FOLDER), files_of(root / UNDO_FOLDER))
-            merge_advice(advice, merge_into, written=[str(root)], uses_stderr=options["output"] != "table", quiet=quiet)
+        if targets and terminal.is_stopped():
+            say("the search was stopped, so nothing is merged", quiet=quiet)
+        merge = None
+        try:
+            if targets and not terminal.is_stopped():
+                with _errors(root):
+                    advice = Components(files_of(root / PATCHES_FOLDER), files_of(root / UNDO_FOLDER))
+                merge = merge_advice(advice, targets, options.get("save_edited"))
+                if not quiet:
+                    warn_of_results(merge, [str(root)])
+        finally:
+            # The advice is worth reading even if it cannot be merged.
+            _print(result, merge, options)
+            if not options["no_report"]:
+                with _errors(root):
+                    write_page(result, root)
     return terminal.stop.exit_code if terminal.is_stopped() else 0
 
 
@@ -146,7 +152,7 @@ def _errors(root: Path) -> Iterator[None]:
         raise Failure(f"--executor: {error}") from None
 
 
-def _print(result: TuningReport, options: Mapping[str, Any]) -> None:
+def _print(result: TuningReport, merge: Merge | None, options: Mapping[str, Any]) -> None:
     root = Path(options["results"])
     with reader_may_leave():
         if options["output"] == "table":
@@ -155,7 +161,10 @@ def _print(result: TuningReport, options: Mapping[str, Any]) -> None:
             if (root / COMPARISON_FILE).exists() and not options["no_report"]:
                 paths["report"] = str(root / REPORT_PAGE)
             command = shlex.join(["stowplan", "tune", *options["repeated_options"]])
-            answer = answer_of(result, command, offers_merge=has_patches and options.get("merge_into") is None)
+            if merge is not None and (has_patches or merge.changed):
+                answer = merge_answer(merge, result)
+            else:
+                answer = answer_of(result, command, offers_merge=has_patches and not options.get("merge_into"))
             print_answer(answer, sys.stdout, paths, details=options["details"])
         elif options["output"] == "markdown":
             click.echo(markdown(answer_of(result)).encode(), nl=False)
@@ -164,3 +173,5 @@ def _print(result: TuningReport, options: Mapping[str, Any]) -> None:
             click.echo(csv_of(result).encode(), nl=False)
         else:
             print_document(result, options["output"])
+    if merge is not None and options["output"] != "table":
+        log_merge(merge, details=options["details"], quiet=options["quiet"])

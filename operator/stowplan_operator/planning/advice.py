@@ -17,6 +17,7 @@ from stowplan_autoscaling.drills.advice import worse_losses
 from stowplan_autoscaling.drills.runs import StoppedError
 from stowplan_autoscaling.edits.component import Components
 from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER, replace_components
+from stowplan_autoscaling.edits.helm_releases import releases_file
 from stowplan_autoscaling.edits.origins import rollouts_of
 from stowplan_autoscaling.edits.undo import Prediction
 from stowplan_autoscaling.experiment import ComparisonReport, Executor, LocalExecutor, compare, plan_of
@@ -41,7 +42,6 @@ from stowplan_autoscaling.tuning.quick.search import QuickSearch
 from stowplan_autoscaling.tuning.result import TUNING_FILE
 from stowplan_autoscaling.tuning.trials import PEAK_FOLDER, TRIALS_FOLDER
 from stowplan_autoscaling.tuning.usage import LOOKBACK_FILE, Lookback
-from stowplan_autoscaling.tuning.workloads import Inventory
 from stowplan_scheduler.plugins.registry import load_third_party
 
 from .predictions import prediction_of
@@ -51,9 +51,9 @@ from .tuning_input import UNFINISHED, show_provisional
 REPORT_PAGE: Final = "report.html"
 
 _HOW_TO_ADOPT: Final = (
-    "> To adopt this advice, run `stowplan tune` or `stowplan report` with `--merge-into FOLDER`, and name your "
-    "overlay or your folder of manifests. These patches are only the difference from today's cluster: copied over "
-    "earlier patches, they would take those back.\n\n"
+    "> To adopt this advice, run `stowplan tune` or `stowplan report` with `--merge-into PATH`, and name your "
+    "overlay, folder of manifests or Helm values file. These patches are only the difference from today's cluster: "
+    "copied over earlier patches, they would take those back.\n\n"
 )
 _FOR_WRITING: Final = 0.1
 """The search leaves this share of its time for the comparison, the patches and the report."""
@@ -114,7 +114,7 @@ def _quick_answer(search: QuickSearch, root: Path) -> TuningReport:
         cost = search.cluster.hourly * HOURS_PER_MONTH
         prediction = Prediction(saving=result.saving, cost=cost, currency=result.currency)
     _write_curves(root, quick_curves(search.effects, search.trials.today.spec.duration / 1e9))
-    _write_advice(root, result, changes, search.inventory, prediction)
+    _write_advice(root, result, changes, search, prediction)
     if not result.unfinished:
         (search.small.trials if search.small else search.trials).prune()
     return result
@@ -135,17 +135,23 @@ def _whole_answer(search: Search, root: Path) -> TuningReport:
         comparison = compare(replace(plan, rehearsed=search.plan.rehearsed), str(root), search.trials.executor)
     result = msgspec.structs.replace(result_of(search, comparison), rollouts=rollouts_of([search.trials.today]))
     _write_curves(root, confirmed_curves(search.subjects, confirmed))
-    _write_advice(root, result, changes, search.inventory, prediction_of(comparison, TUNED) if comparison else None)
+    _write_advice(root, result, changes, search, prediction_of(comparison, TUNED) if comparison else None)
     if not result.unfinished:
         search.trials.prune()
     return result
 
 
 def _write_advice(
-    root: Path, result: TuningReport, changes: Sequence[Change], inventory: Inventory, prediction: Prediction | None
+    root: Path,
+    result: TuningReport,
+    changes: Sequence[Change],
+    search: Search | QuickSearch,
+    prediction: Prediction | None,
 ) -> None:
     if changes:
-        components = component_of(changes, result, inventory.objects, prediction)
+        objects, version = search.inventory.objects, search.trials.today.spec.kubernetes_version
+        components = component_of(changes, result, objects, prediction)
+        components.undo.update(releases_file((manifest.value for manifest in objects), version or ""))
         components.patches["README.md"] = (_HOW_TO_ADOPT + markdown(answer_of(result))).encode()
         replace_components(str(root), {"": components})
     replace_file(root / TUNING_FILE, report_bytes(result))

@@ -190,7 +190,7 @@ def test_a_post_renderer_holds_the_sum_too(team):
         edits = team.edits(name, **requests)
         advice = components_of(edits, [], [])
         advice.patches.update(_post_renderers(edits))
-        assert "postrenderer_flux_all.yaml" in adopt(advice, team.folder).changed
+        assert "postrenderer_flux_all.yaml" in [Path(name).name for name in adopt(advice, team.folder).changed]
         assert adopt(advice, team.folder).changed == []
     (renderer,) = yaml.safe_load((team.folder / "postrenderer_flux_all.yaml").read_text())
     patches = [requests_of(yaml.safe_load(entry["patch"])) for entry in renderer["kustomize"]["patches"]]

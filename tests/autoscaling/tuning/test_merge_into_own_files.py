@@ -17,7 +17,7 @@ from stowplan_autoscaling.edits.repository import rendering
 from stowplan_autoscaling.edits.repository.merging import check_destination, merge_into
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_operator.cli.merge_into import merge_advice
+from stowplan_operator.cli.merge_into import warn_of_results
 from support.programs import program
 
 WEB = """\
@@ -235,7 +235,9 @@ def test_a_base_with_one_overlay_names_what_that_overlay_overrides():
     write(
         {"staging/kustomization.yaml": "resources: [../base]\npatches: [{path: size.yaml}]", "staging/size.yaml": SIZE}
     )
-    (warning,) = merge_into(advised(built("base"), ("web", CPU, "250m"))[0], Path("base")).warnings
+    merge = merge_into(advised(built("base"), ("web", CPU, "250m"))[0], Path("base"))
+    (warning,) = merge.warnings
+    assert merge.shared == {Path("staging").resolve(): [Path("base/web.yaml").resolve()]}
     assert warning.endswith("This advice has no effect, since staging/size.yaml:4 sets 1")
 
 
@@ -415,5 +417,5 @@ def test_a_generated_copy_of_a_patch_stays_and_a_merge_that_fails_changes_nothin
 def test_the_answer_names_the_results_that_are_left_in_the_repository(capsys):
     write({"plain/web.yaml": WEB, "nightly.html": "", "stowplan-nightly/patches/README.md": ""})
     advice, _ = advised(in_cluster(WEB), ("web", CPU, "250m"))
-    merge_advice(advice, "plain", written=["nightly.html", "stowplan-nightly", os.devnull], uses_stderr=False)
-    assert "note: do not commit nightly.html or stowplan-nightly, which" in capsys.readouterr().out
+    warn_of_results(merge_into(advice, Path("plain")), ["nightly.html", "stowplan-nightly", os.devnull])
+    assert "note: do not commit nightly.html or stowplan-nightly, which" in capsys.readouterr().err

@@ -219,10 +219,10 @@ def test_advice_is_merged_into_a_component_once(source, tmp_path):
     (tmp_path / "chart/values.yaml").write_text("replicas: 1")
     assert "has no kustomization and no plain manifests" in invoke(*command, "chart", code=2).stderr
     assert not (tmp_path / "stowplan-tune").exists()
-    assert "merged: git/advice is a new component" in invoke(*command, "git/advice").stdout
+    assert "Next: add the new component git/advice" in invoke(*command, "git/advice").stdout
     merged = files_of(tmp_path / "git/advice")
     assert "horizontalpodautoscaler_shop_web.yaml" in merged
     again = invoke(*command, "git/advice", "-o", "json")
     assert json.loads(again.stdout)["status"] == "tuned"
-    assert "merged: nothing" in again.stderr
+    assert "merged: Nothing was edited" in again.stderr
     assert files_of(tmp_path / "git/advice") == merged

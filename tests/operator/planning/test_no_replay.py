@@ -126,10 +126,12 @@ def test_without_the_option_that_answer_comes_first_on_standard_error():
     assert json.loads(result.stdout)["scope"]["isReplayed"]
 
 
-def test_quick_advice_after_a_short_wait_is_printed_once_and_names_the_command_that_checks_the_rest():
+def test_quick_advice_after_a_short_wait_is_printed_once_and_names_the_command_that_merges_it():
     result = invoke("tune", "--example", "--quick", "--only", "bookshop/search", "--margin", "20%")
     assert "so far: this advice" not in result.stderr
-    assert "`stowplan tune --example --margin 20% --only bookshop/search` checks" in on_one_line(result.stdout)
+    assert "stowplan tune --example --margin 20% --only bookshop/search --quick --merge-into" in on_one_line(
+        result.stdout
+    )
     written = {path.name for path in Path("stowplan-tune").iterdir()}
     assert written >= {"patches", "undo", "tuning.json", "comparison.json", "simulation.yaml", "report.html"}
     assert re.search(r'aria-label="CPU over \d+ min: 1800m → \d+m', Path("stowplan-tune/report.html").read_text())

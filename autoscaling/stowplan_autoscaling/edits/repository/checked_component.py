@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from stowplan_autoscaling.edits.adoption import Adoption, drafted, key_of
+from stowplan_autoscaling.edits.adoption import drafted, key_of
 from stowplan_autoscaling.edits.component import KUSTOMIZATION
 from stowplan_autoscaling.edits.edit import Object, written_key
 from stowplan_autoscaling.edits.fields import shown_field, value_at
@@ -22,15 +22,15 @@ from .places import Field, Places
 from .probing import Probe
 from .proof import differences, is_respelled, without_gone_containers
 from .rendering import Drafts, Overlay, RenderError, shown_path
-from .values import TIED, AdvisedValue, Merge, Rendered, is_same, leaves_of, values_of
+from .values import TIED, AdvisedValue, EditedValue, Merge, Rendered, is_same, leaves_of, values_of
 
 _EMPTY_COMPONENT: Final = b"apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\npatches: []\n"
 
 
 def component_drafts(
-    advice: Mapping[str, bytes], records: Sequence[ObjectRecord], folder: Path, overlays: Sequence[Path]
-) -> tuple[Merge, dict[Path, bytes]]:
-    """Return what a merge does, and the new files. `overlays` list the component. Raises InputError, OSError."""
+    advice: Mapping[str, bytes], records: Sequence[ObjectRecord], folder: Path, overlays: Sequence[Path], merge: Merge
+) -> dict[Path, bytes]:
+    """Return the new files, and tell `merge` of them. `overlays` list the component. Raises InputError, OSError."""
     values = [value for record in records for value in values_of(record)]
     cuts = {(value.target, str(value.edit.new)) for value in values if not value.is_repair}
     adoption, drafts = drafted(advice, folder, cuts)
@@ -39,11 +39,13 @@ def component_drafts(
         overlay = _only(overlays)
         before = overlay.render(empty)
     except RenderError as error:
-        merge = _merge_of(adoption)
+        merge.warnings += adoption.warnings
         if drafts:
-            merge.merged = [value.text for value in values]
+            merge.edited += [EditedValue(value, folder) for value in values]
             merge.warnings.append(f"the merge was not checked by rendering: {error}")
-        return merge, drafts
+            if adoption.is_new:
+                merge.new_components.append(folder)
+        return drafts
     own_files = [file for file in overlay.files if file.is_relative_to(folder)]
     cleaned, removed = without_gone_containers(overlay, own_files, empty, before)
     if cleaned:
@@ -53,7 +55,7 @@ def component_drafts(
     left, useless = effects.left, effects.useless
     if useless:
         kept = [record for record in records if record.target not in useless]
-        adoption, drafts = drafted(_without(advice, useless), folder, cuts, cleaned)
+        adoption, drafts = drafted(without_patches(advice, useless), folder, cuts, cleaned)
         effects = Effects(overlay, before, empty | drafts, kept)
     # The undo has no record of a change that it cannot roll back, so such a patch may change any field.
     unrecorded = {(key.kind, key.name) for key in _patched(advice) - {record.target for record in records}}
@@ -63,10 +65,12 @@ def component_drafts(
         raise InputError(
             shown_path(folder), "", "", f"is unchanged, since it would change more than the advice: {names}"
         )
-    merge = _merge_of(adoption)
-    merge.is_new, merge.merged, merge.left = False, [*removed, *effects.merged], left
+    merge.warnings += adoption.warnings
+    merge.removed += removed
+    merge.edited += [EditedValue(value, folder) for value in effects.merged]
+    merge.left += left
     # The overlay lists the component, and does not build without it.
-    return merge, empty | drafts
+    return empty | drafts
 
 
 def _only(overlays: Sequence[Path]) -> Overlay:
@@ -80,15 +84,13 @@ def _patched(advice: Mapping[str, bytes]) -> set[Key]:
     return {key_of(entry["target"]) for entry in entries if "path" in entry}
 
 
-def _without(advice: Mapping[str, bytes], targets: set[Key]) -> dict[str, bytes]:
+def without_patches(advice: Mapping[str, bytes], targets: set[Key]) -> dict[str, bytes]:
     """Return the files of a component that no longer lists the patches of some objects."""
+    if not advice or not targets:
+        return dict(advice)
     component = YamlText(advice[KUSTOMIZATION], KUSTOMIZATION).value
     patches = [entry for entry in component["patches"] if "path" not in entry or key_of(entry["target"]) not in targets]
     return {**advice, KUSTOMIZATION: dumped(component | {"patches": patches})}
-
-
-def _merge_of(adoption: Adoption) -> Merge:
-    return Merge(is_new=adoption.is_new, warnings=adoption.warnings)
 
 
 class Effects:
@@ -102,7 +104,7 @@ class Effects:
         self, overlay: Overlay, before: Sequence[Object], drafts: Drafts, records: Sequence[ObjectRecord]
     ) -> None:
         """Render the drafts. Raises RenderError, OSError."""
-        self.merged: list[str] = []
+        self.merged: list[AdvisedValue] = []
         self.left: list[str] = []
         self.useless: set[Key] = set()
         self._overlay, self._drafts = overlay, drafts
@@ -131,7 +133,7 @@ class Effects:
             values = list(values_of(record))
             if found[record.target] and values and all(value.group in blocked for value in values):
                 self.useless.add(record.target)
-                self.left += [f"{value.text}. {TIED}" for value in values if value.text in self.merged]
+                self.left += [f"{value.text}. {TIED}" for value in self.merged if value.target == record.target]
         if absent := [str(target) for target, objects in found.items() if not objects]:
             self.left.append(f"{shown_path(overlay.folder)} gives no object with these names: {some_of(absent, 10)}")
 
@@ -150,12 +152,12 @@ class Effects:
             if not is_same(field.value, value.edit.new):
                 overridden[field] = value
             elif any(value_at(earlier, field.path) != field.value for earlier in old.named(key)):
-                self.merged.append(value.text)
+                self.merged.append(value)
         return overridden
 
     def _name_overrides(self, overridden: Mapping[Field, AdvisedValue]) -> None:
         places = Places(self._overlay.files, edited=self._drafts)
-        sources = Probe(self._overlay, places, list(overridden), places.written).sources
+        sources = Probe(self._overlay.render, places, list(overridden), places.written).sources
         for field, value in overridden.items():
             source = sources.get(field, shown_path(self._overlay.folder))
             self.left.append(f"{value.text}. This advice has no effect, since {source} sets {shown_field(field.value)}")

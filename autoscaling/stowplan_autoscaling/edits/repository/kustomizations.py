@@ -18,7 +18,8 @@ KUSTOMIZATIONS: Final = ("kustomization.yaml", "kustomization.yml", "Kustomizati
 MANIFEST_SUFFIXES: Final = frozenset({".yaml", ".yml", ".json"})
 
 _INCLUDING: Final = ("resources", "bases", "components")
-_PATCHING: Final = ("patches", "patchesStrategicMerge", "patchesJson6902")
+_PATCHING: Final = ("patches", "patchesStrategicMerge", "patchesJson6902", "configMapGenerator", "helmCharts")
+"""These name single files, such as patches and Helm values."""
 _PLUGINS: Final = ("transformers", "generators")
 """The configuration of a built-in plugin may name more files."""
 _LONGEST_PATH: Final = 1000
@@ -45,9 +46,9 @@ def files_read_by(folder: Path) -> dict[Path, Path]:
         if file is None or real in parents or named / file.name in files:
             return
         files[named / file.name] = file.resolve()
-        value = _readable(file)
+        value = readable_documents(file)
         plugins = [real / text for key in _PLUGINS for text in _texts(at(value[0] if value else None).get(key))]
-        for text in _texts([value, *(_readable(plugin) for plugin in plugins if os.path.isfile(plugin))]):  # noqa: PTH113
+        for text in _texts([value, *(readable_documents(plugin) for plugin in plugins if os.path.isfile(plugin))]):  # noqa: PTH113
             path = Path(os.path.normpath(named / text))
             # Unlike those of Path, these tests do not raise for text that is too long for a name.
             if os.path.isfile(real / text):  # noqa: PTH113
@@ -71,17 +72,20 @@ def git_root(path: Path) -> Path | None:
     return next((parent for parent in (path, *path.parents) if (parent / ".git").exists()), None)
 
 
-class Includes:
-    """Which kustomizations include which paths, in the repository around a folder."""
+def search_root(path: Path) -> Path:
+    """Return the Git work tree around a path, or else the working directory if that holds it, or else its parent."""
+    here = Path.cwd().resolve()
+    return git_root(path) or (here if here in path.parents else path.parent)
 
-    def __init__(self, folder: Path) -> None:
-        """Read the Git work tree, or else the working directory if it holds the folder, or else its parent."""
-        here = Path.cwd().resolve()
-        root = git_root(folder) or (here if here in folder.parents else folder.parent)
+
+class Includes:
+    """Which kustomizations include which paths, in a repository."""
+
+    def __init__(self, root: Path) -> None:
         self._includers: dict[Path, set[Path]] = defaultdict(set)
-        for parent, _, names in islice(folders_under(root), None if git_root(folder) else _MOST_FOLDERS):
+        for parent, _, names in islice(folders_under(root), None if git_root(root) else _MOST_FOLDERS):
             for name in set(names).intersection(KUSTOMIZATIONS):
-                for value in _readable(parent / name):
+                for value in readable_documents(parent / name):
                     for text in _texts([at(value).get(key) for key in _INCLUDING]):
                         self._includers[(parent / text).resolve()].add(parent)
                     for text in _texts([at(value).get(key) for key in _PATCHING]):
@@ -91,6 +95,13 @@ class Includes:
     def of(self, path: Path) -> list[Path]:
         """Return the folders whose kustomization lists a path."""
         return sorted(self._includers.get(path, ()))
+
+    def above(self, folder: Path) -> list[Path]:
+        """Return the kustomizations that build on a folder. One that only collects its own subfolders does not."""
+        found = []
+        for includer in self.of(folder):
+            found += self.above(includer) if includer in folder.parents else [includer]
+        return found
 
     def sharing(self, path: Path) -> list[Path]:
         """Return the several kustomizations that include a path, directly or through one other, or an empty list."""
@@ -114,7 +125,7 @@ class Includes:
         return sorted(found)
 
 
-def _readable(file: Path) -> list[Any]:
+def readable_documents(file: Path) -> list[Any]:
     """Return the documents of a file, or none if it is broken. Kustomize names the fault if it needs the file."""
     try:
         return [document.value for document in read_yaml(to_utf8(file.read_bytes(), ""), "", is_lenient=True)]

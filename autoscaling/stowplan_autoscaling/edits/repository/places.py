@@ -26,6 +26,10 @@ from .values import FieldPath, is_same, item_of
 
 PATCH_HEADER: Final = b"# Stowplan's advice for values that this overlay did not set (--merge-into). You may edit it.\n"
 
+WORD: Final = "stowplan-probe-"
+"""A marker in a manifest is this word with a number."""
+
+_SOPS: Final = re.compile(rb'^(?:\xef\xbb\xbf)?sops *:|"sops"\s*:\s*{', re.MULTILINE)
 _DOCUMENT_START: Final = re.compile(rb"^(?=---(?:\s|$))", re.MULTILINE)
 _SCHEMA: Final = re.compile(rb"^kind: CustomResourceDefinition\s", re.MULTILINE)
 _LONGEST_NAME: Final = 200
@@ -96,6 +100,8 @@ Place = Written | Added | Patched
 class Places:
     """The documents that a merge may edit. With an `overlay`, it may also add patches to that folder."""
 
+    most_renderings = 1
+
     def __init__(
         self, files: Sequence[Path], overlay: Path | None = None, edited: Mapping[Path, bytes] | None = None
     ) -> None:
@@ -152,6 +158,20 @@ class Places:
             number += 1
             file = file.with_name(f"{stem}_{number}.yaml")
         return [Patched(file, field)]
+
+    def file_with(self, key: Key) -> Path | None:
+        """Return the first file with a document about an object of this kind and name."""
+        for document in self._all():
+            if key.kind.encode() in document.data and document.text:
+                if any(
+                    written_key(value).name == key.name for _, value in _objects_of_kind(document.text.value, key.kind)
+                ):
+                    return document.file
+        return None
+
+    def markers(self, places: Mapping[Place, Field]) -> dict[Place, Any]:
+        """Return a unique word for each place."""
+        return {place: f"{WORD}{number}" for number, place in enumerate(places)}
 
     def drafts(self, values: Mapping[Place, Any]) -> dict[Path, bytes]:
         """Return the files that differ once these values are in their places. Raises InputError."""
@@ -210,6 +230,11 @@ class Places:
     def _all(self) -> Iterator[Document]:
         for documents in self._documents.values():
             yield from documents
+
+
+def is_encrypted(data: bytes) -> bool:
+    """Return whether a file is one of SOPS, whose checksum any edit would break."""
+    return _SOPS.search(data) is not None
 
 
 def _objects_of_kind(document: Any, kind: str) -> Iterator[tuple[FieldPath, Object]]:

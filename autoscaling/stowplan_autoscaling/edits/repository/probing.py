@@ -1,51 +1,78 @@
-"""Ask the renderer which fields a place sets, by writing a unique word into each place and seeing where it arrives.
+"""Ask the renderer which fields a place sets, by writing a unique marker into each place and seeing where it arrives.
 
-So no rule of Kustomize is repeated here: not the order of patches, their targets, replacements, or YAML's aliases.
+So no rule of Kustomize or of a chart is repeated here: not the order of patches, their targets, or YAML's aliases.
 """
 
 from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any, Final, Generic, Protocol, TypeVar
 
+from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.edits.fields import value_at
 from stowplan_autoscaling.inputs.errors import InputError
 
-from .places import Field, Place, Places
-from .rendering import Renderer
+from .places import WORD, Field
+from .rendering import Drafts
 from .values import Rendered
 
-_WORD: Final = "stowplan-probe-"
+P = TypeVar("P", bound=Hashable)
+"""The type of a place."""
+Render = Callable[[Drafts], list[Object]]
+
+_WORDS: Final = re.compile(f"{WORD}[0-9]+")
 
 
-class Probe:
-    """One rendering with a word in each candidate place of some fields."""
+class Writer(Protocol[P]):
+    """Something that has places for values. A probe may render `most_renderings` times."""
+
+    most_renderings: int
+
+    def markers(self, places: Mapping[P, Field]) -> dict[P, Any]:
+        """Return a unique value for each place, which is a candidate for that field."""
+
+    def drafts(self, values: Mapping[P, Any]) -> dict[Path, bytes]:
+        """Return the files that differ once these values are in their places. Raises InputError."""
+
+
+class Probe(Generic[P]):
+    """A rendering with a marker in each candidate place of some fields."""
 
     def __init__(
-        self, renderer: Renderer, places: Places, fields: Sequence[Field], candidates: Callable[[Field], list[Place]]
+        self, render: Render, writer: Writer[P], fields: Sequence[Field], candidates: Callable[[Field], list[P]]
     ) -> None:
-        """Render once. If that fails, no place is known to set anything."""
+        """Render once. If that fails, try each half of the markers, as often as the writer allows."""
         self.fields = set(fields)
-        found = dict.fromkeys(place for field in fields for place in candidates(field))
-        words = {place: f"{_WORD}{number}" for number, place in enumerate(found)}
-        try:
-            rendered = Rendered(renderer.render(places.drafts(words)) if words else [])
-        except InputError:
-            rendered = Rendered([])
-        by_word = {word: place for place, word in words.items()}
-        self.sources: dict[Field, Place] = {}
+        self.sources: dict[Field, P] = {}
         """The place that decides the value of each field, if one of the candidates does."""
+        self._uses: Counter[P] = Counter()
+        markers = writer.markers({place: field for field in fields for place in candidates(field)})
+        pending = [list(markers)] if markers else []
+        for _ in range(writer.most_renderings):
+            if not pending:
+                break
+            places = pending.pop(0)
+            try:
+                rendered = Rendered(render(writer.drafts({place: markers[place] for place in places})))
+            except InputError:
+                if middle := len(places) // 2:
+                    pending += [places[:middle], places[middle:]]
+            else:
+                self._read(rendered, fields, {str(markers[place]): place for place in places})
+
+    def _read(self, rendered: Rendered, fields: Sequence[Field], by_marker: Mapping[str, P]) -> None:
         for field in fields:
             for value in rendered.named(field.key):
-                if (word := str(value_at(value, field.path))) in by_word:
-                    self.sources[field] = by_word[word]
-        self._uses = Counter(by_word.get(word) for word in _words(list(rendered.objects)))
+                if (marker := str(value_at(value, field.path))) in by_marker:
+                    self.sources[field] = by_marker[marker]
+        self._uses.update(by_marker[text] for text in texts_in(list(rendered.objects)) if text in by_marker)
 
-    def exclusive(self, wanted: Mapping[Field, Any]) -> dict[Field, Place]:
+    def exclusive(self, wanted: Mapping[Field, Any]) -> dict[Field, P]:
         """Return the sources that set nothing but `wanted` fields, all of which are to get the same value."""
-        values: dict[Place, list[Any]] = defaultdict(list)
+        values: dict[P, list[Any]] = defaultdict(list)
         for field, value in wanted.items():
             if field in self.sources:
                 values[self.sources[field]].append(value)
@@ -53,9 +80,10 @@ class Probe:
         return {field: self.sources[field] for field in wanted if self.sources.get(field) in usable}
 
 
-def _words(value: Any) -> Iterator[str]:
+def texts_in(value: Any) -> Iterator[str]:
+    """Yield each single value as text. Of a text that holds marker words, yield those."""
     if isinstance(value, dict | list):
         for inner in value.values() if isinstance(value, dict) else value:
-            yield from _words(inner)
-    elif isinstance(value, str):
-        yield from re.findall(f"{_WORD}[0-9]+", value)
+            yield from texts_in(inner)
+    else:
+        yield from _WORDS.findall(str(value)) or [str(value)]

@@ -89,7 +89,7 @@ class Overlay:
             said = " ".join(line for line in lines if not line.startswith("# Warning"))
             raise self._error(said[-_LONGEST_QUOTE:] or f"Kustomize ended with exit code {done.returncode}")
         try:
-            return list(_objects(documents_in(done.stdout, "the output of Kustomize")))
+            return list(objects_among(documents_in(done.stdout, "the output of Kustomize")))
         except InputError as error:
             raise self._error(str(error)) from None
 
@@ -107,14 +107,14 @@ class PlainManifests:
         self._objects: dict[Path, list[Object]] = {}
         for parent, subfolders, names in folders_under(folder):
             if kustomization_in(parent) or "Chart.yaml" in names:
-                form = "a Helm chart, whose values take the advice" if "Chart.yaml" in names else "a kustomization"
+                form = "a Helm chart, so name its values file" if "Chart.yaml" in names else "a kustomization"
                 self.skipped.append(f"{shown_path(parent)} is {form}")
                 subfolders.clear()
                 continue
             for file in (parent / name for name in names):
                 if file.suffix in MANIFEST_SUFFIXES and file.is_file():
                     try:
-                        objects = list(_objects(documents_in(file.read_bytes(), shown_path(file))))
+                        objects = list(objects_among(documents_in(file.read_bytes(), shown_path(file))))
                     except InputError as error:
                         self.unreadable.append(error)
                     else:
@@ -124,15 +124,16 @@ class PlainManifests:
     def render(self, drafts: Drafts) -> list[Object]:
         """Return the objects that the folder would give with these drafts. Raises RenderError."""
         try:
-            drafted = {file: list(_objects(documents_in(data, shown_path(file)))) for file, data in drafts.items()}
+            drafted = {file: list(objects_among(documents_in(data, shown_path(file)))) for file, data in drafts.items()}
         except InputError as error:
             raise RenderError(shown_path(self.folder), "", "", f"cannot be edited: {error}") from None
         return [value for objects in (self._objects | drafted).values() for value in objects]
 
 
-def _objects(documents: Iterable[Any]) -> Iterator[Object]:
+def objects_among(documents: Iterable[Any]) -> Iterator[Object]:
+    """Yield the Kubernetes objects among some documents, with the items of each List."""
     for value in map(at, documents):
         if isinstance(value.get("items"), list) and str(value.get("kind")).endswith("List"):
-            yield from _objects(value["items"])
+            yield from objects_among(value["items"])
         elif isinstance(value.get("kind"), str) and value.get("apiVersion") and at(value, "metadata").get("name"):
             yield dict(value)

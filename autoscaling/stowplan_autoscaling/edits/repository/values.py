@@ -6,12 +6,15 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from typing import Any, Final
+from pathlib import Path
+from typing import Any, Final, NamedTuple
 
 from stowplan_autoscaling.edits.edit import Identity, Object, written_key
 from stowplan_autoscaling.edits.fields import FieldEdit, Step, shown_field, value_at
-from stowplan_autoscaling.edits.undo import ObjectRecord
+from stowplan_autoscaling.edits.helm_releases import ReleaseRecord
+from stowplan_autoscaling.edits.undo import ObjectRecord, Prediction
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.owners import at
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
 FieldPath = tuple[Step, ...]
@@ -45,20 +48,57 @@ class AdvisedValue:
         return f"{self.name} {shown_field(self.edit.old)} -> {shown_field(self.edit.new)}"
 
     @property
+    def container(self) -> str | None:
+        """The name of the container, if it is a request or a limit."""
+        path = self.edit.path
+        if len(path) > 3 and path[-3] == "resources" and isinstance(item := path[-4], dict):
+            return item.get("name")
+        return None
+
+    @property
     def is_repair(self) -> bool:
         """Whether it raises a request, a limit or a bound of the replicas."""
         return self.edit.keys[-1] in _REPAIRABLE and is_higher(self.edit.new, self.edit.old or 0)
 
 
+class EditedValue(NamedTuple):
+    """A value that a target got. `place` names its line or its key, if it is known."""
+
+    value: AdvisedValue
+    target: Path
+    place: str = ""
+
+
 @dataclass(slots=True)
 class Merge:
-    """What a merge did. `changed` are files, `merged` names each value that took effect, and `left` the others."""
+    """What a merge into some targets did. `changed` are files, and `left` says why other values are not edited."""
 
-    is_new: bool = False
+    targets: list[Path] = field(default_factory=list)
+    prediction: Prediction | None = None
+    """What all of the advice saves, edited or not."""
     changed: list[str] = field(default_factory=list)
-    merged: list[str] = field(default_factory=list)
+    edited: list[EditedValue] = field(default_factory=list)
+    removed: list[str] = field(default_factory=list)
+    """Earlier advice for containers that are gone."""
     left: list[str] = field(default_factory=list)
+    absent: list[Key] = field(default_factory=list)
+    """The advised objects that no target holds."""
     warnings: list[str] = field(default_factory=list)
+    new_components: list[Path] = field(default_factory=list)
+    shared: dict[Path, list[Path]] = field(default_factory=dict)
+    """The changed files that another overlay includes, by that overlay."""
+    releases: list[ReleaseRecord] = field(default_factory=list)
+    """The Helm releases of which a target holds a workload."""
+    unrendered: list[Key] = field(default_factory=list)
+    """The HelmReleases whose values were edited without their charts."""
+    objects: list[tuple[Object, Object]] = field(default_factory=list)
+    """The objects that were edited in their own files or values, as they render before and after."""
+
+    @property
+    def merged(self) -> list[str]:
+        """A line for each value that took effect, with its place."""
+        lines = [f"{value.text} ({place})" if place else value.text for value, _, place in self.edited]
+        return [*self.removed, *lines]
 
 
 def values_of(record: ObjectRecord) -> Iterator[AdvisedValue]:
@@ -92,6 +132,23 @@ def is_same(value: Any, other: Any) -> bool:
         with suppress(QuantityError, TypeError):
             return bool(value == other or parse_quantity(value) == parse_quantity(other))
     return bool(value == other)
+
+
+def same_resources(resources: Any, other: Any) -> bool:
+    """Return whether two containers have the same requests and limits."""
+    return all(
+        is_same(at(resources, part).get(name), at(other, part).get(name))
+        for part in ("requests", "limits")
+        for name in at(resources, part) | at(other, part)
+    )
+
+
+def walk(value: Any, path: FieldPath = ()) -> Iterator[tuple[FieldPath, Any]]:
+    """Yield a value and everything in it, each with its path."""
+    yield path, value
+    if isinstance(value, dict | list):
+        for step, inner in value.items() if isinstance(value, dict) else enumerate(value):
+            yield from walk(inner, (*path, step))
 
 
 def is_higher(value: Any, other: Any) -> bool:

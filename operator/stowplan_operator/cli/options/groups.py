@@ -15,6 +15,7 @@ _GROUPS: Final = {
     _COMMON: "--example --no-replay --quick --set --patch --file --base --config --snapshot --history --budget "
     "--fail-on --max-cost-increase --output --details --help --help-all",
     _OWN: "",
+    "Advice in Git": "--merge-into --helm-* --save-edited",
     "Cluster and prices": "--kubeconfig --context --scheduler-config --prices --catalog",
     "Prometheus": "--prometheus-* --no-prometheus --cluster-label --end --lookback",
     "Runs and results": "--results --seeds --seed --jobs --executor --report --no-report --parquet --all-rows "
