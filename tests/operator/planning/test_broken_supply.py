@@ -126,7 +126,7 @@ def test_a_dead_autoscaler_removes_no_node_and_blocks_no_pod_that_fits(tmp_path)
     cluster = with_karpenter(crashed=2, cluster=Cluster(3, ["on-demand"]).deployment("web", 2))
     cluster.of("NodePool")[0]["spec"]["disruption"]["consolidationPolicy"] = "WhenEmptyOrUnderutilized"
     plan(tmp_path, cluster, "--set=deploy/web:replicas=3", GATE)
-    assert [side["metrics"]["meanNodes"]["median"] for side in candidates(tmp_path)] == [3, 3]
+    assert [side["metrics"]["nodes.mean"]["median"] for side in candidates(tmp_path)] == [3, 3]
 
 
 def test_a_pool_that_the_change_edits_stays_broken(tmp_path):

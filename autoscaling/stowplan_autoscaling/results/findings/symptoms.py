@@ -124,7 +124,7 @@ CODES: Final = {
             ),
             "autoscaler-silent": Cause(
                 ("it last wrote its status {lasted:duration} ago", "its node groups still have nodes"),
-                "check that the Cluster Autoscaler runs, or delete its status if you have removed it",
+                "check whether the Cluster Autoscaler still runs",
                 title="the Cluster Autoscaler is down",
             ),
             "autoscaler-halted": Cause(
