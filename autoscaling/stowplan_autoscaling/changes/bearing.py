@@ -51,6 +51,12 @@ class Surroundings:
         return MutatingWebhooks([*self.cluster, *(manifest.value for manifest in self.objects())])
 
     @cached_property
+    def namespaces(self) -> dict[str, Object]:
+        """Return the cluster's Namespaces by name. Manifests alone do not show all their labels."""
+        objects = [manifest.value for manifest in self.objects()] if self.is_cluster else self.cluster
+        return {str(at(value, "metadata").get("name")): value for value in objects if value.get("kind") == "Namespace"}
+
+    @cached_property
     def selected_labels(self) -> set[str]:
         """Return the label keys in the selectors of workloads, Services, budgets and scheduling rules."""
         keys: set[str] = set()

@@ -6,6 +6,7 @@ import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.ecosystem.controllers import SWITCH_KEYS
 from stowplan_autoscaling.inputs.shapes import WITHHELD, checksum
 from stowplan_autoscaling.loading.fields import Use
 from stowplan_autoscaling.loading.manifests import Manifest
@@ -40,6 +41,10 @@ def mark_record(record: ChangeRecord, use: Use, around: Surroundings) -> ChangeR
         # New pods get their sidecars from their peers. No peer shows what a cloud makes of a namespace.
         is_unknown = now is not None and is_namespace and is_in_domains(key, CLOUD_DOMAINS) and has_known_reader(key)
         return replace(record, use=Use.UNKNOWN, bearing="unknown") if is_unknown else None
+    if key in SWITCH_KEYS and not is_namespace and _keeps_injection(was, now, around):
+        # A label can still matter to selectors, which a run shows.
+        is_label = mark["part"] == "labels"
+        return replace(record, use=Use.ROLLOUT, bearing="capacity" if is_label else "release")
     if has_known_reader(key):
         if not is_namespace and is_in_domains(key, INJECTOR_DOMAINS) and _has_peer(record, around):
             return replace(record, use=Use.PLACEMENT, bearing="capacity")
@@ -67,6 +72,18 @@ def _labels(manifest: Manifest) -> dict[str, str]:
     if manifest.kind == "Namespace":
         return {**at(manifest.value, "metadata", "labels"), "kubernetes.io/metadata.name": manifest.name}
     return dict(at(template_of(manifest), "metadata", "labels"))
+
+
+def _keeps_injection(was: Manifest, now: Manifest, around: Surroundings) -> bool:
+    """Return whether a workload gets no other sidecar, as when Istio's switch moves from an annotation to a label."""
+    namespace = around.namespaces.get(now.namespace)
+    if namespace is None:
+        return False
+    from stowplan_autoscaling.loading.injection import Injections
+
+    injections = Injections([replace(now, kind="Namespace", namespace="", name=now.namespace, value=namespace)])
+    old, new = injections.of(was), injections.of(now)
+    return old == new or (new is None and old is not None and not old.is_asked_for)
 
 
 def _has_peer(record: ChangeRecord, around: Surroundings) -> bool:

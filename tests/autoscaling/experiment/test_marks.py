@@ -91,6 +91,22 @@ def test_a_diff_asks_the_cluster_about_an_annotation_that_a_webhook_could_own(ke
     assert (alone.is_checked, in_cluster.change.bearing) == (asks_cluster, bearing)
 
 
+@pytest.mark.parametrize(
+    ("namespace", "annotation", "label", "is_evaluated"),
+    [
+        ({"istio-injection": "enabled"}, "false", "false", True),
+        ({"istio-injection": "enabled"}, "false", "true", False),
+        ({}, "true", "false", True),
+        ({}, "true", "true", False),
+    ],
+)
+def test_a_switch_that_turns_no_sidecar_on_or_off_is_harmless(tmp_path, namespace, annotation, label, is_evaluated):
+    key = "sidecar.istio.io/inject"
+    cluster = shop(namespace).deployment("web", 1, annotations={key: annotation})
+    edited = manifest_of(cluster, "Deployment", "web", {f"{POD} annotations": None, f"{POD} labels {key}": label})
+    assert (blocking(loaded(tmp_path, cluster, edited)) == "") == is_evaluated
+
+
 def inject(cluster, name, annotations, *sidecars):
     cluster.deployment(name, 1, annotations=annotations)
     containers = [
