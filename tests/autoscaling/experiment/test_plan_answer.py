@@ -227,7 +227,8 @@ def test_the_verdict_is_followed_by_the_findings_that_the_change_fixes_or_leaves
     candidates = tuple(replace(candidate, findings=tuple(findings)) for candidate, findings in sides)
     titles = [getattr(block, "title", "") for block in answer_of(replace(report, candidates=candidates)).unfolded]
     assert list(filter(None, titles)) == [
-        *dict.fromkeys(["Change", "Simulated, mean of the recorded 10 minutes", title])
+        *dict.fromkeys(["Change", "Simulated, mean of the recorded 10 minutes", title]),
+        "Not certain",
     ]
 
 

@@ -217,7 +217,7 @@ GROW_GROUP: Final = [partial(_larger_group, nodes) for nodes in (1, 2, 3, 4, 6, 
 ADD_NODE: Final = Fix("grow a node group of fixed size", *GROW_GROUP, is_tried=True)
 _SMALLER: Final = [partial(_smaller_request, share) for share in _SHARES]
 _REPLICATE: Final = "replicate the data to another node and zone"
-OUTRANK: Final = "give it a PriorityClass at least as high as that of the other pods"
+
 RAISE_LIMIT: Final = Fix(
     "raise the {bound}",
     *(partial(higher, factor) for higher in (_higher_total, _higher_limits) for factor in _FACTORS),
@@ -269,7 +269,7 @@ REASONS: Final = {
         shortage="max-pods",
         traits=Trait.NEEDS_MORE_NODES,
     ),
-    "preempted": Cause("{by} had preempted its pods", OUTRANK),
+    "preempted": Cause("{by} had preempted its pods"),
     "pool-limit": Cause("the node autoscaler has reached the {bound}", RAISE_LIMIT, shortage="pool-limit"),
     "volume-lost": Cause("no other node can attach the volume of {claims}", _REPLICATE),
     "min-values": Cause(
@@ -290,7 +290,7 @@ REASONS: Final = {
 }
 
 SHORTAGES: Final = {
-    "preempted": Cause("the pods were preempted{detail: by %}", OUTRANK, traits=Trait.LACKS_CAPACITY),
+    "preempted": Cause("the pods were preempted{detail: by %}", traits=Trait.LACKS_CAPACITY),
     "no-room": Cause(
         "no node has room{detail: (%)}",
         Fix("add nodes", in_drills(_add_nodes)),
