@@ -96,7 +96,7 @@ def installed(*values, release="web", namespace="shop"):
     command = ["helm", "template", release, "web", "--kube-version=1.31", *(f"-f{file}" for file in values or [PROD])]
     printed = subprocess.run(command, capture_output=True, check=True).stdout
     marks = {"meta.helm.sh/release-name": release, "meta.helm.sh/release-namespace": namespace}
-    objects = [value for value in yaml.safe_load_all(printed) if value and "spec" in value]
+    objects = [yaml.safe_load(document) for document in printed.split(b"---\n") if b"\nspec:" in document]
     for value in objects:
         value["metadata"] |= {"namespace": namespace, "annotations": marks}
     return {value["metadata"]["name"]: value for value in objects}
