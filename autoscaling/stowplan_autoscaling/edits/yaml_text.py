@@ -32,11 +32,11 @@ class _Splice(NamedTuple):
 class YamlText:
     """A file with one YAML document. `text` has Unix line ends, and `value` is None if there is no document."""
 
-    def __init__(self, data: bytes, source: str) -> None:
-        """Read the contents of a file. Raises InputError."""
-        self.source = source
+    def __init__(self, data: bytes, source: str, *, is_lenient: bool = False) -> None:
+        """Read the contents of a file. With `is_lenient`, keys may repeat or be numbers. Raises InputError."""
+        self.source, self._is_lenient = source, is_lenient
         plain = to_utf8(data, source)
-        values = [document.value for document in read_yaml(plain, source)]
+        values = [document.value for document in read_yaml(plain, source, is_lenient=is_lenient)]
         if len(values) > 1:
             raise NotEditableError(source, "", "", "must hold one YAML document")
         self.value: Any = values[0] if values else None
@@ -78,7 +78,7 @@ class YamlText:
             text = comments + text.removeprefix(self.comments)
         data = self.encoded(text)
         try:
-            is_right = YamlText(data, self.source).value == value
+            is_right = YamlText(data, self.source, is_lenient=self._is_lenient).value == value
         except InputError:
             is_right = False
         if not is_right:

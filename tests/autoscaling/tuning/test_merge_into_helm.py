@@ -231,6 +231,20 @@ class TestValuesFile:
         merge_into(advice, Target(PROD, release=Key("Helm release", "shop", "web")))
         assert installed() == after
 
+    def test_the_values_of_another_program_get_nothing_from_the_only_release_of_their_chart(self):
+        advice, _ = advised(installed(), ("web", CPU, "250m"))
+        write({PROD: "image: example.org/mailer:2\n"})
+        merge = merge_into(advice, PROD)
+        assert (merge.changed, "Name one with --helm-release" in merge.left[0]) == ([], True)
+
+    @pytest.mark.parametrize(
+        "text",
+        ["tcp:\n  22: git\nimage: a\nimage: web:1\n", "---\n", "{}", "\ufeffresources:\r\n  limits: {}  # none\r\n"],
+    )
+    def test_a_file_that_helm_reads_is_edited(self, text):
+        PROD.write_bytes(text.encode())
+        assert_merged(("web", CPU, "250m"), ("web", LIMIT, "2Gi"))
+
     def test_a_release_of_another_chart_gets_nothing(self):
         cluster = installed()
         cluster["web"]["metadata"]["labels"]["helm.sh/chart"] = "other-1.0.0"

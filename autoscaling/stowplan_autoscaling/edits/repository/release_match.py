@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.edits.helm_releases import HelmReleases, ReleaseRecord, WorkloadRecord, workload_record
@@ -12,8 +12,11 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.errors import some_of
 
 from .charts import Chart
+from .kustomizations import readable_documents
 from .rendering import RenderError
-from .values import same_resources
+from .values import same_resources, walk
+
+_IMAGE_KEYS: Final = frozenset({"image", "repository"})
 
 
 class NoReleaseError(Exception):
@@ -34,11 +37,14 @@ def as_installed(chart: Chart, helm: HelmReleases) -> Chart:
     names = chart.names
     labelled = [release for release in helm.releases if any(own.chart in names for own in release.workloads)]
     candidates = labelled or [release for release in helm.releases if not any(own.chart for own in release.workloads)]
-    if candidates and len(labelled) != 1:
-        # Any chart can render a Deployment with a release's name, so the images must agree too.
+    if candidates:
         images = _images_of(_workloads_in(_named(chart, candidates[0]).render({})).values())
-        candidates = [release for release in candidates if images & _images_of(release.workloads)]
-    matches = sorted(_matches(chart, candidates), key=lambda match: match.differences)
+        # Any chart renders a Deployment with any release's name, so an image must agree too. Only where a chart has
+        # one release and the file names no image may a pipeline set it.
+        if len(labelled) != 1 or _names_an_image(chart, images):
+            candidates = [release for release in candidates if images & _images_of(release.workloads)]
+    running = {workload.target for release in helm.releases for workload in release.workloads}
+    matches = sorted(_matches(chart, candidates, running), key=lambda match: match.differences)
     if not matches:
         raise NoReleaseError("no Helm release of the cluster has the workloads and images that it renders")
     best = matches[0]
@@ -53,7 +59,7 @@ def as_installed(chart: Chart, helm: HelmReleases) -> Chart:
     return best.chart
 
 
-def _matches(chart: Chart, releases: Sequence[ReleaseRecord]) -> Iterator[_Match]:
+def _matches(chart: Chart, releases: Sequence[ReleaseRecord], running: set[Key]) -> Iterator[_Match]:
     """Yield the releases of which the chart renders a workload. Raises RenderError if it renders for none."""
     errors = []
     for release in releases:
@@ -64,7 +70,8 @@ def _matches(chart: Chart, releases: Sequence[ReleaseRecord]) -> Iterator[_Match
             errors.append(error)
             continue
         if shared := _shared(release, workloads):
-            yield _Match(release, named, workloads, sum(_differences(own, workloads[own.target]) for own in shared))
+            differences = sum(_differences(own, workloads[own.target]) for own in shared)
+            yield _Match(release, named, workloads, differences + len(workloads.keys() - running))
     if errors and len(errors) == len(releases):
         raise errors[0]
 
@@ -84,6 +91,12 @@ def _shared(release: ReleaseRecord, rendered: dict[Key, WorkloadRecord]) -> list
 def _images_of(workloads: Iterable[WorkloadRecord]) -> set[str]:
     """Return the images without their registries and tags, which a pipeline often sets."""
     return {_image_name(container.image) for workload in workloads for container in workload.containers.values()}
+
+
+def _names_an_image(chart: Chart, images: set[str]) -> bool:
+    """Return whether the last values file sets one of these images."""
+    values = walk(readable_documents(chart.values_files[-1]))
+    return any(_IMAGE_KEYS.intersection(path) and _image_name(str(value)) in images for path, value in values)
 
 
 def _image_name(image: str) -> str:

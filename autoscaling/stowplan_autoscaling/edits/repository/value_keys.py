@@ -68,7 +68,7 @@ class ValueKeys:
     def __init__(self, file: Path, all_values: Object, rendered_texts: Collection[str]) -> None:
         """Read the file. No marker is one of the `rendered_texts`. Raises InputError, OSError."""
         self._file, self._all_values, self._taken = file, all_values, rendered_texts
-        self._text = YamlText(file.read_bytes(), shown_path(file))
+        self._text = YamlText(file.read_bytes(), shown_path(file), is_lenient=True)
         self._scalars = scalars_of(self._text.text)
 
     def written(self, field: Field) -> list[ValueKey]:
@@ -125,7 +125,7 @@ class ValueKeys:
             return {}
         scalars = {place.scalar: value for place, value in values.items() if isinstance(place, WrittenKey)}
         data = self._text.encoded(with_scalars(self._text.text, scalars))
-        text = YamlText(data, self._text.source) if scalars else self._text
+        text = YamlText(data, self._text.source, is_lenient=True) if scalars else self._text
         added = text.value
         for place, value in values.items():
             if isinstance(place, AddedKey):

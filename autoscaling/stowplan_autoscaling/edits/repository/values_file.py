@@ -54,7 +54,7 @@ def chart_of(target: Target) -> Chart:
         raise refused("is encrypted with SOPS, and is never edited: name a plain values file")
     if any({"apiVersion", "kind"} <= at(value).keys() for value in readable_documents(file)):
         raise refused("is a manifest, and no values file: name its folder")
-    if file.name == CHART_FILE or not isinstance(YamlText(data, shown_path(file)).value, dict | None):
+    if file.name == CHART_FILE or not isinstance(YamlText(data, shown_path(file), is_lenient=True).value, dict | None):
         raise refused("is no values file: name a file such as values-prod.yaml")
     root = git_root(file)
     around = [parent for parent in file.parents if root is None or parent.is_relative_to(root)]
