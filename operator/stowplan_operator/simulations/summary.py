@@ -14,6 +14,8 @@ from stowplan_autoscaling.experiment.wording.answer import answer_of, causes_of
 from stowplan_autoscaling.experiment.wording.changes import change_lines
 from stowplan_autoscaling.experiment.wording.cluster_answer import cluster_findings, is_about_cluster
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY
+from stowplan_autoscaling.experiment.wording.predictions import is_about_cost, prediction
+from stowplan_autoscaling.experiment.wording.side_effects import side_effects
 from stowplan_autoscaling.experiment.wording.subject import Subject
 from stowplan_autoscaling.experiment.wording.verdict import cost_doubt
 from stowplan_autoscaling.one_line import one_line
@@ -116,23 +118,30 @@ def _doubt(report: ComparisonReport, name: str) -> str:
 
 def _side_effects(report: ComparisonReport, candidate: CandidateReport) -> Iterator[dict[str, Any]]:
     """Yield what gets worse, or may, without counting as harm."""
-    for ruling in report.rulings_of(candidate.name, "price"):
-        yield _entry("side-effect", ruling.workload, sentence(ruling.text), "")
     subject = Subject(report, candidate)
+    for effect in sorted(side_effects(subject), key=lambda effect: not effect.lasts):
+        text = (
+            effect.text
+            if effect.lasts
+            else sentence(f"only while pods and nodes are replaced, {effect.clause}", *effect.why)
+        )
+        yield _entry("side-effect", effect.workload, text, "")
+    for ruling in filter(is_about_cost, report.rulings_of(candidate.name, "price")):
+        yield _entry("side-effect", "", sentence(prediction(report, ruling)), "")
     for ruling in report.rulings_of(candidate.name, "undecided"):
         if not ruling.blocks and not subject.is_chance(ruling):
-            yield _entry(ruling.kind, ruling.workload, sentence(ruling.text), "")
+            yield _entry(ruling.kind, ruling.workload, sentence(prediction(report, ruling)), "")
 
 
 def _objections(report: ComparisonReport, candidate: CandidateReport) -> Iterator[dict[str, Any]]:
     """Yield why a candidate is not harmless: its failed checks, the causes of its harm, the harm, and its gaps."""
     for check in report.review.findings if report.review else ():
         if check.candidate == candidate.name:
-            yield _entry(check.check, check.workload, sentence(check.message), check.fix)
+            yield _entry(check.check, check.workload, sentence(check.title or check.message, *check.why), check.fix)
     yield from map(_finding, causes_of(report, candidate))
     for ruling in report.rulings_of(candidate.name):
         if ruling.blocks and (ruling.metric or not ruling.check):
-            yield _entry(ruling.kind, ruling.workload, sentence(ruling.text), "")
+            yield _entry(ruling.kind, ruling.workload, sentence(prediction(report, ruling)), "")
     for gap in report.coverage.gaps_of(candidate.name) if report.coverage else ():
         yield _entry(gap.code, next(iter(gap.workloads), ""), sentence(gap.reason), gap.remedy)
 

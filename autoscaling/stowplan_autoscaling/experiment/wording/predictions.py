@@ -8,7 +8,7 @@ from typing import Final
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Ruling
 from stowplan_autoscaling.experiment.judging.outcomes import COSTS, FOOTPRINT, NOT_RUNNING
 from stowplan_autoscaling.results.findings.templates import named
-from stowplan_autoscaling.results.review import Check, StaticFinding
+from stowplan_autoscaling.results.review import REBUILT, Check, StaticFinding
 from stowplan_autoscaling.spec.measures import family_of
 
 from . import amount, counted, seconds
@@ -28,9 +28,15 @@ _OF_CHECKS: Final[dict[Check, str]] = {
 }
 
 
+def is_about_cost(ruling: Ruling) -> bool:
+    """Return whether a ruling is on the cost or the replicas, which an answer gives as figures."""
+    is_later_cost = ruling.kind == "price" and ruling.check == REBUILT and not ruling.workload
+    return is_later_cost or ruling.metric in {*COSTS, FOOTPRINT}
+
+
 def rulings_to_list(rulings: Sequence[Ruling]) -> list[Ruling]:
-    """Return the rulings other than on cost and replicas, which an answer gives as figures."""
-    return [ruling for ruling in rulings if ruling.metric not in {*COSTS, FOOTPRINT}]
+    """Return the other rulings."""
+    return [ruling for ruling in rulings if not is_about_cost(ruling)]
 
 
 def measured_harms(report: ComparisonReport, name: str) -> list[Ruling]:
@@ -60,7 +66,13 @@ def prediction(report: ComparisonReport, ruling: Ruling, *, lasts: bool = True) 
     if ruling.title:
         return ruling.title
     metric = next((metric for metric in report.metrics if metric.name == ruling.metric), None)
-    if metric is None or ruling.before is None or ruling.after is None or ruling.kind == "undecided":
+    if (
+        metric is None
+        or is_about_cost(ruling)
+        or ruling.before is None
+        or ruling.after is None
+        or ruling.kind == "undecided"
+    ):
         return f"the change {ruling.text}"
     before, after, workload = ruling.before, ruling.after, ruling.workload
     old, new = amount(before, metric.unit), amount(after, metric.unit)

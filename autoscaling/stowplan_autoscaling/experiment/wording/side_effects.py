@@ -7,7 +7,6 @@ from typing import Final, NamedTuple
 
 from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.comparison import Ruling
-from stowplan_autoscaling.results.review import REBUILT
 from stowplan_autoscaling.spec.measures import family_of
 
 from . import counted, money
@@ -25,6 +24,7 @@ class SideEffect(NamedTuple):
     clause: str
     lasts: bool = True
     why: tuple[str, ...] = ()
+    workload: str = ""
 
     @property
     def text(self) -> str:
@@ -35,16 +35,12 @@ class SideEffect(NamedTuple):
 def side_effects(subject: Subject) -> list[SideEffect]:
     """Return the side effects of a change, the worst first. Its cost is none of them."""
     report = subject.report
-    rulings = [
-        ruling
-        for ruling in rulings_to_list(report.rulings_of(subject.candidate.name, "price"))
-        if ruling.workload or ruling.check != REBUILT
-    ]
+    rulings = rulings_to_list(report.rulings_of(subject.candidate.name, "price"))
     rulings.sort(key=lambda ruling: not subject.is_about(ruling))
     ruled = []
     for ruling in rulings:
         lasts = _lasts(subject, ruling)
-        ruled.append(SideEffect(prediction(report, ruling, lasts=lasts), lasts, ruling.why))
+        ruled.append(SideEffect(prediction(report, ruling, lasts=lasts), lasts, ruling.why, ruling.workload))
     return list(dict.fromkeys(filter(None, [_unused_commitment(subject), *ruled, more_evictions(subject)])))
 
 
