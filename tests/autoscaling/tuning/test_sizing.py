@@ -315,3 +315,8 @@ def test_the_answer_names_a_fault_that_stays_and_workloads_with_less_history_tha
     report = awkward[0]
     assert "was throttled" in next(each.reason for each in report.left_alone if "scaled" in each.subject)
     assert any("shop/bare" in each and "less than a week" in each for each in report.caveats)
+
+
+def test_a_short_job_keeps_its_memory_in_any_qos_class(awkward):
+    reasons = [note.reason for note in awkward[0].left_alone if note.subject == "CronJob shop/paired"]
+    assert "too soon for scrapes to show their peak of memory" in " ".join(reasons)
