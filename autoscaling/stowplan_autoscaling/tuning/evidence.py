@@ -233,7 +233,8 @@ def _against_raise(container: ContainerUse, resource: str) -> Hold | None:
         return None
     if use.current.strain < use.strain:
         return Hold("replaced-release", "only a replaced release hit its limit. It is raised if today's pods do")
-    amount = quantity(resource, rounded(resource, use.level * _UNIT[resource]))
+    unproven = use.level if use.level > use.current.level else use.peak
+    amount = quantity(resource, rounded(resource, unproven * _UNIT[resource]))
     if use.is_cache and container.mapped_cache:
         return Hold("shared-memory", f"it uses {amount}, and {_SHARED}. If it is, raise the request by hand")
     if use.is_cache:

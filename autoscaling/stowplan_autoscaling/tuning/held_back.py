@@ -17,6 +17,8 @@ from .workloads import Workload
 
 _OPPORTUNITY: Final = "page-cache"
 """With this code, the cut is offered as the user's own choice."""
+_WORTH_NAMING: Final = 1.25
+"""Beside a repair, a peak is named if it would need this multiple of the new request."""
 
 
 def held_back(workload: Workload, use: WorkloadUse, sizing: Sizing, rules: Rules) -> Iterator[HeldBack]:
@@ -36,7 +38,10 @@ def held_back(workload: Workload, use: WorkloadUse, sizing: Sizing, rules: Rules
             if wanted > request or free.of_resource(resource).limit > max(advised.of_resource(resource).limit, limit):
                 is_repaired = request > today.of_resource(resource).request
                 unproven = holds.unproven.get((today.container, resource))
-                if is_repaired and unproven is not None and unproven.code != NOT_USUAL:
+                is_higher_peak = (
+                    unproven is not None and unproven.code == NOT_USUAL and wanted > _WORTH_NAMING * request
+                )
+                if is_repaired and not is_higher_peak:
                     unproven = None
                 hold = holds.raises.get(today.container, unproven)
             elif resource == CPU and workload.hpa is not None:
