@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from stowplan_autoscaling.experiment.runner import InProcess
+from stowplan_autoscaling.fitting.output import timestamp
 from stowplan_autoscaling.loading.owners import template_in
 from stowplan_autoscaling.tuning import Budget, Rules
 from stowplan_autoscaling.tuning.quick.search import QuickSearch
@@ -18,6 +19,7 @@ from stowplan_operator.planning.driver import advised
 from stowplan_operator.planning.question import Question, TuningOptions
 from stowplan_operator.recording import Contents, write_recording
 from stowplan_operator.snapshot.writing import SnapshotResult
+from support import broken_dumps
 from support.commands import invoke
 from support.recorded_cluster import hpa
 from support.tuning import deployment
@@ -68,7 +70,11 @@ def test_costs_and_shares_are_those_of_the_replay(shape):
 def test_a_standing_cause_and_the_single_replicas_are_named():
     stuck = deployment("stuck")
     template_in(stuck)["spec"]["nodeSelector"] = {"disk": "ssd"}
-    objects = [*cluster_named("three nodes")[0].objects, stuck, deployment("single", replicas=1)]
+    cluster, _ = cluster_named("three nodes")
+    single = broken_dumps.workload({"phase": "Running"}, "single", cluster.nodes[0].name)
+    for value in single:
+        value["metadata"]["creationTimestamp"] = timestamp(cluster.start - 3600)
+    objects = [*cluster.objects, stuck, *single]
     found = findings(recorded("three nodes", objects))
     assert found["no-spare-replica"].objects == ("Deployment shop/single",)
     assert any("shop/stuck" in finding.text and "disk" in finding.text for finding in found.values())

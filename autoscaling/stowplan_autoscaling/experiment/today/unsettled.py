@@ -19,11 +19,13 @@ _HOLDS_BACK: Final = frozenset({"TooManyReplicas", "ScaleUpLimit"})
 
 
 def lacking_pods(dump: Dump) -> set[str]:
-    """Return the workloads that have a pod without a ready node, or fewer pods than they want."""
-    nodes = {key_of(node).name for node in dump.of("Node") if _is_ready(node)}
-    lacking = {
-        key for key in dump.pods if any(dig(pod, "spec", "nodeName") not in nodes for pod in dump.live_pods(key))
-    }
+    """Return the workloads that have a pod without a node or on one that is not ready, or too few pods."""
+    unready = {key_of(node).name for node in dump.of("Node") if not _is_ready(node)}
+    lacking = set()
+    for key in dump.pods:
+        nodes = [dig(pod, "spec", "nodeName") for pod in dump.live_pods(key)]
+        if any(not node or str(node) in unready for node in nodes):
+            lacking.add(key)
     for workload in dump.of(*LONG_RUNNING):
         wanted = dig(workload, "status", "desiredNumberScheduled") or dig(workload, "spec", "replicas")
         is_on_top = dump.top_owner(key_of(workload)) == key_of(workload)
