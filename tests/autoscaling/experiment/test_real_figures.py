@@ -46,7 +46,7 @@ def test_a_kill_has_the_limit_of_the_pods():
     assert killed.message.endswith("1 at a limit of 20Mi)")
 
 
-@pytest.mark.parametrize(("gibibytes", "is_named"), [(8.5, True), (0.001, False)])
+@pytest.mark.parametrize(("gibibytes", "is_named"), [(14.5, True), (0.001, False)])
 def test_an_eviction_has_the_memory_above_the_request(tmp_path, gibibytes, is_named):
     cluster = Cluster().deployment("web", 2)
     pod = cluster.of("Pod")[0]
@@ -57,8 +57,8 @@ def test_an_eviction_has_the_memory_above_the_request(tmp_path, gibibytes, is_na
     history = History(start=0, end=60, step=30, coarse_step=60, rate_window=60, signals={Signal.PEAK_MEMORY: [peak]})
     loaded = load_simulation(cluster.write(tmp_path, recording={"incidents": incidents(cluster.items, history)}))
     (evicted,) = map(Fixes(loaded).added_to, recorded_findings(loaded.spec.recording.incidents))
-    assert ("used up to 8.5Gi of memory" in evicted.message) == is_named
-    assert list(map(set_argument, evicted.edits)) == (["deploy/shop/web:memory=8704Mi"] if is_named else [])
+    assert ("used up to 14.5Gi of memory" in evicted.message) == is_named
+    assert list(map(set_argument, evicted.edits)) == (["deploy/shop/web:memory=14848Mi"] if is_named else [])
 
 
 @pytest.mark.parametrize(
