@@ -72,7 +72,7 @@ def test_no_node_is_spare_for_the_room_on_one_that_is_being_deleted(tmp_path):
 
 
 def test_many_budgets_that_allow_an_eviction_keep_no_node(tmp_path):
-    cluster = grouped([("work", 12, 0, 20)])
+    cluster = grouped([("work", 50, 0, 60)])
     for number in range(160):
         cluster.deployment(f"web-{number}", 2, "10m").budget(f"web-{number}", maxUnavailable=1)
     priced_clusters.plan(tmp_path, cluster, "--no-replay")
@@ -89,7 +89,7 @@ def test_the_fix_of_a_full_group_leaves_the_other_full_group_alone(tmp_path):
         cluster.of("Deployment")[-1]["spec"]["replicas"] = 2
     priced_clusters.plan(tmp_path, cluster, "--no-replay")
     findings = stored(tmp_path)["candidates"][0]["findings"]
-    edited = {found["objects"][0]: [edit["object"] for edit in found["edits"]] for found in findings}
+    edited = {found["objects"][0]: [edit["object"] for edit in found["edits"]] for found in findings if found["edits"]}
     assert [len(edited[f"Deployment shop/{group}"]) for group in ("one", "two")] == [1, 1]
 
 

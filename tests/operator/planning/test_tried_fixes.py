@@ -138,7 +138,7 @@ def test_edits_that_do_harm_only_together_say_so(tmp_path):
     findings = [offering("oom-killed", "", name, (name, "replicas", "15")) for name in (WEB, API)]
     for found in tried(tmp_path, cluster, findings):
         assert found.trial == "harmless"
-        assert "applying it together with the other edits" in found.text
+        assert "Applying it together with the other edits" in found.text
 
 
 def test_an_edit_that_never_ran_alone_is_not_blamed_for_the_harm_of_another(tmp_path, monkeypatch):
